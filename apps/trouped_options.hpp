@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/tls/settings.hpp"
 #include "apps/trouped_options_values.hpp"
 #include "codec/group_level.hpp"
 #include "raft/expected.hpp"
@@ -64,6 +65,7 @@ struct trouped_options {
   std::string auth_identity_value;  ///< not empty with auth
   /// What is to be said of variables that were probably meant to be settings.
   std::vector<std::string> strange_variables;
+  actors::tls_settings tls;  ///< all three files, or none
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

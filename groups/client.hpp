@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/tls/settings.hpp"
 #include "groups/group.hpp"
 #include "raft/expected.hpp"
 
@@ -20,6 +21,7 @@ struct client_options {
   std::size_t threads = 1;             ///< serve connections, call completions; 0: half the cores
   std::string user;                    ///< an administrator, where nodes ask who clients are
   std::string password;                ///< of the user; without one: an access token
+  actors::tls_ptr tls{};               ///< whom to trust (docs/tls.md); null: no TLS
 };
 
 class client {

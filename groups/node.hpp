@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/tls/settings.hpp"
 #include "codec/credentials.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
@@ -75,6 +76,8 @@ struct node_options {
   /// (actors/links/memory_budget.hpp); beyond it they are overloaded. Null: a quarter of the memory
   /// that the machine or the container has.
   std::shared_ptr<actors::memory_budget> client_memory;
+  /// For other nodes and native clients (docs/tls.md); null: no TLS.
+  actors::tls_ptr tls{};
 };
 
 /// Why a node could not start. `setting` is the option's name, as a flag spells it.

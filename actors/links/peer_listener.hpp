@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/tls/settings.hpp"
 #include "codec/credentials.hpp"
 #include "codec/hello.hpp"
 #include "codec/raft_codec.hpp"
@@ -74,6 +75,9 @@ struct listener_options {
   /// A node that was heard within this time runs. Whoever says that it is the same one, at another
   /// address, has a copy of its data, and is refused.
   std::uint32_t member_silence_max_ms = 1'000;
+  tls_ptr tls{};  ///< null: no TLS
+  /// host:port at which a member is known, or empty. Its certificate has to name that host.
+  std::function<std::string(raft::node_id)> address_of{};
 };
 
 class peer_listener {

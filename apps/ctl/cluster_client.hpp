@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/tls/settings.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::apps {
@@ -50,10 +51,13 @@ class cluster_client {
   using clock = std::chrono::steady_clock;
 
   /// `timeout` bounds one request with everything that is tried for it. `token`, when not empty,
-  /// says to each endpoint who asks.
+  /// says to each endpoint who asks. Endpoints that begin with https:// need `tls`.
   cluster_client(std::vector<std::string> endpoints, std::chrono::milliseconds timeout,
-                 std::string token = {})
-      : endpoints_(std::move(endpoints)), timeout_(timeout), token_(std::move(token)) {}
+                 std::string token = {}, actors::tls_ptr tls = {})
+      : endpoints_(std::move(endpoints)),
+        timeout_(timeout),
+        token_(std::move(token)),
+        tls_(std::move(tls)) {}
 
   /// An answer with status 2xx. Endpoints that cannot be reached or answer with a retriable error
   /// are passed over; after a retriable error all are asked again, until the time is up.
@@ -76,6 +80,7 @@ class cluster_client {
   std::vector<std::string> endpoints_;
   std::chrono::milliseconds timeout_;
   std::string token_;
+  actors::tls_ptr tls_;
   std::size_t current_ = 0;  ///< the endpoint that answered last: asked first
 };
 

@@ -39,6 +39,7 @@ void add_instance_commands(CLI::App& app, command& selected);
 void add_namespace_commands(CLI::App& app, command& selected);
 void add_watch_commands(CLI::App& app, command& selected);
 void add_login_command(CLI::App& app, command& selected);
+void add_certificates_command(CLI::App& app, command& selected);
 void add_backup_command(CLI::App& app, command& selected);
 void add_restore_command(CLI::App& app, command& selected);
 void add_user_commands(CLI::App& app, command& selected);

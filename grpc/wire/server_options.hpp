@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/tls/settings.hpp"
 #include "grpc/wire/h2_session.hpp"
 #include "raft/types.hpp"
 
@@ -38,6 +39,7 @@ struct server_options {
 
   /// Milliseconds since the epoch; the system clock when empty.
   std::function<std::uint64_t()> now_ms;
+  actors::tls_ptr tls{};  ///< null: no TLS
 };
 
 }  // namespace troupe::grpc

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/tls/settings.hpp"
 #include "http/cluster/server_directory.hpp"
 #include "http/connected_clients.hpp"
 
@@ -18,6 +19,7 @@ struct cluster_services {
   std::function<std::uint64_t()> now_ms;
   /// Null: no client keeps a connection.
   std::shared_ptr<connected_clients> clients;
+  actors::tls_ptr tls{};  ///< of this node; null: no TLS
 };
 
 }  // namespace troupe::http

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "actors/links/name_lookup.hpp"
+#include "actors/tls/settings.hpp"
 #include "groups/cluster_view.hpp"
 #include "http/cluster/server_directory.hpp"
 
@@ -32,6 +33,7 @@ struct member_report_options {
   std::function<std::size_t()> connections;
   std::chrono::milliseconds interval{2'000};
   std::chrono::milliseconds patience{3'000};  ///< for an answer
+  actors::tls_ptr tls{};                      ///< of this node; null: no TLS
 };
 
 class member_reports : public std::enable_shared_from_this<member_reports> {

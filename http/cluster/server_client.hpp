@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/links/name_lookup.hpp"
+#include "actors/tls/settings.hpp"
 
 namespace troupe::http {
 
@@ -17,7 +18,8 @@ struct outgoing_request {
   std::string address;  ///< host:port
   std::string target;
   std::vector<std::pair<std::string, std::string>> headers;
-  std::string body;  ///< JSON
+  std::string body;       ///< JSON
+  actors::tls_ptr tls{};  ///< of this node: used if its mode says so
 };
 
 struct incoming_answer {

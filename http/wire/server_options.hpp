@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/tls/settings.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::actors {
@@ -42,6 +43,7 @@ struct server_options {
   /// Milliseconds since the epoch, stamped into what this node proposes; the system clock when
   /// empty.
   std::function<std::uint64_t()> now_ms;
+  actors::tls_ptr tls{};  ///< null: no TLS
 };
 
 }  // namespace troupe::http
