@@ -35,6 +35,16 @@ add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
+# What reads a command line and waits for answers gains nothing by more.
+set(command_line_targets trouped_options troupectl_commands troupectl)
+foreach(target IN LISTS command_line_targets)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
+endforeach()
+troupe_precompile(command_line HEADERS <CLI/CLI.hpp> <nlohmann/json.hpp>
+                  DEPENDS CLI11::CLI11 nlohmann_json::nlohmann_json
+                  OPTIONS $<$<CONFIG:RelWithDebInfo>:-Og>)
+troupe_use_precompiled(command_line ${command_line_targets})
+
 file(GLOB trouped_sources CONFIGURE_DEPENDS trouped.cpp trouped_*.cpp)
 list(FILTER trouped_sources EXCLUDE REGEX "/trouped_options")
 if(trouped_sources)

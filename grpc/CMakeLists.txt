@@ -11,3 +11,4 @@ endif()
 
 troupe_folder(grpc DEPENDS troupe::http nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2)
+troupe_use_precompiled(json troupe_grpc)

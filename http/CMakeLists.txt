@@ -1,6 +1,7 @@
 troupe_folder(http DEPENDS troupe::naming nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads OpenSSL::Crypto PkgConfig::LIBJWT PkgConfig::PROMETHEUS
                               PkgConfig::LIBCRYPT ZLIB::ZLIB)
+troupe_use_precompiled(json troupe_http)
 target_compile_definitions(troupe_http PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
 # The console's files become part of the program.

@@ -52,6 +52,10 @@ troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
 troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
 troupe_tests(groups DEPENDS troupe::groups RocksDB::rocksdb-shared)
+troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
+                  DEPENDS Catch2::Catch2 CAF::core Boost::headers
+                  OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
+troupe_use_precompiled(actor_tests actors_tests groups_tests)
 if(TROUPE_SANITIZE MATCHES "undefined")
   # CAF binds a null reference where an actor is spawned without arguments, as only these tests do.
   # A report that a program cannot go on after cannot be suppressed (sanitizers/undefined.txt).
@@ -62,8 +66,7 @@ endif()
 troupe_tests(processors DEPENDS $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 if(TROUPE_APPS)
-  troupe_tests(naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json
-              )
+  troupe_tests(naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)
   # Nodes that share their ephemeral instances, in virtual time.
   set(copies_main "${CMAKE_CURRENT_SOURCE_DIR}/copies/main.cpp")
   troupe_tests(copies COUNTS_MUCH WITHOUT ${copies_main} DEPENDS troupe::naming)
@@ -76,6 +79,11 @@ if(TROUPE_APPS)
   troupe_tests(http DEPENDS troupe::http)
   troupe_tests(grpc WITH http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp
                DEPENDS troupe::grpc PkgConfig::NGHTTP2)
+  troupe_precompile(json_tests HEADERS <catch2/catch.hpp> <nlohmann/json.hpp> ${troupe_socket_headers}
+                    DEPENDS Catch2::Catch2 nlohmann_json::nlohmann_json Boost::headers
+                    OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_use_precompiled(json_tests http_tests grpc_tests)
+  troupe_use_precompiled(actor_tests naming_tests)
   troupe_tests(apps DEPENDS trouped_options troupectl_commands)
 endif()
 if(TROUPE_BENCH)
