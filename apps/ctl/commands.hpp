@@ -42,6 +42,9 @@ void add_login_command(CLI::App& app, command& selected);
 void add_certificates_command(CLI::App& app, command& selected);
 void add_backup_command(CLI::App& app, command& selected);
 void add_restore_command(CLI::App& app, command& selected);
+void add_rescue_command(CLI::App& app, command& selected);
+void add_import_command(CLI::App& app, command& selected);
+void add_doctor_command(CLI::App& app, command& selected);
 void add_user_commands(CLI::App& app, command& selected);
 void add_role_commands(CLI::App& app, command& selected);
 /// `app` is what they describe.
