@@ -226,7 +226,7 @@ void show_service(const exchange_ptr& call, const naming::catalogue& services,
 void add_console_routes(router& routes, const std::shared_ptr<const naming::catalogue>& services,
                         const std::shared_ptr<const account_table>& accounts,
                         const std::string& data_directory) {
-  for (const auto* from : {"/", "/console", "/nacos", "/nacos/"}) {
+  for (const auto* from : {"/", "/console", "/nacos", "/nacos/", "/nacos/index.html"}) {
     routes.add("GET", from, [](const exchange_ptr& call, const std::string&) {
       call->respond(redirect("/console/"));
     });

@@ -178,7 +178,8 @@ std::vector<resource> configurations_of(const request& r, const config_parameter
 access_need need_of(const request& r) {
   constexpr std::string_view nacos = "/nacos";
   auto path = r.path;
-  const bool is_page = path == "/" || path == nacos || path == "/nacos/";
+  const bool is_page =
+      path == "/" || path == nacos || path == "/nacos/" || path == "/nacos/index.html";
   if (is_page) return {access_class::open, access_mode::read};
   const bool is_nacos = path.substr(0, nacos.size() + 1) == "/nacos/";
   if (is_nacos) path = without_admin(without_version(path.substr(nacos.size())));

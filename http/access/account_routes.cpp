@@ -266,10 +266,10 @@ void account_api::add_administrator(const exchange_ptr& call, const naming_param
 // ---- lists -------------------------------------------------------------------------------------
 
 std::optional<page_request> read_page(const naming_parameters& p) {
-  const auto number = parse_number(p.find("pageNo").value_or("1"), 1, page_max);
-  const auto size = parse_number(p.find("pageSize").value_or("10"), 1, page_size_max);
+  const auto number = parse_number(p.find("pageNo").value_or("1"), 0, page_max);
+  const auto size = parse_number(p.find("pageSize").value_or("10"), 1, page_max);
   if (!number || !size) return std::nullopt;
-  return page_request{*number, *size};
+  return page_request{std::max<std::uint64_t>(*number, 1), std::min(*size, page_size_max)};
 }
 
 /// Whether `text` is what the parameter asks for: anything, itself, or with '*' when `blur`.

@@ -185,7 +185,7 @@ config_read<cfg::publish> read_publication(const request& r, const config_parame
   c.effect = p.find("effect");
   c.schema = p.find("schema");
   if (const auto tags = p.find(is_v1 ? "config_tags" : "configTags")) c.tags = split_list(*tags);
-  const auto expected = r.header("casMd5").value_or("");
+  const auto expected = r.header("casMd5").value_or(p.text("casMd5"));
   if (!is_blank(expected)) c.expected_md5 = expected;
 
   detail_check check;

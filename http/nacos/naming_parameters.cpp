@@ -126,10 +126,10 @@ response plain_text(unsigned status, std::string body) {
 
 naming_read<naming_parameters> naming_parameters::of(form_ptr form) {
   if (!form) return raft::unexpected(plain_text(400, std::string(bad_escape)));
-  if (auto wrong =
-          wrong_boolean(*form, {"ephemeral", "enabled", "enable", "healthy", "valid", "healthyOnly",
-                                "heartBeat", "withInstances", "hasIpCount", "useInstancePort4Check",
-                                "onlyStatus", "debug", "checkNamespaceIdExist"})) {
+  if (auto wrong = wrong_boolean(
+          *form, {"ephemeral", "enabled", "enable", "healthy", "valid", "healthyOnly", "heartBeat",
+                  "withInstances", "hasIpCount", "useInstancePort4Check", "enabledOnly",
+                  "ignoreEmptyService", "onlyStatus", "debug", "checkNamespaceIdExist"})) {
     return raft::unexpected(plain_text(400, std::move(*wrong)));
   }
   naming_parameters p(std::move(form));
@@ -215,6 +215,8 @@ naming_read<std::map<std::string, std::string>> read_metadata(const naming_param
   if (!text) return metadata_map{};
   const auto parsed = parse_json_as_written(*text);
   if (parsed.is_discarded()) return read_pairs(*text);
+  // PHP and Lua write an empty map so.
+  if (parsed.is_array() && parsed.empty()) return metadata_map{};
   if (!parsed.is_object()) return raft::unexpected(bad_metadata(*text));
   metadata_map out;
   for (const auto& [key, value] : parsed.items()) {

@@ -156,7 +156,7 @@ void overlay_api::remove(const exchange_ptr& call, const naming_parameters& p,
 /// says, when it is given.
 std::vector<naming::host_ptr> targets_of(const naming::service& s, const naming_parameters& p) {
   const auto kind = p.find("consistencyType");
-  if (kind && (*kind == "persist") == s.ephemeral) return {};
+  if (kind && equal_ignoring_case(*kind, "persist") == s.ephemeral) return {};
   const auto named = read_targets(p);
   if (!named) return s.hosts;
   std::map<std::string, naming::host_ptr> standing;

@@ -94,6 +94,9 @@ settings_read<service_settings> read_settings(const naming_parameters& p) {
     return refuse(about::selector, "selector: '" + std::string(*selector) + "' is no JSON object");
   }
   s.selector_type = text_member(parsed, "type");
+  for (const auto* known : {"none", "label"}) {
+    if (equal_ignoring_case(s.selector_type, known)) s.selector_type = known;
+  }
   if (s.selector_type != "none" && s.selector_type != "label") {
     return refuse(about::selector, "not match any type of selector! (current: " + s.selector_type +
                                        "; none and label are known)");

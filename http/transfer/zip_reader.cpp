@@ -97,6 +97,7 @@ raft::expected<zip_reader, std::string> zip_reader::open(std::string_view archiv
   }
   std::vector<file> files;
   std::size_t at = end->u32(16);
+  if (at == UINT32_MAX) return failure("it is in the ZIP64 format; pack it as a plain ZIP archive");
   std::size_t total = 0;
   for (std::size_t i = 0; i < count; ++i) {
     const auto bytes = part(archive, at, zip::directory_header_bytes);
