@@ -153,7 +153,9 @@ export const accounts = {
    * @param {string} password
    */
   async login(username, password) {
-    const told = await json("POST", `${ACCOUNTS}/login`, { username, password }, { once: true });
+    // The end of the token comes as a cookie that scripts cannot read.
+    const form = { username, password, token: "split" };
+    const told = await json("POST", `${ACCOUNTS}/login`, form, { once: true });
     sessionStorage.setItem(TOKEN, told.accessToken);
   },
   forget: () => sessionStorage.removeItem(TOKEN),

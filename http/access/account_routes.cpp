@@ -6,6 +6,7 @@
 
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
+#include "http/access/split_token.hpp"
 #include "http/nacos/nacos_page.hpp"
 #include "http/nacos/nacos_result.hpp"
 #include "http/nacos/naming_parameters.hpp"
@@ -101,7 +102,7 @@ class account_api : public std::enable_shared_from_this<account_api> {
   void propose(const exchange_ptr& call, const auth::command& c, response done) const;
   void propose_user(const exchange_ptr& call, std::string_view verb, const std::string& user,
                     const std::string& password, response done) const;
-  [[nodiscard]] response logged_in(const std::string& user) const;
+  [[nodiscard]] response logged_in(const std::string& user, bool is_split) const;
 
   view_ptr view_;
   std::shared_ptr<authenticator> who_;
@@ -151,26 +152,32 @@ void account_api::add_to(router& routes) {
 
 // ---- logging in --------------------------------------------------------------------------------
 
-response account_api::logged_in(const std::string& user) const {
+response account_api::logged_in(const std::string& user, bool is_split) const {
   const auto& settings = who_->settings();
   const auto token =
       settings.enabled ? who_->token_for(user) : std::optional(std::string(token_when_disabled));
   if (!token) return plain_text(403, "user not found!");
-  auto r = json_answer({{"accessToken", *token},
+  const auto parts =
+      is_split ? split_for_browser(*token, settings.token_lifetime) : split_token{*token, {}};
+  auto r = json_answer({{"accessToken", parts.front},
                         {"tokenTtl", settings.token_lifetime.count()},
                         {"globalAdmin", !settings.enabled || accounts_->is_administrator(user)},
                         {"username", user}});
-  r.headers.emplace_back("Authorization", "Bearer " + *token);
+  if (is_split) {
+    r.headers.emplace_back("Set-Cookie", parts.cookie);
+  } else {
+    r.headers.emplace_back("Authorization", "Bearer " + *token);
+  }
   return r;
 }
 
 void account_api::log_in(const exchange_ptr& call, const naming_parameters& p) {
   const std::string user(*p.as_sent("username"));
-  if (!who_->settings().enabled) return call->respond(logged_in(user));
+  if (!who_->settings().enabled) return call->respond(logged_in(user, false));
   who_->by_password(
       user, std::string(*p.as_sent("password")),
-      [self = shared_from_this(), call](const auto& who) {
-        call->respond(who ? self->logged_in(*who)
+      [self = shared_from_this(), call, is_split = p.find("token") == "split"](const auto& who) {
+        call->respond(who ? self->logged_in(*who, is_split)
                           : plain_text(who.error().status, who.error().text));
       },
       call->request().remote);

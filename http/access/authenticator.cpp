@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/system_clock.hpp"
+#include "http/access/split_token.hpp"
 #include "processors/configuration/account_messages.hpp"
 
 namespace troupe::http {
@@ -37,7 +38,8 @@ std::string token_in(const request& r, const parameters& form) {
     return std::string(trimmed(authorization.substr(bearer.size())));
   }
   const auto header = trimmed(r.header("accessToken").value_or(""));
-  return std::string(header.empty() ? trimmed(form.find("accessToken").value_or("")) : header);
+  if (!header.empty()) return join_token(header, r.header("Cookie").value_or(""));
+  return std::string(trimmed(form.find("accessToken").value_or("")));
 }
 
 }  // namespace

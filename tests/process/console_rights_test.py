@@ -151,6 +151,16 @@ class ConsoleRightsTest(ConsoleCase):
         self.wait_closed()
         self.assertEqual(self.ask("GET", f"{CONFIGS}?dataId=typed&group=DEFAULT_GROUP"), "a: mine")
 
+    def test_no_script_can_take_a_token_and_the_cookie_alone_opens_nothing(self):
+        self.sign_in("nacos", "users")
+        self.browser.wait_text("main table", "ann")
+        self.assertEqual(self.browser.run("return document.cookie"), "")
+        self.assertEqual(self.browser.run("return fetch('/admin/v1/me').then(r => r.status)"), 403)
+        self.token = self.browser.run("return sessionStorage['troupe.token']")
+        self.assertTrue(self.token.startswith("ey"))
+        self.assertRegex(self.ask("GET", "/admin/v1/me", status=403),
+                         "token invalid|Invalid signature")
+
     def test_an_administrator_gives_a_user_rights(self):
         browser = self.browser
         self.sign_in("nacos", "users")
