@@ -315,7 +315,7 @@ export const configurations = {
    * @param {string} md5
    */
   publish: (c, content, details, md5) =>
-    change("POST", CONFIGS, { ...whole(c), ...details, content }, md5 ? { casMd5: md5 } : {}),
+    change("POST", CONFIGS, { ...whole(c), ...details, content }, { casMd5: md5 || "none" }),
   /** @param {Configuration} c */
   remove: (c) => change("DELETE", CONFIGS, whole(c)),
   /**
@@ -374,6 +374,14 @@ export const keys = {
       "GET",
       `/kv/v1?limit=${limit}&prefix=${encodeURIComponent(prefix)}${from && `&from=${from}`}`,
     ),
+  /**
+   * Null when it is absent.
+   * @param {string} key percent-encoded
+   */
+  async get(key) {
+    const [first] = (await json("GET", `/kv/v1?limit=1&prefix=${key}`)).items;
+    return first?.key === key ? first : null;
+  },
   /**
    * @param {string} key percent-encoded
    * @param {string} value

@@ -113,6 +113,25 @@ export const field = (label, name, properties = {}) =>
     h("input", { name, autocomplete: "off", spellcheck: "false", ...properties }),
   );
 
+/**
+ * Keeps what is typed as it is typed.
+ * @param {Child} fields
+ * @param {(form: FormData) => void} keep
+ */
+export function watched(fields, keep) {
+  const region = h(
+    "div",
+    {
+      oninput: () => {
+        const form = region.closest("form");
+        if (form) keep(new FormData(form));
+      },
+    },
+    fields,
+  );
+  return region;
+}
+
 /** Another page was opened: what was asked about the last one is over. */
 export function closeDialogs() {
   /** @type {NodeListOf<HTMLDialogElement>} */

@@ -160,3 +160,36 @@ class ConsoleWritingTest(ConsoleCase):
         browser.click("dialog button[type=submit]", "Save")
         self.wait_closed()
         self.assertEqual(self.ask("GET", "/kv/v1/a%2F%E9%94%AE"), "x=1\r\ny=3")
+
+    def test_a_value_outlives_a_reload_and_a_lost_race(self):
+        browser = self.browser
+        self.ask("PUT", "/kv/v1/raced%2F%E9%94%AE%20+", b"first")
+        self.go("keys?prefix=raced")
+        browser.wait_text("main table", "first")
+        browser.click("main table button", "Edit")
+        browser.type("dialog textarea", "mine")
+        browser.reload()
+        browser.click("main table button", "Edit")
+        self.assertEqual(self.typed(), "mine")
+        self.ask("PUT", "/kv/v1/raced%2F%E9%94%AE%20+", b"theirs")
+        browser.click("dialog button[type=submit]", "Save")
+        browser.wait_text("dialog pre", "theirs")
+        self.assertEqual(self.typed(), "mine")
+        browser.click("dialog button[type=submit]", "Save")
+        self.wait_closed()
+        self.assertEqual(self.ask("GET", "/kv/v1/raced%2F%E9%94%AE%20+"), "mine")
+
+    def test_restoring_what_was_removed_does_not_replace_what_came_since(self):
+        browser = self.browser
+        self.publish("back", "a: old")
+        self.ask("DELETE", f"{CONFIGS}?dataId=back&group=DEFAULT_GROUP")
+        self.go("config/public/DEFAULT_GROUP/back")
+        browser.wait_text("main", "no such configuration")
+        browser.click("main table button", "Compare")
+        browser.wait_text("dialog", "a: old")
+        self.publish("back", "a: theirs")
+        browser.click("dialog button[type=submit]", "Publish this version again")
+        browser.wait_text("dialog [role=alert]", "Somebody")
+        self.assertEqual(self.published("back"), "a: theirs")
+        browser.press("escape")
+        self.wait_closed()

@@ -3,7 +3,7 @@
 import { linkTo } from "../address.js";
 import { configurations, Refusal } from "../api.js";
 import { showDifference } from "../comparison.js";
-import { ask, field } from "../dialog.js";
+import { ask, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { t } from "../language.js";
 import { withLineEndsOf, withoutMark } from "../line_ends.js";
@@ -83,25 +83,6 @@ function textFields(text, isFirst) {
       value: text.content,
     }),
   ];
-}
-
-/**
- * Keeps what is typed as it is typed.
- * @param {import("../page.js").Child} fields
- * @param {(form: FormData) => void} keep
- */
-function watched(fields, keep) {
-  const region = h(
-    "div",
-    {
-      oninput: () => {
-        const form = region.closest("form");
-        if (form) keep(new FormData(form));
-      },
-    },
-    fields,
-  );
-  return region;
 }
 
 /**

@@ -1,7 +1,7 @@
 // The key-value store, key by key.
 import { linkTo } from "../address.js";
-import { keys } from "../api.js";
-import { ask, confirm, field } from "../dialog.js";
+import { keys, Refusal } from "../api.js";
+import { ask, confirm, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { t } from "../language.js";
 import { withLineEndsOf, withoutMark } from "../line_ends.js";
@@ -59,30 +59,46 @@ function keyDialog(item) {
     if (fields.key || fields.value !== shown) keepDraft(draftKey(item), fields);
     else dropDraft(draftKey(item));
   };
+  const theirs = h("section", {});
+  /** @param {string} stands */
+  const showTheirs = (stands) =>
+    theirs.replaceChildren(h("h3", {}, t("race.theirs")), h("pre", { class: "content" }, stands));
+  if (draft && item) showTheirs(text);
+  let seen = item;
   return ask({
     title: item ? nameOf(item.key) : t("key.new"),
     action: t("save"),
     cancel: t("later"),
     closing: keep,
-    body: [
-      draft && h("p", { class: "dim" }, t("draft.again")),
-      draft &&
-        item &&
-        h("section", {}, h("h3", {}, t("race.theirs")), h("pre", { class: "content" }, text)),
-      !item && h("p", {}, field(t("key"), "key", { required: true, value: draft?.key ?? "" })),
-      h("textarea", {
-        name: "value",
-        "aria-label": t("value"),
-        spellcheck: "false",
-        value: draft?.value ?? shown,
-        cols: 80,
-      }),
-    ],
-    act: (form) => {
-      const value = withLineEndsOf(text, String(form.get("value")));
-      return item
-        ? keys.put(item.key, value, { "If-Match": `"${item.version}"` })
-        : keys.put(encodeURIComponent(String(form.get("key"))), value, { "If-None-Match": "*" });
+    body: watched(
+      [
+        draft && h("p", { class: "dim" }, t("draft.again")),
+        theirs,
+        !item && h("p", {}, field(t("key"), "key", { required: true, value: draft?.key ?? "" })),
+        h("textarea", {
+          name: "value",
+          "aria-label": t("value"),
+          spellcheck: "false",
+          value: draft?.value ?? shown,
+          cols: 80,
+        }),
+      ],
+      keep,
+    ),
+    act: async (form) => {
+      try {
+        await keys.put(
+          item?.key ?? encodeURIComponent(String(form.get("key"))),
+          withLineEndsOf(text, String(form.get("value"))),
+          seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" },
+        );
+      } catch (error) {
+        if (!item || !(error instanceof Refusal) || error.status !== 412) throw error;
+        // The next try replaces what is shown now.
+        seen = await keys.get(item.key);
+        showTheirs(seen ? (textOf(bytesOf(seen.value)) ?? t("key.binary")) : t("race.removed"));
+        throw new Error(t("race.why"));
+      }
     },
   }).then((done) => done && dropDraft(draftKey(item)));
 }

@@ -63,7 +63,7 @@ export function nodesPage() {
             node.id === told.own ? t("node.this", { id: node.id }) : t("node", { id: node.id }),
             h(
               "a",
-              { href: `http://${node.address}/console/#/nodes`, class: "mono" },
+              { href: `//${node.address}/console/#/nodes`, class: "mono" },
               long(node.address),
             ),
             h("span", { class: "mono" }, long(node.peer)),
