@@ -141,7 +141,9 @@ std::string zsh_completion(const described_command& program) {
       "  esac\n"
       "  _describe troupectl found || _files\n"
       "}\n"
-      "compdef _troupectl troupectl\n";
+      // Loaded from $fpath, the file is itself the first call of the function.
+      "if [[ $funcstack[1] == _troupectl ]]; then _troupectl\n"
+      "else compdef _troupectl troupectl; fi\n";
   return text;
 }
 

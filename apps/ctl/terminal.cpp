@@ -8,6 +8,7 @@
 #include <iostream>
 #include <string_view>
 
+#include "apps/ctl/shown_text.hpp"
 #include "apps/saved_text.hpp"
 
 namespace troupe::apps {
@@ -62,8 +63,22 @@ std::string painted(const std::string& text, tone how) {
   return std::string(colour_of(how)) + text + "\x1b[0m";
 }
 
-std::optional<std::string> read_password(const std::string& whose) {
-  if (const char* given = std::getenv("TROUPE_PASSWORD"); given != nullptr) return given;
+void print_value(std::string_view bytes) {
+  if (isatty(STDOUT_FILENO) != 1) {
+    std::cout << bytes;
+    return;
+  }
+  while (!bytes.empty()) {
+    auto part = bytes.substr(0, bytes.find_first_of("\t\n"));
+    const char end = part.size() < bytes.size() ? bytes[part.size()] : '\n';
+    bytes.remove_prefix(std::min(bytes.size(), part.size() + 1));
+    if (end == '\n' && part.ends_with('\r')) part.remove_suffix(1);
+    std::cout << printable(part) << end;
+  }
+}
+
+std::optional<std::string> read_password(const std::string& whose, const char* variable) {
+  if (const char* given = std::getenv(variable); given != nullptr) return given;
   std::string line;
   if (isatty(STDIN_FILENO) == 1) {
     std::cerr << "Password of " << whose << ": " << std::flush;

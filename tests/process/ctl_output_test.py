@@ -47,6 +47,14 @@ class OutputTest(unittest.TestCase):
         self.assertEqual(posted, ["/admin/v1/groups/kv/members",
                                   "/admin/v1/groups/strings/members"])
 
+    def test_types_and_actions_are_taken_in_capitals(self):
+        for command, sent in ((("config", "put", "A.YML"), b"type=yaml"),
+                              (("config", "put", "a", "--type", "JSON"), b"type=json"),
+                              (("permission", "grant", "r", "*:*:*", "RW"), b"action=rw")):
+            with FakeNode([(200, b"true")]) as node:
+                ctl(node.address, *command, stdin=b"1")
+                self.assertIn(sent, node.requests[0][2])
+
     def test_a_typo_names_the_nearest_command(self):
         done = ctl(NOWHERE, "statsu")
         self.assertEqual(done.returncode, 2)
@@ -54,14 +62,25 @@ class OutputTest(unittest.TestCase):
 
 
 class TerminalTest(unittest.TestCase):
-    def status_on_a_terminal(self):
+    def on_a_terminal(self, answer, *command):
         inner, outer = pty.openpty()
-        with FakeNode([(200, b'{"status":"ready","groups":[]}')]) as node:
-            shown = start_ctl(node.address, "status", stdout=outer, stderr=outer)
+        with FakeNode([(200, answer)]) as node:
+            shown = start_ctl(node.address, *command, stdout=outer, stderr=outer)
             self.addCleanup(os.close, inner)
             os.close(outer)
             shown.wait(PATIENCE_S)
             return os.read(inner, 65_536)
+
+    def status_on_a_terminal(self):
+        return self.on_a_terminal(b'{"status":"ready","groups":[]}', "status")
+
+    def test_control_characters_of_a_value_reach_a_pipe_and_no_terminal(self):
+        value = "值\t1\r\n\x1b[2J\rx".encode()
+        for family in ("kv", "config"):
+            self.assertEqual(self.on_a_terminal(value, family, "get", "k").decode(),
+                             "值\t1\r\n\\x1B[2J\\x0Dx\r\n")
+            with FakeNode([(200, value)]) as node:
+                self.assertEqual(ctl(node.address, family, "get", "k").stdout, value)
 
     def test_colours_are_shown_unless_somebody_minds(self):
         os.environ["TERM"] = "xterm"

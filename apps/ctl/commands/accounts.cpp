@@ -177,7 +177,7 @@ void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
       ->required();
   app.add_option("action", arguments.action, "r, w or rw")
       ->required()
-      ->check(CLI::IsMember({"r", "w", "rw"}));
+      ->transform(CLI::IsMember({"r", "w", "rw"}, CLI::ignore_case));
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
+#include "apps/ctl/terminal.hpp"
 #include "apps/saved_text.hpp"
 #include "codec/bounded_json.hpp"
 
@@ -49,7 +50,7 @@ outcome config_get(session& s, const config_arguments& arguments) {
                       {"content", answer->body}}
               << '\n';
   } else {
-    std::cout << answer->body;
+    print_value(answer->body);
   }
   return {};
 }
@@ -75,7 +76,7 @@ raft::expected<std::string, failure> content_of(const std::string& file) {
 /// "app.yaml" is yaml: who publishes it for the first time need not say so.
 std::string type_of(const std::string& name) {
   const auto dot = name.rfind('.');
-  auto ending = dot == std::string::npos ? std::string() : name.substr(dot + 1);
+  auto ending = dot == std::string::npos ? std::string() : CLI::ignore_case(name.substr(dot + 1));
   if (ending == "yml") return "yaml";
   for (const auto* known : {"properties", "xml", "json", "html", "yaml", "toml"}) {
     if (ending == known) return ending;
@@ -160,7 +161,7 @@ outcome show_change(session& s, const config_arguments& arguments) {
   if (s.output == output_format::json) {
     std::cout << found << '\n';
   } else {
-    std::cout << found.at("content").get<std::string>();
+    print_value(found.at("content").get<std::string>());
   }
   return {};
 }
@@ -208,7 +209,8 @@ void add_config_put(CLI::App& config, command& selected) {
   add_key(*put, *given);
   put->add_option("file", given->file, "the file; - reads stdin (default -)");
   put->add_option("--type", given->type, "default: by the ending of its name, else as it was")
-      ->check(CLI::IsMember({"text", "properties", "xml", "json", "html", "yaml", "toml"}));
+      ->transform(CLI::IsMember({"text", "properties", "xml", "json", "html", "yaml", "toml"},
+                                CLI::ignore_case));
   put->add_option("--if-match", given->if_match, "only over the text that has this MD5")
       ->check(check_digest);
 }

@@ -7,6 +7,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "apps/ctl/terminal.hpp"
 #include "apps/ctl/text.hpp"
 #include "codec/bounded_json.hpp"
 
@@ -73,7 +74,7 @@ outcome get_key(session& s, const read_arguments& arguments) {
                       {"value", base64_encode(answer->body)}}
               << '\n';
   } else {
-    std::cout << answer->body;
+    print_value(answer->body);
   }
   return {};
 }
