@@ -87,6 +87,7 @@ class account_api : public std::enable_shared_from_this<account_api> {
   void add_user(const exchange_ptr& call, const naming_parameters& p);
   void change_password(const exchange_ptr& call, const naming_parameters& p);
   void change_own_password(const exchange_ptr& call, const naming_parameters& p);
+  void import_user(const exchange_ptr& call, const naming_parameters& p);
   void remove_user(const exchange_ptr& call, const naming_parameters& p);
   void list_users(const exchange_ptr& call, const naming_parameters& p);
   void search_users(const exchange_ptr& call, const naming_parameters& p);
@@ -136,6 +137,8 @@ void account_api::add_to(router& routes) {
              handled_by(&account_api::change_password, {"username", "newPassword"}));
   routes.add("PUT", base + "/users/password",
              handled_by(&account_api::change_own_password, {"oldPassword", "newPassword"}));
+  routes.add("POST", "/admin/v1/import/user",
+             handled_by(&account_api::import_user, {"username", "hash"}));
   routes.add("DELETE", base + "/users", handled_by(&account_api::remove_user, {"username"}));
   routes.add("GET", base + "/users", handled_by(&account_api::list_users));
   routes.add("GET", base + "/users/search", handled_by(&account_api::search_users));
@@ -249,6 +252,21 @@ void account_api::change_own_password(const exchange_ptr& call, const naming_par
                                         : plain_text(why.status, why.text));
       },
       call->request().remote);
+}
+
+/// A user of another server, whose password nobody here knows.
+void account_api::import_user(const exchange_ptr& call, const naming_parameters& p) {
+  const auto user = p.text("username");
+  const auto hash = p.text("hash");
+  if (auto bad = check_name("username", user, auth::user_bytes_max)) return call->respond(*bad);
+  // Each step of the cost doubles the time for which a sign-in holds a thread: 14 is a second.
+  if (!auth::is_bcrypt(hash) || !parse_number(hash.substr(4, 2), 4, 14)) {
+    return call->respond(caused_by(400, "hash: must be one of bcrypt, with a cost from 4 to 14"));
+  }
+  const auto verb = p.find("role") == auth::admin_role ? auth::verb_user_admin
+                    : accounts_->find(user)            ? auth::verb_user_update
+                                                       : auth::verb_user_add;
+  propose(call, auth::user_command{verb, user, hash}, rest_result_ok("import user ok!"));
 }
 
 void account_api::remove_user(const exchange_ptr& call, const naming_parameters& p) {

@@ -220,6 +220,9 @@ void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
   for (const auto* method : {"GET", "POST"}) {
     add(method, "/nacos/v1/cs/capacity", config_dialect::v1, capacity);
   }
+  for (const auto* method : {"POST", "DELETE"}) {
+    add(method, "/admin/v1/import/config", config_dialect::v1, replay_config_change);
+  }
   // Its parameters and its answer are those of v1.
   add("GET", v2 + "/searchDetail", config_dialect::v1, search);
   add("POST", v2, config_dialect::v2, publish);

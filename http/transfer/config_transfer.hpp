@@ -18,5 +18,9 @@ constexpr zip_limits archive_limits{65'535, processors::config::content_bytes_ma
 void export_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p);
 void import_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p);
 void clone_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p);
+/// A publication, or with DELETE a removal, that the history shows with `time`, `src_user`,
+/// `src_ip`.
+void replay_config_change(config_centre& centre, const exchange_ptr& call,
+                          const config_parameters& p);
 
 }  // namespace troupe::http
