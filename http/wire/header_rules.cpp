@@ -45,6 +45,10 @@ std::optional<response> refuse_header(const request& r, unsigned version) {
   if (!is_host_right(r, version)) {
     return invalid_argument("Host: a request has one, with the host that is asked");
   }
+  // RFC 7231 §4.3.4: a part must not be stored as the whole.
+  if (r.method == "PUT" && r.header("Content-Range")) {
+    return invalid_argument("Content-Range: a value is put as a whole");
+  }
   const auto expected = r.header("Expect");
   if (version == 11 && expected && !equal_ignoring_case(trimmed(*expected), "100-continue")) {
     return answer_of(417, "invalid_argument", "Expect: only 100-continue is known");

@@ -125,7 +125,8 @@ TEST_CASE(
   for (const std::string header :
        {"Host: h\r\nTransfer-Encoding: gzip\r\n", "Host: h\r\nTransfer-Encoding: gzip, chunked\r\n",
         "", "Host: h\r\nHost: h\r\n", "Host: h, i\r\n", "Host: h/i\r\n",
-        "Host: h\r\nX-Long: a\r\n b\r\n", "Host: h\r\nContent-Length:\r\n\t1\r\n"}) {
+        "Host: h\r\nX-Long: a\r\n b\r\n", "Host: h\r\nContent-Length:\r\n\t1\r\n",
+        "Host: h\r\nContent-Range: bytes 0-0/2\r\n"}) {
     INFO(header);
     auto c = s.connect();
     c.write(put + header + next);
