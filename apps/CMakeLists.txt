@@ -28,8 +28,9 @@ troupe_app_part(trouped_options
 file(GLOB_RECURSE troupectl_sources CONFIGURE_DEPENDS ctl/*.cpp)
 troupe_app_part(troupectl_commands
   SOURCES ${troupectl_sources} "${PROJECT_SOURCE_DIR}/actors/links/name_lookup.cpp"
+          "${PROJECT_SOURCE_DIR}/http/wire/client_call.cpp"
   DEPENDS trouped_options troupe_typed_text troupe::codec CLI11::CLI11 nlohmann_json::nlohmann_json
-          Boost::headers Threads::Threads)
+          Boost::headers Threads::Threads troupe_tls)
 
 add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

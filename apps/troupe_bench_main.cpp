@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <iostream>
 
+#include "actors/tls/context.hpp"
 #include "bench/group_load.hpp"
 #include "bench/http_load.hpp"
 #include "bench/key_fill.hpp"
@@ -26,6 +27,7 @@ struct arguments {
   double warmup = 1;
   bool overload = false;
   std::string consistency = "linearizable";
+  std::string tls_authority;
   load_options load;
 };
 
@@ -49,6 +51,8 @@ void describe(CLI::App& app, arguments& given) {
                  "through the client library; inprocess: the same without a client")
       ->check(CLI::IsMember({"native", "http", "local", "inprocess"}));
   app.add_option("--endpoints", given.load.endpoints, "host:port,… of the nodes")->delimiter(',');
+  app.add_option("--tls-authority", given.tls_authority,
+                 "native: connect with TLS, trusting the authorities in this file");
   app.add_option("--group", given.load.group, "group (default kv)");
   app.add_option("--groups", given.load.groups,
                  "load NAME-0 to NAME-(N-1) in turn, NAME being that of --group (default 1: NAME)")
@@ -90,9 +94,14 @@ outcome load_targets(const load_options& options, const std::vector<troupe::grou
   return load_groups(options, targets);
 }
 
-outcome load_native(const load_options& options) {
-  auto connected = troupe::client::connect(
-      {options.endpoints, {}, options.threads});
+outcome load_native(const load_options& options, const std::string& tls_authority = {}) {
+  troupe::client_options of_client{options.endpoints, {}, options.threads};
+  if (!tls_authority.empty()) {
+    const auto tls = troupe::actors::tls_context::load({tls_authority});
+    if (!tls) return troupe::raft::unexpected("--tls-authority: " + tls.error().message);
+    of_client.tls = *tls;
+  }
+  auto connected = troupe::client::connect(std::move(of_client));
   if (!connected) return troupe::raft::unexpected(connected.error().message);
   std::vector<troupe::group> targets;
   for (const auto& name : group_names(options)) targets.push_back((*connected)->group(name));
@@ -111,7 +120,7 @@ outcome load_own_nodes(const arguments& given) {
 }
 
 outcome load(const arguments& given) {
-  if (given.target == "native") return load_native(given.load);
+  if (given.target == "native") return load_native(given.load, given.tls_authority);
   if (given.target == "http") return troupe::bench::load_http(given.load);
   return load_own_nodes(given);
 }
@@ -163,6 +172,10 @@ int main(int argc, char** argv) {
   given.load.local_reads = given.consistency == "local";
   if (given.overload && given.load.rate > 0) {
     std::cerr << "troupe-bench: --overload finds its own --rate\n";
+    return 2;
+  }
+  if (!given.tls_authority.empty() && given.target != "native") {
+    std::cerr << "troupe-bench: --tls-authority is for --target native\n";
     return 2;
   }
   if (const auto wrong = complaint(given.target, given.load); !wrong.empty()) {

@@ -1,8 +1,10 @@
 // troupectl: shows and changes a cluster from the command line, over its HTTP interface.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cmath>
 #include <iostream>
 
+#include "actors/tls/context.hpp"
 #include "apps/ctl/command_tree.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/endpoints.hpp"
@@ -18,6 +20,7 @@ struct arguments {
   std::string output = "table";
   double timeout_s = 10;
   std::string token;
+  std::string tls_authority;
 };
 
 std::string check_endpoints(const std::string& text) {
@@ -30,7 +33,7 @@ void describe(CLI::App& app, arguments& given) {
   app.description("Shows and changes a Troupe cluster.");
   app.set_version_flag("--version", std::string("troupectl ") + TROUPE_VERSION);
   app.add_option("--endpoints", given.endpoints,
-                 "HTTP addresses of nodes, host:port,host:port; tried in turn\n"
+                 "HTTP addresses of nodes, host:port,https://host:port; tried in turn\n"
                  "(default 127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103)")
       ->envname("TROUPE_ENDPOINTS")
       ->check(check_endpoints);
@@ -41,6 +44,10 @@ void describe(CLI::App& app, arguments& given) {
   app.add_option("--token", given.token,
                  "access token, where nodes run with --auth: see \"troupectl login\"")
       ->envname("TROUPE_TOKEN");
+  app.add_option("--tls-authority", given.tls_authority,
+                 "file of the authorities to trust instead of the system's; with it, endpoints\n"
+                 "without a scheme are https://")
+      ->envname("TROUPE_TLS_AUTHORITY");
   app.require_subcommand(1);
   app.fallthrough();
   app.footer(
@@ -49,10 +56,18 @@ void describe(CLI::App& app, arguments& given) {
       "sent, and may or may not have happened.");
 }
 
-session open_session(const arguments& given) {
+troupe::raft::expected<session, std::string> open_session(const arguments& given) {
+  auto endpoints = read_endpoints(given.endpoints, !given.tls_authority.empty()).value();
+  troupe::actors::tls_ptr tls;
+  if (std::any_of(endpoints.begin(), endpoints.end(),
+                  [](const auto& e) { return e.starts_with(tls_scheme); })) {
+    const auto loaded = troupe::actors::tls_context::load({given.tls_authority});
+    if (!loaded) return troupe::raft::unexpected("--tls-authority: " + loaded.error().message);
+    tls = *loaded;
+  }
   const auto timeout = std::chrono::milliseconds(std::lround(given.timeout_s * 1'000));
-  return {cluster_client(read_endpoints(given.endpoints).value(), timeout, given.token),
-          given.output == "json" ? output_format::json : output_format::table};
+  return session{cluster_client(std::move(endpoints), timeout, given.token, tls),
+                 given.output == "json" ? output_format::json : output_format::table};
 }
 
 void add_commands(CLI::App& app, command& selected) {
@@ -67,6 +82,7 @@ void add_commands(CLI::App& app, command& selected) {
   add_namespace_commands(app, selected);
   add_watch_commands(app, selected);
   add_login_command(app, selected);
+  add_certificates_command(app, selected);
   add_backup_command(app, selected);
   add_restore_command(app, selected);
   add_user_commands(app, selected);
@@ -104,7 +120,8 @@ int parse_and_run(int argc, char** argv) {
     if (!is_question && !unknown.empty()) return complain(unknown, exit_usage);
     return app.exit(stopped) == 0 ? 0 : exit_usage;
   }
-  return run(selected, open_session(given));
+  auto opened = open_session(given);
+  return opened ? run(selected, std::move(*opened)) : complain(opened.error(), exit_usage);
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "apps/trouped_options.hpp"
 #include "apps/trouped_shared_instances.hpp"
 #include "apps/trouped_signals.hpp"
+#include "apps/trouped_tls.hpp"
 #include "codec/address.hpp"
 #include "groups/node.hpp"
 #include "groups/node_internals.hpp"
@@ -106,13 +107,14 @@ http::history_retention retention_from(const apps::trouped_options& o,
 }
 
 http::member_report_options reports_from(const apps::trouped_options& o,
-                                         std::shared_ptr<const http::connected_clients> clients) {
+                                         const http::cluster_services& cluster) {
   http::member_report_options r;
   r.node = o.node_id;
   r.http_address = o.http_advertise;
   if (o.auth) r.identity = {o.auth_identity_key, o.auth_identity_value};
   r.now_ms = system_now_ms;
-  r.connections = [clients = std::move(clients)] { return clients->count(); };
+  r.tls = cluster.tls;
+  r.connections = [clients = cluster.clients] { return clients->count(); };
   return r;
 }
 
@@ -162,8 +164,14 @@ void finish(node& running, http::server& web, apps::grpc_interface& grpc) {
 
 int serve(const apps::trouped_options& options, const apps::trouped_access& access,
           const apps::signals& signals) {
+  const auto tls = apps::start_tls(options.tls);
+  if (!tls) {
+    std::fprintf(stderr, "trouped: %s\n", tls.error().c_str());
+    return apps::exit_environment;
+  }
   const auto client_memory = client_memory_from(options);
   auto of_node = node_options_from(options);
+  of_node.tls = tls->context;
   of_node.client_memory = client_memory;
   if (options.auth_clients) of_node.check_client = http::administrators_only(access.services.who);
   auto opened = node::open(std::move(of_node));
@@ -183,7 +191,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
       naming,
       access.services,
       configs,
-      {servers, options.http_advertise, system_now_ms, {}},
+      {servers, options.http_advertise, system_now_ms, {}, tls->context},
       [running](const std::string& group) { return running->takes_part_in(group); },
       [running] { return running->inside().refusals->current(); }};
   apps::grpc_interface grpc(running, parts, client_memory, options);
@@ -191,6 +199,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   add_processors(*running, naming, configuration_of_node(access, configs, servers));
 
   auto of_http = http_options_from(options);
+  of_http.tls = tls->context;
   of_http.client_memory = client_memory;
   http::server web(running->io(), std::move(of_http), running, parts);
   auto started = web.start();
@@ -206,7 +215,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   const auto trimmer =
       http::config_history_trimmer::start(running->io(), running, retention_from(options, servers));
   const auto reports = http::member_reports::open(running->io(), running, servers,
-                                                  reports_from(options, parts.cluster.clients));
+                                                  reports_from(options, parts.cluster));
   actors::log_info("node {} of cluster {}: peers and clients at {}, HTTP at {}, {}, data in {}",
                    to_string(options.node_id), options.cluster, options.listen, options.http,
                    grpc.where(), options.data_dir);

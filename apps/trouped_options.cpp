@@ -69,14 +69,40 @@ std::string above(const std::string& http) {
   return port > UINT16_MAX ? std::string() : codec::join_address(at->host, std::to_string(port));
 }
 
+/// What is missing before strangers may reach a port; empty: nothing.
+std::string missing_protection(const trouped_options& options, std::string_view door) {
+  if (options.tls.certificate.empty()) return "TLS";
+  if (options.tls.mode != actors::tls_mode::all) return "--tls-mode all";
+  if (!options.auth) return "--auth";
+  return door == "listen" && !options.auth_clients ? "--auth-clients" : "";
+}
+
+std::optional<early_exit> check_tls(const actors::tls_settings& tls, const givens& found) {
+  const auto first = found.lower_bound("tls-");
+  if (first == found.end() || !first->first.starts_with("tls-")) return std::nullopt;
+  const std::pair<std::string, const std::string&> files[] = {
+      {"--tls-certificate", tls.certificate},
+      {"--tls-key", tls.key},
+      {"--tls-authority", tls.authority}};
+  for (const auto& [flag, path] : files) {
+    if (!path.empty()) continue;
+    return bad_setting(flag + " is not set, and " + first->second.where +
+                       " needs it; \"troupectl certificates\" makes the files");
+  }
+  return std::nullopt;
+}
+
 std::optional<early_exit> check_exposure(const trouped_options& options, const givens& found) {
   const std::pair<const char*, const std::string&> doors[] = {
       {"listen", options.listen}, {"http", options.http}, {"grpc", options.grpc}};
   for (const auto& [name, address] : doors) {
     if (address.empty() || is_loopback(address) || options.insecure_listen) continue;
+    const auto missing = missing_protection(options, name);
+    if (missing.empty()) continue;
     return refuse(named(found, name, address),
-                  "without TLS a node listens on loopback only; use 127.0.0.1 or [::1], or add "
-                  "--insecure-listen where the network itself is trusted");
+                  "without " + missing +
+                      " a node listens on loopback only; use 127.0.0.1 or [::1], or add "
+                      "--insecure-listen where the network itself is trusted");
   }
   return std::nullopt;
 }
@@ -123,6 +149,8 @@ std::optional<early_exit> check_together(trouped_options& options, const givens&
                       std::to_string(options.election_timeout_ms));
   }
   if (auto failed = check_auth(options)) return failed;
+  if (auto failed = check_tls(options.tls, found)) return failed;
+  options.tls.host = codec::split_address(own->address)->host;
   return check_exposure(options, found);
 }
 

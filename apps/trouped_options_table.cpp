@@ -14,6 +14,7 @@ constexpr const char* leaders = "Leaders";
 constexpr const char* logs = "Raft log and snapshots";
 constexpr const char* services = "Services and configurations";
 constexpr const char* access = "Authentication";
+constexpr const char* encryption = "TLS";
 constexpr const char* process = "Process";
 
 /// Moves a parsed value into its field, a reason to the caller.
@@ -40,15 +41,23 @@ outcome address(const setting&, o& options, const std::string& text) {
   return store(parse_address(text), options.*Field);
 }
 
-template <auto Field>
-outcome words(const setting&, o& options, const std::string& text) {
+parsed<std::string> parse_words(const std::string& text) {
   if (text.empty()) return raft::unexpected<std::string>("must not be empty");
   // The system would open what stands before it.
   if (text.find('\0') != std::string::npos) {
     return raft::unexpected<std::string>("must not hold a NUL byte");
   }
-  options.*Field = text;
-  return {};
+  return text;
+}
+
+template <auto Field>
+outcome words(const setting&, o& options, const std::string& text) {
+  return store(parse_words(text), options.*Field);
+}
+
+template <auto Field>
+outcome tls_path(const setting&, o& options, const std::string& text) {
+  return store(parse_words(text), options.tls.*Field);
 }
 
 const setting settings[] = {
@@ -119,7 +128,7 @@ const setting settings[] = {
      number<&o::client_connections_max>,
      {.least = 1, .most = 1'000'000}},
     {addresses, "insecure-listen", "", "false",
-     "allow --listen, --http and --grpc beyond loopback, though there is no TLS",
+     "allow --listen, --http and --grpc beyond loopback without TLS or without authentication",
      toggle<&o::insecure_listen>},
 
     {leaders,
@@ -259,6 +268,34 @@ const setting settings[] = {
      "value of that header: a secret, the same on every node",
      words<&o::auth_identity_value>,
      {.otherwise = "none; --auth needs it", .is_secret = true}},
+
+    {encryption,
+     "tls-certificate",
+     "FILE",
+     "",
+     "certificate of this node, PEM; turns TLS on at all ports; reloaded when it changes",
+     tls_path<&actors::tls_settings::certificate>,
+     {.otherwise = "no TLS"}},
+    {encryption,
+     "tls-key",
+     "FILE",
+     "",
+     "private key of that certificate, PEM, without a passphrase",
+     tls_path<&actors::tls_settings::key>,
+     {.otherwise = "none; TLS needs it"}},
+    {encryption,
+     "tls-authority",
+     "FILE",
+     "",
+     "authorities that sign the certificates of nodes, PEM",
+     tls_path<&actors::tls_settings::authority>,
+     {.otherwise = "none; TLS needs it"}},
+    {encryption, "tls-mode", "MODE", "all",
+     "accept: ports take TLS and plain connections; dial: other nodes are dialed with TLS, too; "
+     "nodes: nodes need TLS; all: clients need it, too",
+     [](auto&, auto& options, auto& text) {
+       return store(parse_choice(text, {"accept", "dial", "nodes", "all"}), options.tls.mode);
+     }},
 
     {process,
      "threads",

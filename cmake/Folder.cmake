@@ -30,12 +30,13 @@ function(troupe_compile_together target)
   endforeach()
 endfunction()
 
-# troupe_folder(NAME [DEPENDS targets...] [PRECOMPILE headers...])
+# troupe_folder(NAME [DEPENDS targets...] [PRECOMPILE headers...] [WITHOUT sources...])
 # One static library for one folder of the design, from every .cpp in it. Where a header is
 # precompiled, sources stay units of their own: a change of one takes seconds.
 function(troupe_folder name)
-  cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE_DEPENDS;PRECOMPILE" ${ARGN})
+  cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE_DEPENDS;PRECOMPILE;WITHOUT" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
+  list(REMOVE_ITEM sources ${arg_WITHOUT})
   if(sources)
     set(scope PUBLIC)
     add_library(troupe_${name} STATIC ${sources})

@@ -148,6 +148,8 @@ class client::internals {
       refusals->set({});
       return true;
     };
+    l.tls = options_.tls;
+    l.tls_failed = [refusals = refusals_](const std::string& why) { refusals->set(why); };
     l.io = &io_;
     // A node that is cut off must not hold requests much longer than its groups do without it.
     l.ping_interval = std::chrono::milliseconds{250};
@@ -200,6 +202,14 @@ raft::expected<std::unique_ptr<client>, error> client::connect(client_options op
     if (groups::split_address(e)) continue;
     return raft::unexpected(
         error{error_code::invalid_argument, "endpoints: '" + e + "' is not host:port", {}});
+  }
+  codec::hello hello;
+  hello.cluster = options.cluster;
+  if (codec::encode(hello, {options.user, options.password}).size() >
+      actors::stranger_body_bytes_max) {
+    return raft::unexpected(error{error_code::invalid_argument,
+                                  "cluster, user and password do not fit into a hello of 4 KiB",
+                                  {}});
   }
   return std::unique_ptr<client>(new client(std::make_shared<internals>(std::move(options))));
 }

@@ -147,6 +147,9 @@ std::optional<start_failure> node::internals::check() {
     return start_failure{"election-priority", std::to_string(options.election_priority) +
                                                   " is not 1 (leads last) to 4 (leads first)"};
   }
+  if (options.tls && options.tls->settings().certificate.empty()) {
+    return start_failure{"tls-certificate", "is not set, and a node with TLS needs one"};
+  }
   if (options.quiesce_after.count() < 0) {
     return start_failure{"quiesce-after-ms", "must not be negative; 0 means never"};
   }
@@ -274,6 +277,14 @@ std::optional<start_failure> node::internals::listen() {
   l.identity.lineage = lineages->own();
   l.connections_max = options.clients_max + actors::listener_options::members_room_max;
   l.clients_max = options.clients_max;
+  l.tls = options.tls;
+  l.hosts_of = [nodes = nodes_, last_met_at = last_met_at_](raft::node_id n) {
+    std::vector<std::string> hosts;
+    if (!nodes->contains(n)) return hosts;
+    if (const auto at = split_address(nodes->address_of(n))) hosts.push_back(at->host);
+    if (last_met_at.contains(n)) hosts.push_back(last_met_at.at(n).host);
+    return hosts;
+  };
   l.check_client = options.check_client;
   l.client_memory = options.client_memory;
   if (!l.client_memory) {
@@ -354,6 +365,11 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.hello.level = options.level_max;
   l.hello.lineage = lineages->own();
   l.io = &io;
+  l.tls = actors::for_dialing(options.tls);
+  l.tls_failed = [refusals = refusals](const std::string& why) {
+    actors::log_warning("{}", why);
+    refusals->note(why);
+  };
   l.line = std::make_shared<actors::direct_line>();
   links->put_line(peer, l.line);
   // For all groups together, also for those that are silent: a node that cannot be reached is
@@ -383,9 +399,14 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
     if (met == groups::acquaintance::welcome) levels->connected(said.node, said.level);
     return met == groups::acquaintance::welcome;
   };
-  l.refused = [this, peer](const codec::hello_reply& said) {
+  l.refused = [this, peer, over_tls = 0U](const codec::hello_reply& said) mutable {
     if (said.code != error_code::overloaded) {
       refusals->note("node " + to_string(peer) + " refuses this node: " + said.message);
+    }
+    // It may hold our certificate against the host of a node that this one has replaced.
+    if (said.code == error_code::refused && actors::for_dialing(options.tls) &&
+        ++over_tls % refusals_before_help == 0) {
+      let_another_lead_for(peer);
     }
     refused_by(peer, said.code);
   };

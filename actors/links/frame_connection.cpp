@@ -4,7 +4,6 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/write.hpp>
 #include <utility>
 
 #include "actors/io_scheduler.hpp"
@@ -37,34 +36,37 @@ std::vector<boost::asio::const_buffer> buffers_of(const std::vector<std::string>
 }  // namespace
 
 frame_connection::frame_connection(tcp_socket socket, frame_limits limits)
-    : socket_(std::move(socket)),
-      silence_(socket_.get_executor()),
+    : stream_(std::move(socket)),
+      silence_(stream_.get_executor()),
       limits_(limits),
-      remote_(describe(socket_)),
-      heard_(std::chrono::steady_clock::now()) {
-  boost::system::error_code ignored;
-  socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
-  socket_.non_blocking(true, ignored);
-}
+      remote_(describe(stream_.socket())),
+      heard_(std::chrono::steady_clock::now()) {}
 
 void frame_connection::start(events on) {
-  boost::asio::dispatch(socket_.get_executor(),
-                        [self = shared_from_this(), on = std::move(on)]() mutable {
-                          self->on_ = std::move(on);
-                          self->watch_silence();
-                          self->read_more();
-                        });
+  start(std::move(on), [](byte_stream&, const byte_stream::ready& done) { done({}); });
+}
+
+void frame_connection::start(events on,
+                             std::function<void(byte_stream&, byte_stream::ready)> open) {
+  boost::asio::dispatch(stream_.get_executor(), [self = shared_from_this(), on = std::move(on),
+                                                 open = std::move(open)]() mutable {
+    self->on_ = std::move(on);
+    self->watch_silence();
+    open(self->stream_, [self](boost::system::error_code failed) {
+      failed ? self->finish(failed.message()) : self->read_more();
+    });
+  });
 }
 
 void frame_connection::send(std::string frames) {
-  boost::asio::post(socket_.get_executor(),
+  boost::asio::post(stream_.get_executor(),
                     [self = shared_from_this(), frames = std::move(frames)]() mutable {
                       self->guarded([&] { self->queue(std::move(frames)); });
                     });
 }
 
 void frame_connection::send_at_once(std::string frames) {
-  boost::asio::dispatch(socket_.get_executor(),
+  boost::asio::dispatch(stream_.get_executor(),
                         [self = shared_from_this(), frames = std::move(frames)]() mutable {
                           self->guarded([&] { self->queue(std::move(frames)); });
                         });
@@ -72,8 +74,8 @@ void frame_connection::send_at_once(std::string frames) {
 
 void frame_connection::send_soon() {
   // Not to the strand at once: it would be busy until then, and send_at_once() have to wait.
-  boost::asio::post(socket_.get_executor().get_inner_executor(), [self = shared_from_this()] {
-    boost::asio::dispatch(self->socket_.get_executor(), [self] {
+  boost::asio::post(stream_.get_executor().get_inner_executor(), [self = shared_from_this()] {
+    boost::asio::dispatch(self->stream_.get_executor(), [self] {
       // Where it is writing it is told once that is done.
       if (!self->is_writing()) self->guarded([&] { self->tell_drained(); });
     });
@@ -81,12 +83,12 @@ void frame_connection::send_soon() {
 }
 
 void frame_connection::close(std::string why) {
-  boost::asio::post(socket_.get_executor(),
+  boost::asio::post(stream_.get_executor(),
                     [self = shared_from_this(), why = std::move(why)] { self->finish(why); });
 }
 
 void frame_connection::post(std::function<void()> work) {
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this(), work = std::move(work)] {
+  boost::asio::post(stream_.get_executor(), [self = shared_from_this(), work = std::move(work)] {
     if (!self->closed_) self->guarded(work);
   });
 }
@@ -100,7 +102,7 @@ void frame_connection::read_more() {
   if (closed_) return;
   if (!has_memory()) return read_later();
   if (chunk_.empty()) chunk_.resize(small_chunk_bytes);
-  socket_.async_read_some(
+  stream_.async_read_some(
       boost::asio::buffer(chunk_),
       [self = shared_from_this()](boost::system::error_code failed, std::size_t n) {
         if (self->closed_) return;
@@ -133,12 +135,12 @@ memory_claim frame_connection::take_memory() {
 }
 
 void frame_connection::read_later() {
-  auto pause = std::make_shared<decltype(silence_)>(socket_.get_executor(), memory_pause);
+  auto pause = std::make_shared<decltype(silence_)>(stream_.get_executor(), memory_pause);
   pause->async_wait([self = shared_from_this(), pause](auto) { self->read_more(); });
 }
 
 void frame_connection::adapt_chunk(std::size_t read) {
-  if (read >= small_chunk_bytes) {
+  if (read >= small_chunk_bytes && limits_.body_bytes_max > small_chunk_bytes) {
     filled_ = heard_;
     if (chunk_.size() < large_chunk_bytes) chunk_.resize(large_chunk_bytes);
   } else if (chunk_.size() > small_chunk_bytes && heard_ - filled_ > keeps_room) {
@@ -182,7 +184,7 @@ void frame_connection::write_queued() {
   const auto bytes = std::exchange(queued_bytes_, 0);
   // Most often the kernel takes all of it: then there is nothing to wait for.
   boost::system::error_code failed;
-  const auto taken = socket_.write_some(buffers_of(writing_), failed);
+  const auto taken = stream_.write_some(buffers_of(writing_), failed);
   lock.unlock();
   if (!failed && taken == bytes) return wrote();
   // An error comes again, and is heard of where nobody is in the middle of sending.
@@ -195,29 +197,25 @@ bool frame_connection::is_writing() {
 }
 
 void frame_connection::write_rest(std::size_t taken) {
-  auto buffers = buffers_of(writing_);
-  for (auto& b : buffers) {
-    const auto skipped = std::min(taken, b.size());
-    b += skipped;
-    taken -= skipped;
-  }
-  boost::asio::async_write(
-      socket_, buffers, [self = shared_from_this()](boost::system::error_code broken, std::size_t) {
-        if (self->closed_) return;
-        if (broken) return self->finish(broken.message());
-        self->guarded([&] { self->wrote(); });
-      });
+  stream_.async_write(bytes_after(buffers_of(writing_), taken),
+                      [self = shared_from_this()](boost::system::error_code broken, std::size_t) {
+                        if (self->closed_) return;
+                        if (broken) return self->finish(broken.message());
+                        self->guarded([&] { self->wrote(); });
+                      });
 }
 
 bool frame_connection::try_send(std::string_view frames) {
   const std::unique_lock lock(write_guard_, std::try_to_lock);
   if (!lock || closed_ || !writing_.empty() || !queued_.empty()) return false;
   boost::system::error_code failed;
-  const auto taken = socket_.write_some(boost::asio::buffer(frames), failed);
-  if (failed) return false;  // whoever waits for the socket hears of it, too
+  const auto taken = stream_.write_some(boost::asio::buffer(frames), failed);
+  // TLS has made a record of them by now, which cannot be taken back.
+  const bool is_begun = stream_.tls() != nullptr && failed == boost::asio::error::would_block;
+  if (failed && !is_begun) return false;  // whoever waits for the socket hears of it, too
   if (taken == frames.size()) return true;
   writing_.emplace_back(frames.substr(taken));
-  boost::asio::post(socket_.get_executor(), [self = shared_from_this()] {
+  boost::asio::post(stream_.get_executor(), [self = shared_from_this()] {
     if (!self->closed_) self->write_rest(0);
   });
   return true;
@@ -270,9 +268,8 @@ void frame_connection::finish(const std::string& why) {
   {
     const std::lock_guard lock(write_guard_);
     closed_ = true;
-    boost::system::error_code ignored;
-    socket_.shutdown(tcp_socket::shutdown_both, ignored);
-    socket_.close(ignored);
+    stream_.end_writing();
+    stream_.close();
   }
   // The events may own us: let them go only after the last of them ran.
   const auto on = std::move(on_);

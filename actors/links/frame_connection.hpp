@@ -27,14 +27,14 @@
 
 #include "actors/contained.hpp"
 #include "actors/links/memory_budget.hpp"
+#include "actors/tls/byte_stream.hpp"
 #include "codec/frame_reader.hpp"
 #include "raft/bytes.hpp"
 
 namespace troupe::actors {
 
-using tcp_socket =
-    boost::asio::basic_stream_socket<boost::asio::ip::tcp,
-                                     boost::asio::strand<boost::asio::io_context::executor_type>>;
+/// With its header, 4 KiB: all that a node decodes before it knows who has connected.
+constexpr std::uint32_t stranger_body_bytes_max = 4096 - codec::frame_header_bytes;
 
 struct frame_limits {
   std::uint32_t body_bytes_max = 4096;          ///< raised after the hello
@@ -57,6 +57,9 @@ class frame_connection : public std::enable_shared_from_this<frame_connection> {
 
   /// The events keep whatever they capture alive until `closed` was called.
   void start(events on);
+  /// The same, after `open` has called byte_stream::accept() or connect(), within the limits of
+  /// time. Nothing may be sent until that is done.
+  void start(events on, std::function<void(byte_stream&, byte_stream::ready)> open);
   /// Queues complete frames (codec::encode_frame). The caller bounds what it queues by `drained`; a
   /// connection that takes nothing is closed when too much waits.
   void send(std::string frames);
@@ -64,7 +67,7 @@ class frame_connection : public std::enable_shared_from_this<frame_connection> {
   /// other is at work on this connection. `drained` may then have been called, too.
   void send_at_once(std::string frames);
   /// From any thread, with the kernel when this returns. False: frames that were given before wait,
-  /// or the connection is closed; then nothing is sent.
+  /// or the connection is closed; then nothing is sent. What the kernel has no room for follows.
   bool try_send(std::string_view frames);
   /// Has `drained` called soon, on the strand: what is queued until then leaves in one write.
   void send_soon();
@@ -77,6 +80,8 @@ class frame_connection : public std::enable_shared_from_this<frame_connection> {
   /// for a small one, which the caller can refuse in words.
   [[nodiscard]] memory_claim take_memory();
   [[nodiscard]] std::string remote() const { return remote_; }
+  /// Only from within an event.
+  [[nodiscard]] const byte_stream& stream() const { return stream_; }
 
  private:
   /// What fails here ends this connection alone.
@@ -102,7 +107,7 @@ class frame_connection : public std::enable_shared_from_this<frame_connection> {
   void watch_silence();
   void finish(const std::string& why);
 
-  tcp_socket socket_;
+  byte_stream stream_;
   boost::asio::basic_waitable_timer<std::chrono::steady_clock,
                                     boost::asio::wait_traits<std::chrono::steady_clock>,
                                     tcp_socket::executor_type>

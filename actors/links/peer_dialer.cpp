@@ -122,7 +122,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
         std::move(socket),
         frame_limits{codec::hello_body_bytes_max, options_.connect_timeout * 2, std::nullopt});
     ++number_;
-    connection_->start({
+    frame_connection::events on{
         [self = shared_from_this()](codec::frame_kind kind, raft::bytes body) {
           self->on_frame(kind, std::move(body));
         },
@@ -130,10 +130,21 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
           if (self->up_ && self->events_.drained) self->events_.drained(number);
         },
         [self = shared_from_this()](const std::string& why) { self->on_closed(why); },
+    };
+    connection_->start(std::move(on), [self = shared_from_this(), to = connection_](
+                                          byte_stream& stream, byte_stream::ready done) {
+      stream.connect(self->options_.tls, self->options_.host,
+                     [self, to, done = std::move(done)](auto failed) {
+                       if (!failed) self->say_hello(*to);
+                       done(failed);
+                     });
     });
+  }
+
+  void say_hello(frame_connection& to) const {
     auto hello = options_.hello;
     hello.protocol = protocol_;
-    connection_->send(
+    to.send(
         codec::encode_frame(codec::frame_kind::hello, codec::encode(hello, options_.credentials)));
   }
 
@@ -171,6 +182,10 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   void on_closed(const std::string& why) {
     const bool was_up = std::exchange(up_, false);
     if (options_.line) options_.line->close(connection_);
+    if (!was_up && events_.tls_failed && connection_->stream().has_tls_failed()) {
+      events_.tls_failed("cannot connect to " + codec::join_address(options_.host, options_.port) +
+                         ": " + why);
+    }
     connection_.reset();
     timer_.cancel();
     if (stopped_) return;

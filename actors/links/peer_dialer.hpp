@@ -38,6 +38,7 @@ struct dialer_options {
   std::shared_ptr<direct_line> line;  ///< when given: open while the connection is up
   /// One name, asked for at each dialing: a node may have moved.
   name_lookup_options names{1, 1, 1, std::chrono::milliseconds{0}, {}};
+  tls_ptr tls{};  ///< the certificate of the other side has to name the host; null: no TLS
 };
 
 /// Calls come from I/O threads, one after the other. `connection` counts up with each connection.
@@ -54,6 +55,8 @@ struct dialer_events {
   std::function<void(codec::frame_kind, raft::bytes)> frame;
   /// Connecting failed or the other side refused us; called for each attempt.
   std::function<void(const std::string& why)> failed;
+  /// Before `failed`, where TLS is the reason; `why` names the address.
+  std::function<void(const std::string& why)> tls_failed{};
 };
 
 /// The socket side of a link; tests put one without sockets in the dialer's place.

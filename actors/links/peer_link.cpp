@@ -154,6 +154,7 @@ dialer_events events_for(self_pointer self) {
   };
   on.accept = self->state.options.accept;
   on.refused = self->state.options.refused;
+  on.tls_failed = self->state.options.tls_failed;
   on.silent = self->state.options.gone;
   on.drained = [tell](std::uint64_t n) { tell(link_drained{n}); };
   on.frame = [tell, to](codec::frame_kind kind, const raft::bytes& body) {
@@ -199,6 +200,7 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   dial.ping_interval = o.ping_interval;
   dial.suspect_after = o.suspect_after;
   dial.silence_max = o.silence_max;
+  dial.tls = o.tls;
   dial.line = o.line;
   state.socket = o.dial ? o.dial(std::move(dial), events_for(self))
                         : std::make_unique<peer_dialer>(*o.io, std::move(dial), events_for(self));

@@ -51,6 +51,8 @@ struct peer_link_options {
   std::chrono::milliseconds silence_max{4000};  ///< then the connection is closed
   std::size_t queued_bytes_max = 32U << 20U;
   std::size_t requests_max = 65536;
+  tls_ptr tls{};  ///< see peer_dialer
+  std::function<void(const std::string& why)> tls_failed{};
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

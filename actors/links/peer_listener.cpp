@@ -45,7 +45,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
           std::shared_ptr<peer_service> service, admission admit)
       : number(arrival),
         connection_(std::make_shared<frame_connection>(
-            std::move(socket), frame_limits{codec::hello_body_bytes_max, hello_timeout,
+            std::move(socket), frame_limits{stranger_body_bytes_max, hello_timeout,
                                             std::chrono::steady_clock::now() + hello_timeout})),
         options_(options),
         service_(std::move(service)),
@@ -54,16 +54,23 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   const std::uint64_t number;  ///< of all that were accepted
 
   void start(std::function<void()> gone) {
-    connection_->start({
+    frame_connection::events on{
         [self = shared_from_this()](codec::frame_kind kind, raft::bytes body) {
           self->on_frame(kind, std::move(body));
         },
         [self = shared_from_this()] { self->on_drained(); },
         [self = shared_from_this(), gone = std::move(gone)](const std::string& why) {
           log_debug("connection of {} closed: {}", self->connection_->remote(), why);
+          if (!self->greeted_ && self->connection_->stream().has_tls_failed()) {
+            self->log_refusal(why);
+          }
           gone();
         },
-    });
+    };
+    connection_->start(std::move(on),
+                       [tls = options_.tls](byte_stream& stream, byte_stream::ready done) {
+                         stream.accept(tls, tls_port::peers, std::move(done));
+                       });
   }
 
   void close(const std::string& why) { connection_->close(why); }
@@ -150,16 +157,17 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   void on_hello(codec::frame_kind kind, const raft::bytes& body) {
-    if (kind != codec::frame_kind::hello || is_checked_) return connection_->close("no hello");
+    if (std::exchange(has_spoken_, true)) return connection_->close("more than a hello");
+    if (kind != codec::frame_kind::hello) return connection_->close("no hello");
     const auto said = codec::decode_hello(body.view());
     if (!said) return connection_->close("bad hello: " + said.error().what);
     protocol_ = std::clamp(said->protocol, codec::protocol_oldest, codec::protocol_version);
+    if (const auto why = tls_objection_to(*said); !why.empty()) return turn_away(said->node, why);
     const auto mismatch = mismatch_of(*said);
     if (!mismatch.empty()) return greet(*said, {error_code::invalid_argument, mismatch, {}});
     if (!said->node.is_none() || !options_.check_client) return greet(*said, {});
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
-    is_checked_ = true;
     const auto address = connection_->remote();
     options_.check_client(
         *by, address.substr(0, address.rfind(':')),
@@ -174,15 +182,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     answer.protocol = protocol_;
     const auto objection =
         refused.code == error_code::ok ? admit_(said, shared_from_this()) : refused;
+    if (said.node.is_none() && objection.code != error_code::ok) answer = without_identity();
     answer.code = objection.code;
     answer.message = objection.message;
     connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
     if (answer.code != error_code::ok) {
       // Of clients that find no place there may be many, and they come again.
       if (answer.code != error_code::overloaded) {
-        // Without its port, which differs each time: so it is told once.
-        const auto from = codec::split_address(connection_->remote());
-        log_warning("refused {}: {}", from ? from->host : connection_->remote(), answer.message);
+        log_refusal(answer.message);
         if (!said.node.is_none()) service_->refused(said, answer.message);
       }
       return connection_->close(answer.message);
@@ -198,6 +205,58 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     connection_->set_limits({static_cast<std::uint32_t>(body_bytes_max),
                              std::chrono::milliseconds(options_.silence_max_ms), std::nullopt,
                              memory});
+  }
+
+  /// Whoever knows birth and lineage can pass for this node where plain nodes are still accepted.
+  [[nodiscard]] codec::hello_reply without_identity() const {
+    codec::hello_reply answer;
+    answer.cluster = options_.identity.cluster;
+    answer.node = options_.identity.node;
+    answer.protocol = protocol_;
+    return answer;
+  }
+
+  /// It may be anybody: none of its words reach the log or an operator.
+  void turn_away(raft::node_id claimed, const std::string& why) {
+    auto answer = without_identity();
+    answer.code = error_code::refused;
+    answer.message = why;
+    connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
+    log_refusal(why);
+    if (!hosts_of(claimed).empty()) {
+      codec::hello member;
+      member.node = claimed;
+      service_->refused(member, why);
+    }
+    connection_->close(why);
+  }
+
+  [[nodiscard]] std::vector<std::string> hosts_of(raft::node_id node) const {
+    return options_.hosts_of ? options_.hosts_of(node) : std::vector<std::string>();
+  }
+
+  void log_refusal(const std::string& why) const {
+    // Without its port, which differs each time: so it is told once.
+    const auto from = codec::split_address(connection_->remote());
+    log_warning("refused {}: {}", from ? from->host : connection_->remote(), why);
+  }
+
+  [[nodiscard]] std::string tls_objection_to(const codec::hello& said) const {
+    const auto* const tls = connection_->stream().tls();
+    if (said.node.is_none()) {
+      return tls == nullptr && is_at_least(options_.tls, tls_mode::all) ? "clients need TLS" : "";
+    }
+    if (tls == nullptr) return is_at_least(options_.tls, tls_mode::nodes) ? "nodes need TLS" : "";
+    if (!tls->peer_has_certificate()) return "nodes need a certificate";
+    // By the address in its hello alone, any certificate of the authority would do for any node.
+    const auto known = hosts_of(said.node);
+    const auto of_node = "the certificate of node " + to_string(said.node) + " does not name ";
+    if (!known.empty() && std::none_of(known.begin(), known.end(),
+                                       [tls](const auto& host) { return tls->peer_is(host); })) {
+      return of_node + known.front() + ", where that node is known";
+    }
+    const auto claimed = codec::split_address(said.address);
+    return claimed && tls->peer_is(claimed->host) ? "" : of_node + "the host in its hello";
   }
 
   [[nodiscard]] std::string mismatch_of(const codec::hello& said) const {
@@ -273,7 +332,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   const listener_options& options_;
   std::shared_ptr<peer_service> service_;
   admission admit_;
-  bool is_checked_ = false;  ///< it is being found out who the client is, or has been
+  bool has_spoken_ = false;  ///< nothing more is decoded until it is greeted
   bool greeted_ = false;
   std::uint32_t protocol_ = codec::protocol_version;  ///< of the other side
   raft::node_id peer_;

@@ -76,8 +76,8 @@ struct listener_options {
   /// address, has a copy of its data, and is refused.
   std::uint32_t member_silence_max_ms = 1'000;
   tls_ptr tls{};  ///< null: no TLS
-  /// host:port at which a member is known, or empty. Its certificate has to name that host.
-  std::function<std::string(raft::node_id)> address_of{};
+  /// Where a member is known; nowhere for any other node. Its certificate has to name one of them.
+  std::function<std::vector<std::string>(raft::node_id)> hosts_of{};
 };
 
 class peer_listener {

@@ -1,23 +1,19 @@
 #include "apps/ctl/cluster_client.hpp"
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/beast/core.hpp>
-#include <boost/beast/http.hpp>
+#include <boost/beast/core/string.hpp>
 #include <nlohmann/json.hpp>
 
-#include "actors/links/name_lookup.hpp"
-#include "codec/address.hpp"
+#include "apps/ctl/endpoints.hpp"
 #include "codec/bounded_json.hpp"
+#include "http/wire/client_call.hpp"
 
 namespace troupe::apps {
 namespace {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
-namespace http = boost::beast::http;
-using boost::system::error_code;
 using std::chrono::milliseconds;
 
 constexpr milliseconds connect_timeout{2'000};
@@ -32,115 +28,39 @@ bool is_write(const http_request& request) {
   return request.method != "GET";
 }
 
-/// One request on a connection of its own. Beast times out asynchronous operations only, so each is
-/// started, and the context runs until it is done.
-class exchange {
- public:
-  explicit exchange(milliseconds timeout) : timeout_(timeout) {}
-
-  /// Why there is no connection; empty when there is one.
-  std::string connect(const std::string& endpoint) {
-    const auto to = codec::split_address(endpoint);
-    if (!to) return "is not host:port";
-    const auto limit = std::min(timeout_, connect_timeout);
-    const auto found = locate(to->host, limit);
-    if (found.found.empty()) return found.why;
-    std::vector<asio::ip::tcp::endpoint> at;
-    const auto port = static_cast<std::uint16_t>(std::stoul(to->port));
-    for (const auto& address : found.found) at.emplace_back(address, port);
-    const auto failed = complete(limit, [&](auto done) {
-      stream_.async_connect(at, [done](error_code ec, const auto&) { done(ec); });
-    });
-    return failed ? failed.message() : "";
-  }
-
-  error_code write(const http::request<http::string_body>& message) {
-    return complete(timeout_, [&](auto done) {
-      http::async_write(stream_, message, [done](error_code ec, std::size_t) { done(ec); });
-    });
-  }
-
-  error_code read(http::response_parser<http::string_body>& parser) {
-    parser.body_limit(body_bytes_max);
-    return complete(timeout_, [&](auto done) {
-      http::async_read(stream_, buffer_, parser, [done](error_code ec, std::size_t) { done(ec); });
-    });
-  }
-
- private:
-  actors::host_addresses locate(const std::string& host, milliseconds limit) {
-    actors::host_addresses found;
-    names_.resolve(host, limit, [&](const auto& at) { found = at; });
-    context_.restart();
-    context_.run();
-    return found;
-  }
-
-  template <class Start>
-  error_code complete(milliseconds limit, Start start) {
-    error_code result;
-    stream_.expires_after(limit);
-    start([&result](error_code ec) { result = ec; });
-    context_.restart();
-    context_.run();
-    return result;
-  }
-
-  milliseconds timeout_;
-  asio::io_context context_;
-  actors::name_lookup names_{context_, {}};
-  beast::tcp_stream stream_{context_};
-  beast::flat_buffer buffer_;
-};
-
-http::request<http::string_body> message_of(const std::string& endpoint,
-                                            const http_request& request) {
-  http::request<http::string_body> message(http::string_to_verb(request.method), request.target,
-                                           11);
-  message.set(http::field::host, endpoint);
-  message.set(http::field::user_agent, "troupectl");
-  message.set(http::field::connection, "close");
-  for (const auto& [name, value] : request.headers) message.set(name, value);
-  message.body() = request.body;
-  message.prepare_payload();
-  return message;
-}
-
-std::string text_of(beast::string_view text) {
-  return {text.data(), text.size()};
-}
-
-std::string unquoted(beast::string_view text) {
-  if (text.size() >= 2 && text.front() == '"') text = text.substr(1, text.size() - 2);
-  return text_of(text);
-}
-
-raft::unexpected<failure> failed_at(const std::string& endpoint, int exit_code,
-                                    const std::string& reason) {
-  return raft::unexpected<failure>({exit_code, endpoint + ": " + reason, false});
+std::string unquoted(const std::string& text) {
+  return text.size() >= 2 && text.front() == '"' ? text.substr(1, text.size() - 2) : text;
 }
 
 raft::expected<http_answer, failure> attempt(const std::string& endpoint,
+                                             const actors::tls_ptr& tls,
                                              const http_request& request, milliseconds timeout) {
-  exchange one(timeout);
-  if (const auto failed = one.connect(endpoint); !failed.empty()) {
-    return failed_at(endpoint, exit_unreachable, failed);
+  const bool has_tls = endpoint.starts_with(tls_scheme);
+  if (has_tls && !tls) {
+    return raft::unexpected<failure>({exit_usage, endpoint + ": no authority is trusted"});
   }
-  // From the first byte on, a write may have happened.
-  const int after_sending = is_write(request) ? exit_outcome_unknown : exit_unreachable;
-  if (const auto failed = one.write(message_of(endpoint, request))) {
-    return failed_at(endpoint, after_sending, failed.message());
+  http::client_call call{.address = endpoint.substr(has_tls ? tls_scheme.size() : 0),
+                         .tls = has_tls ? tls : nullptr,
+                         .method = request.method,
+                         .target = request.target,
+                         .headers = request.headers,
+                         .body = request.body,
+                         .answer_bytes_max = body_bytes_max,
+                         .connect_timeout = std::min(timeout, connect_timeout),
+                         .transfer_timeout = timeout};
+  call.headers.emplace_back("User-Agent", "troupectl");
+  asio::io_context context;
+  actors::name_lookup names(context, {});
+  http::call_outcome came;
+  http::make_call(context, names, std::move(call), [&came](auto c) { came = std::move(c); });
+  context.run();
+  if (came.failure) {
+    // From the first byte on, a write may have happened.
+    const int code = came.was_sent && is_write(request) ? exit_outcome_unknown : exit_unreachable;
+    return raft::unexpected<failure>({code, endpoint + ": " + came.why});
   }
-  http::response_parser<http::string_body> parser;
-  if (const auto failed = one.read(parser)) {
-    return failed_at(endpoint, after_sending, failed.message());
-  }
-  const auto& message = parser.get();
-  http_answer answer{
-      message.result_int(), message.body(), unquoted(message[http::field::etag]), {}};
-  for (const auto& field : message) {
-    answer.headers.emplace_back(text_of(field.name_string()), text_of(field.value()));
-  }
+  http_answer answer{came.status, std::move(came.body), {}, std::move(came.headers)};
+  answer.etag = unquoted(header_of(answer, "ETag"));
   return answer;
 }
 
@@ -242,7 +162,7 @@ milliseconds cluster_client::patience(const http_request& request) const {
 
 raft::expected<http_answer, failure> cluster_client::ask(const std::string& endpoint,
                                                          const http_request& request) const {
-  return attempt(endpoint, with_token(request), patience(request));
+  return attempt(endpoint, tls_, with_token(request), patience(request));
 }
 
 http_request cluster_client::with_token(http_request request) const {
@@ -256,7 +176,8 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
   for (std::size_t tried = 0; tried < endpoints_.size(); ++tried) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - clock::now());
     const auto limit = std::clamp(left, milliseconds{1}, patience(request));
-    auto answer = attempt(endpoints_[current_], with_patience(with_token(request), limit), limit);
+    auto answer =
+        attempt(endpoints_[current_], tls_, with_patience(with_token(request), limit), limit);
     if (answer && succeeded(*answer)) return answer;
     auto failed = answer ? failure_of(request, *answer) : std::move(answer).error();
     if (failed.exit_code != exit_unreachable) return raft::unexpected<failure>(failed);
@@ -274,7 +195,7 @@ failure cluster_client::explained(failure failed) const {
   const bool is_unsure = failed.exit_code == exit_outcome_unknown;
   const auto asked = is_unsure ? std::vector{endpoints_[current_]} : endpoints_;
   for (const auto& endpoint : asked) {
-    const auto ready = attempt(endpoint, {"GET", "/health/ready", {}, {}}, readiness_timeout);
+    const auto ready = attempt(endpoint, tls_, {"GET", "/health/ready", {}, {}}, readiness_timeout);
     if (!ready) continue;
     const auto state = read_json<nlohmann::json>(ready->body).value;
     if (!state.is_object() || !state.contains("reasons")) continue;

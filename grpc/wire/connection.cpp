@@ -54,7 +54,7 @@ std::string printable(const std::string& type) {
 
 class connection final : public client_link, public std::enable_shared_from_this<connection> {
  public:
-  connection(byte_stream::socket socket, const asio::ip::tcp::endpoint& remote,
+  connection(actors::tcp_socket socket, const asio::ip::tcp::endpoint& remote,
              std::shared_ptr<connection_parts> parts)
       : parts_(std::move(parts)),
         remote_ip_(text_of(remote.address())),
@@ -64,14 +64,17 @@ class connection final : public client_link, public std::enable_shared_from_this
         outgoing_(options().outgoing_bytes_max, options().client_memory.get()),
         session_(options().calls, incoming_),
         stream_(std::move(socket)),
-        deadline_(stream_.on()) {}
+        deadline_(stream_.get_executor()) {}
   ~connection() override { parts_->open.remove(this); }
 
   void start() {
     parts_->open.add(shared_from_this());
     on_strand([this] {
       expect_bytes_within(options().first_bytes_timeout);
-      await_bytes();
+      stream_.accept(options().tls, actors::tls_port::grpc,
+                     [self = shared_from_this()](error_code failure) {
+                       if (!self->is_closed_) self->guarded([&] { self->accepted(failure); });
+                     });
     });
   }
 
@@ -106,7 +109,7 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   template <class Work>
   void on_strand(Work work) {
-    asio::post(stream_.on(), [self = shared_from_this(), work = std::move(work)] {
+    asio::post(stream_.get_executor(), [self = shared_from_this(), work = std::move(work)] {
       if (!self->is_closed_) self->guarded(work);
     });
   }
@@ -125,16 +128,32 @@ class connection final : public client_link, public std::enable_shared_from_this
     };
   }
 
+  void accepted(error_code failure) {
+    if (actors::is_tls_failure(failure)) return refuse(failure.message());
+    if (failure) return close("the client closed it");
+    if (stream_.tls() == nullptr && actors::is_at_least(options().tls, actors::tls_mode::all)) {
+      return refuse("clients need TLS");
+    }
+    is_accepted_ = true;
+    await_bytes();
+  }
+
+  void refuse(const std::string& why) {
+    actors::log_warning("refused {} at the gRPC port: {}", remote_ip_, why);
+    close(why);
+  }
+
   void await_bytes() { stream_.wait_to_read(then(&connection::read)); }
 
   void read() {
     static thread_local std::array<char, read_bytes> buffer;  // an idle connection needs none
-    const auto size = stream_.read(buffer.data(), buffer.size());
-    if (!size) return close("the client closed it");
+    error_code failure;
+    const auto size = stream_.read_some(asio::buffer(buffer), failure);
+    if (failure && failure != asio::error::would_block) return close("the client closed it");
     const auto now = clock::now();
-    if (*size > 0) {
+    if (size > 0) {
       heard();
-      if (!is_silent_) session_.receive({buffer.data(), *size}, now);
+      if (!is_silent_) session_.receive({buffer.data(), size}, now);
     }
     if (!keeps_time(now)) return close("what waits for the client, or from it, takes too long");
     settle();
@@ -206,7 +225,7 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   void put(outbox::item one) {
     if (!outbox_.put(std::move(one))) return;
-    asio::post(stream_.on(), [self = shared_from_this()] {
+    asio::post(stream_.get_executor(), [self = shared_from_this()] {
       if (self->is_closed_) return self->drop_outbox();
       self->guarded([&self] { self->settle(); });
     });
@@ -228,9 +247,10 @@ class connection final : public client_link, public std::enable_shared_from_this
         written_ = out_;
       }
       if (written_.empty()) return all_written();
-      const auto size = stream_.write(written_);
-      if (!size) return close("the client closed it");
-      written_.remove_prefix(*size);
+      error_code failure;
+      const auto size = stream_.write_some(asio::buffer(written_), failure);
+      if (failure && failure != asio::error::would_block) return close("the client closed it");
+      written_.remove_prefix(size);
       if (!written_.empty()) return await_room();
     }
     if (is_blocked_ || std::exchange(goes_on_, true)) return;
@@ -259,6 +279,7 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   /// The client has to take what is under way before the socket is closed: that would destroy it.
   void leave() {
+    if (!is_accepted_) return close("it was ended before the client had begun");
     if (std::exchange(is_leaving_, true)) return;
     session_.end_stream(call_status::unavailable);
     expect_bytes_within(options().leave_timeout);
@@ -287,11 +308,12 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   // On the strand.
   h2_session session_;
-  byte_stream stream_;
-  http::moving_deadline<byte_stream::executor> deadline_;
+  actors::byte_stream stream_;
+  http::moving_deadline<actors::byte_stream::executor> deadline_;
   std::string out_;
   std::string_view written_;  ///< what is left of `out_`
   clock::time_point calls_checked_;
+  bool is_accepted_ = false;  ///< with TLS or without: nothing is written before that is known
   bool has_spoken_ = false;
   bool is_pinged_ = false;
   bool is_blocked_ = false;  ///< until the socket takes more
@@ -370,7 +392,7 @@ void connection::warn_about_size(const message& m, std::size_t bytes) {
       id_, printable(m.type), bytes >> 20U, answer_bytes_usual >> 20U);
 }
 
-void serve_client(byte_stream::socket socket, const std::shared_ptr<connection_parts>& parts) {
+void serve_client(actors::tcp_socket socket, const std::shared_ptr<connection_parts>& parts) {
   error_code failure;
   const auto remote = socket.remote_endpoint(failure);
   if (failure) return;

@@ -8,8 +8,8 @@
 #include <memory>
 #include <utility>
 
+#include "actors/tls/byte_stream.hpp"
 #include "grpc/client_link.hpp"
-#include "grpc/wire/byte_stream.hpp"
 #include "grpc/wire/connection_table.hpp"
 #include "grpc/wire/seldom.hpp"
 #include "grpc/wire/server_options.hpp"
@@ -28,6 +28,6 @@ struct connection_parts {
 };
 
 /// Takes the client over until its connection is closed.
-void serve_client(byte_stream::socket socket, const std::shared_ptr<connection_parts>& parts);
+void serve_client(actors::tcp_socket socket, const std::shared_ptr<connection_parts>& parts);
 
 }  // namespace troupe::grpc

@@ -196,7 +196,8 @@ void loader_api::order(const connection_move& m, const std::string& own_address)
                      loader_path + ("/reloadCurrent?count=" + std::to_string(m.left)) +
                          "&redirectAddress=" + percent_encode(m.to),
                      {},
-                     {}};
+                     {},
+                     cluster_.tls};
   const auto& settings = who_->settings();
   if (settings.enabled) r.headers.emplace_back(settings.identity_key, settings.identity_value);
   // Whether it went shows in the next counts.

@@ -13,15 +13,13 @@
 #include <string>
 
 #include "actors/links/listening.hpp"
+#include "actors/tls/byte_stream.hpp"
 #include "codec/error.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {
 
-/// Names its executor, which saves each operation the allocations of one that could be any.
-using tcp_socket =
-    boost::asio::basic_stream_socket<boost::asio::ip::tcp,
-                                     boost::asio::strand<boost::asio::io_context::executor_type>>;
+using actors::tcp_socket;
 
 class open_port : public std::enable_shared_from_this<open_port> {
  public:

@@ -14,7 +14,7 @@ constexpr std::size_t first_step_bytes = 4U << 10U;
 
 /// "http://host/path" (RFC 7230 §5.3.2) is the same as "/path".
 std::string_view origin_form(std::string_view target) {
-  constexpr std::string_view scheme = "http://";
+  const std::string_view scheme = target.starts_with("https") ? "https://" : "http://";
   if (target.substr(0, scheme.size()) != scheme) return target;
   const auto slash = target.find('/', scheme.size());
   return slash == std::string_view::npos ? "/" : target.substr(slash);

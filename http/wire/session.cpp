@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/post.hpp>
-#include <boost/asio/write.hpp>
-#include <boost/beast/core/buffers_suffix.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/error.hpp>
@@ -13,6 +11,7 @@
 #include "actors/contained.hpp"
 #include "actors/held_thread.hpp"
 #include "actors/links/memory_budget.hpp"
+#include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "http/wire/date_forms.hpp"
 #include "http/wire/error_answer.hpp"
@@ -76,19 +75,16 @@ response no_room() {
 class session final : public connection, public std::enable_shared_from_this<session> {
  public:
   session(tcp_socket socket, std::shared_ptr<serving> shared)
-      : socket_(std::move(socket)),
-        deadline_(socket_.get_executor()),
+      : stream_(std::move(socket)),
+        deadline_(stream_.get_executor()),
         shared_(std::move(shared)),
         out_memory_(shared_->options.client_memory.get()) {}
   ~session() override { shared_->removed(id_); }
 
   void start() {
     id_ = shared_->added(shared_from_this());
-    error_code ignored;
-    socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-    socket_.non_blocking(true, ignored);
-    remote_ = address_of(socket_);
-    on_strand([this] { await_request(); });
+    remote_ = address_of(stream_.socket());
+    on_strand([this] { shared_->options.tls ? accept_tls() : await_request(); });
   }
 
   void close() override {
@@ -99,9 +95,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
     shared_->owe(true);  // it is not known yet whether there is a request
     on_strand([this] {
       const bool is_idle = !closed_ && !owes_ && keep_alive_;
-      error_code failure;
       // A request may have come that nobody has read yet.
-      if (is_idle && socket_.available(failure) > 0) owe(true);
+      if (is_idle && stream_.has_more()) owe(true);
       if (is_idle && !owes_) finish();
       shared_->owe(false);
     });
@@ -117,7 +112,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
 
   template <class Work>
   void on_strand(Work work) {
-    asio::post(socket_.get_executor(),
+    asio::post(stream_.get_executor(),
                [self = shared_from_this(), work = std::move(work)]() mutable {
                  self->guarded([&work] { work(); });
                });
@@ -132,13 +127,32 @@ class session final : public connection, public std::enable_shared_from_this<ses
   /// Binds a continuation to the life of the session; does nothing once it is closed.
   template <class Step>
   auto then(Step step) {
-    return [self = shared_from_this(), step](error_code failure, std::size_t bytes) {
+    return [self = shared_from_this(), step](error_code failure, std::size_t bytes = 0) {
       if (!self->closed_) self->guarded([&] { (self.get()->*step)(failure, bytes); });
     };
   }
 
   void expires_after(std::chrono::milliseconds limit) {
     deadline_.expires_after(limit, [self = shared_from_this()] { self->finish(); });
+  }
+
+  void accept_tls() {
+    if (closed_) return;
+    expires_after(shared_->options.header_timeout);
+    stream_.accept(shared_->options.tls, actors::tls_port::http, then(&session::accepted));
+  }
+
+  void accepted(error_code failure, std::size_t) {
+    if (actors::is_tls_failure(failure)) log_refusal(failure.message());
+    if (failure) return finish();
+    const bool needs_tls = actors::is_at_least(shared_->options.tls, actors::tls_mode::all);
+    if (!needs_tls || stream_.tls() != nullptr) return await_request();
+    log_refusal("clients need TLS");
+    refuse(invalid_argument("clients need TLS: use https://"));
+  }
+
+  void log_refusal(const std::string& why) const {
+    actors::log_warning("refused {} at the HTTP port: {}", remote_, why);
   }
 
   // Idle → first bytes → header → body → handler → answer → idle.
@@ -152,7 +166,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   }
 
   void read(std::size_t bytes_max) {
-    socket_.async_read_some(buffer_.prepare(bytes_max), then(&session::received));
+    stream_.async_read_some(buffer_.prepare(bytes_max), then(&session::received));
   }
 
   void received(error_code failure, std::size_t bytes) {
@@ -198,7 +212,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (reader_->version() == 10 || !reader_->request().header("Expect")) return read_body();
     // The client waits for it before it sends the body.
     static constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
-    asio::async_write(socket_, asio::buffer(go_on), then(&session::told_to_go_on));
+    stream_.async_write({asio::buffer(go_on)}, then(&session::told_to_go_on));
   }
 
   void told_to_go_on(error_code failure, std::size_t) {
@@ -227,8 +241,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     owe(false);
     if (failure) return finish();
     if (keep_alive_) return await_request();
-    error_code ignored;
-    socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+    stream_.end_writing();
     buffer_.clear();
     expires_after(linger_time);
     drain({}, 0);
@@ -236,28 +249,26 @@ class session final : public connection, public std::enable_shared_from_this<ses
 
   void drain(error_code failure, std::size_t) {
     if (failure) return finish();
-    socket_.async_read_some(buffer_.prepare(drained_bytes), then(&session::drain));
+    stream_.async_read_some(buffer_.prepare(drained_bytes), then(&session::drain));
   }
 
   void finish() {
     closed_ = true;
     owe(false);
-    error_code ignored;
-    socket_.close(ignored);
+    stream_.close();
     deadline_.cancel();
     hung_up();
   }
 
-  /// Readable without a byte to read is the end of the connection.
   void watch(std::function<void()> gone) {
     gone_ = std::move(gone);
     if (closed_) return hung_up();
-    socket_.async_wait(asio::ip::tcp::socket::wait_read,
-                       [self = shared_from_this(), call = calls_](error_code) {
-                         error_code failure;
-                         const bool has_more = self->socket_.available(failure) > 0;
-                         if (self->calls_ == call && (failure || !has_more)) self->hung_up();
-                       });
+    stream_.wait_to_read([self = shared_from_this(), call = calls_](error_code) {
+      if (self->calls_ != call) return;
+      if (self->stream_.has_ended()) return self->hung_up();
+      // What came was for TLS alone.
+      if (!self->stream_.has_more()) self->watch(std::exchange(self->gone_, nullptr));
+    });
   }
 
   void hung_up() {
@@ -265,7 +276,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (gone) actors::contained(remote_, gone);
   }
 
-  tcp_socket socket_;
+  actors::byte_stream stream_;
   moving_deadline<tcp_socket::executor_type> deadline_;
   std::shared_ptr<serving> shared_;
   std::uint64_t id_ = 0;
@@ -302,7 +313,7 @@ class session::call final : public exchange,
   }
 
   void post(std::function<void()> work) override {
-    asio::post(session_->socket_.get_executor(),
+    asio::post(session_->stream_.get_executor(),
                [self = shared_from_this(), work = std::move(work)] {
                  const actors::held_thread watched([&self] { return self->name(); });
                  self->guard(work);
@@ -341,7 +352,7 @@ class session::call final : public exchange,
  private:
   void send(response answer) {
     auto* s = session_.get();
-    if (s->socket_.get_executor().running_in_this_thread()) return s->answer(std::move(answer));
+    if (s->stream_.get_executor().running_in_this_thread()) return s->answer(std::move(answer));
     s->on_strand([s, answer = std::move(answer)]() mutable { s->answer(std::move(answer)); });
   }
 
@@ -411,14 +422,13 @@ void session::answer(response a) {
   out_body_ = is_head_ || a.status == 304 ? std::string() : std::move(a.body);
   const std::array<asio::const_buffer, 2> out{asio::buffer(std::as_const(out_head_)),
                                               asio::buffer(std::as_const(out_body_))};
-  beast::buffers_suffix left(out);
   error_code failure;
-  left.consume(socket_.write_some(out, failure));
+  const auto taken = stream_.write_some(out, failure);
   if (failure && failure != asio::error::would_block) return finish();
-  if (asio::buffer_size(left) == 0) return answered({}, 0);
+  if (taken == asio::buffer_size(out)) return answered({}, 0);
   out_memory_.hold(out_body_.size());
   expires_after(shared_->options.write_timeout);
-  asio::async_write(socket_, left, then(&session::answered));
+  stream_.async_write(actors::bytes_after({out[0], out[1]}, taken), then(&session::answered));
 }
 
 std::uint64_t serving::added(const std::shared_ptr<connection>& c) {

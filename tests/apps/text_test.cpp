@@ -110,11 +110,15 @@ TEST_CASE("endpoints are taken as they stand in settings and in a browser, other
   REQUIRE(all);
   CHECK(*all ==
         std::vector<std::string>{"127.0.0.1:8101", "[::1]:8102", "node-3:8103", "node-4:1"});
-  for (const auto* bad : {"node", "https://node:8101", "http://node", "::1", "node:8101,node:x"}) {
+  for (const auto* bad : {"node", "ftp://node:8101", "http://node", "::1", "node:8101,node:x"}) {
     INFO(bad);
     const auto none = read_endpoints(bad);
     REQUIRE_FALSE(none);
     CHECK(none.error().find("host:port") != std::string::npos);
   }
+  const auto* const mixed = "HTTPS://a:1/console/#/ http://b:2/nacos c:3";
+  CHECK(*read_endpoints(mixed) == std::vector<std::string>{"https://a:1", "b:2", "c:3"});
+  CHECK(*read_endpoints(mixed, true) ==
+        std::vector<std::string>{"https://a:1", "b:2", "https://c:3"});
   CHECK(read_endpoints(" , ").error() == "must name at least one host:port");
 }

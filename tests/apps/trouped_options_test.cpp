@@ -338,6 +338,28 @@ TEST_CASE("a heartbeat must fit twice into an election timeout") {
   CHECK(parse_with({"--heartbeat-ms", "499"}));
 }
 
+TEST_CASE("TLS needs all three files") {
+  CHECK_THAT(complaint_about({"--tls-mode=dial"}), Contains("--tls-certificate is not set"));
+  CHECK_THAT(complaint_about({"--tls-certificate=c"}), Contains("--tls-key is not set"));
+  CHECK_THAT(complaint_about({"--tls-certificate=c", "--tls-key=k"}),
+             Contains("--tls-authority is not set"));
+}
+
+TEST_CASE("with TLS and authentication for everybody a node listens beyond loopback") {
+  std::vector<std::string> flags{"--http=0.0.0.0:8101", "--tls-certificate=c", "--tls-key=k",
+                                 "--tls-authority=a"};
+  CHECK_THAT(complaint_about(flags), Contains("without --auth a node"));
+  flags.insert(flags.end(), {"--auth", "--auth-token-key=k", "--auth-identity-key=K",
+                             "--auth-identity-value=v"});
+  CHECK(parse_with(flags));
+  flags.emplace_back("--listen=0.0.0.0:7102");
+  CHECK_THAT(complaint_about(flags), Contains("without --auth-clients"));
+  flags.emplace_back("--auth-clients");
+  CHECK(parse_with(flags));
+  flags.emplace_back("--tls-mode=nodes");
+  CHECK_THAT(complaint_about(flags), Contains("without --tls-mode all"));
+}
+
 TEST_CASE("without TLS a node listens beyond loopback only when told so") {
   CHECK_THAT(complaint_about({"--http", "0.0.0.0:8101"}),
              Contains("--http is \"0.0.0.0:8101\"") && Contains("--insecure-listen"));

@@ -74,6 +74,19 @@ std::vector<std::string> flags_of(const trouped_options& o) {
       std::string("--lease-reads=") + (o.lease_reads ? "true" : "false")};
   if (!o.log_file.empty()) flags.push_back("--log-file=" + o.log_file);
   if (o.insecure_listen) flags.emplace_back("--insecure-listen");
+  if (o.auth) {
+    flags.insert(flags.end(), {"--auth", "--auth-token-key=" + o.auth_token_key,
+                               "--auth-identity-key=" + o.auth_identity_key,
+                               "--auth-identity-value=" + o.auth_identity_value});
+  }
+  if (o.auth_clients) flags.emplace_back("--auth-clients");
+  if (!o.tls.certificate.empty()) {
+    constexpr const char* modes[] = {"accept", "dial", "nodes", "all"};
+    flags.insert(flags.end(),
+                 {"--tls-certificate=" + o.tls.certificate, "--tls-key=" + o.tls.key,
+                  "--tls-authority=" + o.tls.authority,
+                  std::string("--tls-mode=") + modes[static_cast<std::size_t>(o.tls.mode)]});
+  }
   return flags;
 }
 
@@ -91,8 +104,12 @@ void check_accepted(const trouped_options& o) {
   fuzz::demand(o.http_connections_max > 0, "what is counted is counted from one");
   fuzz::demand(!o.listen.empty() && !o.http.empty() && o.listen != o.http && !o.data_dir.empty(),
                "addresses and directory are known");
-  fuzz::demand(o.insecure_listen || (apps::is_loopback(o.listen) && apps::is_loopback(o.http)),
-               "without TLS nobody but this machine is served");
+  const bool is_guarded =
+      !o.tls.certificate.empty() && o.tls.mode == troupe::actors::tls_mode::all && o.auth;
+  fuzz::demand(o.insecure_listen || is_guarded || apps::is_loopback(o.http),
+               "without TLS and users nobody but this machine is served");
+  fuzz::demand(o.insecure_listen || (is_guarded && o.auth_clients) || apps::is_loopback(o.listen),
+               "without TLS and users no native client of another machine is served");
   fuzz::demand(std::any_of(o.members.begin(), o.members.end(),
                            [&](const auto& m) { return m.id == o.node_id; }),
                "the node is a member");

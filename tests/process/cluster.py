@@ -76,6 +76,7 @@ class Node:
         self.flags = []
         self.process = None
         self.program = None  # another one than was built here
+        self.tls = None  # the ssl.SSLContext of its clients
 
     @property
     def peer_address(self):
@@ -123,7 +124,7 @@ class Node:
         shutil.rmtree(self.data)
 
     def client(self, timeout_s=PATIENCE_S):
-        return Client(self.http_port, timeout_s, self.http_host)
+        return Client(self.http_port, timeout_s, self.http_host, self.tls)
 
     def get_json(self, target):
         client = self.client()

@@ -46,7 +46,8 @@ class Answer:
 class Client:
     """One keep-alive connection to one node."""
 
-    def __init__(self, port, timeout_s=PATIENCE_S, host="127.0.0.1"):
+    def __init__(self, port, timeout_s=PATIENCE_S, host="127.0.0.1", tls=None):
+        self.tls = tls  # an ssl.SSLContext
         self.host = host
         self.port = port
         self.timeout_s = timeout_s
@@ -76,6 +77,8 @@ class Client:
             return
         connection = http.client.HTTPConnection(self.host, self.port, timeout=self.timeout_s)
         connection.connect()
+        if self.tls is not None:
+            connection.sock = self.tls.wrap_socket(connection.sock, server_hostname=self.host)
         self.connection = connection
 
     def close(self):

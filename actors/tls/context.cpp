@@ -1,0 +1,203 @@
+#include "actors/tls/context.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <new>
+#include <optional>
+#include <utility>
+
+#include "actors/tls/pem.hpp"
+
+namespace troupe::actors {
+
+struct tls_file {
+  std::string setting;
+  std::string path;
+  std::string text{};
+
+  [[nodiscard]] tls_file_failure fails(const std::string& why) const {
+    return {setting, path.empty() ? why : path + ": " + why};
+  }
+  friend bool operator==(const tls_file&, const tls_file&) = default;
+};
+
+struct tls_files {
+  tls_file authority;
+  tls_file certificate;
+  tls_file key;
+  friend bool operator==(const tls_files&, const tls_files&) = default;
+};
+
+namespace {
+
+constexpr const char* no_certificates = "holds no certificate in PEM form, or a damaged one";
+
+raft::expected<tls_files, tls_file_failure> read_tls_files(const tls_settings& s) {
+  tls_files all{
+      {"tls-authority", s.authority}, {"tls-certificate", s.certificate}, {"tls-key", s.key}};
+  const bool is_client = s.certificate.empty() && s.key.empty();
+  for (auto* file : {&all.authority, &all.certificate, &all.key}) {
+    if (file->path.empty() && is_client) continue;
+    if (file->path.empty()) return raft::unexpected(file->fails("is not set"));
+    auto text = pem::read_file(file->path);
+    if (!text) return raft::unexpected(file->fails(text.error()));
+    file->text = std::move(*text);
+  }
+  return all;
+}
+
+/// RFC 7301. A connection's own data is the one protocol of its port, or null.
+int choose_protocol(SSL* connection, const unsigned char** chosen, unsigned char* chosen_bytes,
+                    const unsigned char* offered, unsigned offered_bytes, void*) {
+  const auto* const ours = static_cast<const char*>(SSL_get_app_data(connection));
+  const std::string_view list(reinterpret_cast<const char*>(offered), offered_bytes);
+  for (std::size_t at = 0; ours != nullptr && at < list.size(); at += 1U + offered[at]) {
+    const auto one = list.substr(at + 1, offered[at]);
+    if (one != ours) continue;
+    *chosen = offered + at + 1;
+    *chosen_bytes = static_cast<unsigned char>(one.size());
+    return SSL_TLSEXT_ERR_OK;
+  }
+  return SSL_TLSEXT_ERR_NOACK;
+}
+
+std::int64_t expiry_of(const X509* certificate) {
+  std::tm time{};
+  ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time);
+  return timegm(&time);
+}
+
+}  // namespace
+
+/// The files as they were at one time.
+class tls_context::loaded {
+ public:
+  explicit loaded(tls_files read) : files(std::move(read)), openssl(SSL_CTX_new(TLS_method())) {
+    auto* const c = openssl.get();
+    if (c == nullptr) throw std::bad_alloc();
+    SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
+    SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20");
+    // Sessions are not resumed: each connection is checked against the authorities of its time.
+    SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+    SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(c, 0);
+    SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                            SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_read_ahead(c, 1);  // else a record's header takes a system call of its own
+    SSL_CTX_set_alpn_select_cb(c, choose_protocol, nullptr);
+  }
+
+  std::optional<tls_file_failure> set_up(const std::string& host) {
+    auto failed = trust();
+    if (failed || files.certificate.path.empty()) return failed;
+    failed = identify(host);
+    if (!failed) failed = verify(X509_PURPOSE_SSL_SERVER);
+    if (!failed) failed = verify(X509_PURPOSE_SSL_CLIENT);
+    return failed;
+  }
+
+  const tls_files files;
+  const pem::owned<SSL_CTX> openssl;
+  std::int64_t expires_at_s = 0;
+
+ private:
+  std::optional<tls_file_failure> trust() {
+    if (files.authority.path.empty()) {
+      if (SSL_CTX_set_default_verify_paths(openssl.get()) == 1) return std::nullopt;
+      return files.authority.fails(pem::last_reason());
+    }
+    const auto authorities = pem::certificates_in(files.authority.text);
+    if (authorities.empty()) return files.authority.fails(no_certificates);
+    auto* const store = SSL_CTX_get_cert_store(openssl.get());
+    // An intermediate authority can be trusted without all else that its root has signed.
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    for (const auto& one : authorities) {
+      if (X509_STORE_add_cert(store, one.get()) != 1) {
+        return files.authority.fails(pem::last_reason());
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::optional<tls_file_failure> identify(const std::string& host) {
+    const auto chain = pem::certificates_in(files.certificate.text);
+    if (chain.empty()) return files.certificate.fails(no_certificates);
+    auto* const own = chain.front().get();
+    const auto key = pem::key_in(files.key.text);
+    if (!key) return files.key.fails("holds no private key in PEM form, or one with a passphrase");
+    if (X509_check_private_key(own, key.get()) != 1) {
+      return files.key.fails("is not the key of the first certificate in " +
+                             files.certificate.path);
+    }
+    if (!host.empty() && !pem::names(*own, host)) {
+      return files.certificate.fails("does not name " + host +
+                                     ", the host of this node, as a subject alternative name");
+    }
+    bool is_taken = SSL_CTX_use_cert_and_key(openssl.get(), own, key.get(), nullptr, 1) == 1;
+    for (std::size_t i = 1; is_taken && i < chain.size(); ++i) {
+      is_taken = SSL_CTX_add1_chain_cert(openssl.get(), chain[i].get()) == 1;
+    }
+    if (!is_taken) return files.certificate.fails(pem::last_reason());
+    return std::nullopt;
+  }
+
+  /// As another node will.
+  std::optional<tls_file_failure> verify(int purpose) {
+    auto* const own = SSL_CTX_get0_certificate(openssl.get());
+    STACK_OF(X509)* between = nullptr;
+    SSL_CTX_get0_chain_certs(openssl.get(), &between);
+    const pem::owned<X509_STORE_CTX> check(X509_STORE_CTX_new());
+    auto* const store = SSL_CTX_get_cert_store(openssl.get());
+    if (!check || X509_STORE_CTX_init(check.get(), store, own, between) != 1) {
+      throw std::bad_alloc();
+    }
+    X509_STORE_CTX_set_purpose(check.get(), purpose);
+    if (X509_verify_cert(check.get()) != 1) {
+      const int why = X509_STORE_CTX_get_error(check.get());
+      return files.certificate.fails(
+          "does not verify against " + files.authority.path + ": " +
+          X509_verify_cert_error_string(why) +
+          (why == X509_V_ERR_INVALID_PURPOSE ? "; a node needs serverAuth and clientAuth" : ""));
+    }
+    const auto* const chain = X509_STORE_CTX_get0_chain(check.get());
+    expires_at_s = expiry_of(own);
+    for (int i = 1; i < sk_X509_num(chain); ++i) {
+      expires_at_s = std::min(expires_at_s, expiry_of(sk_X509_value(chain, i)));
+    }
+    return std::nullopt;
+  }
+};
+
+raft::expected<std::shared_ptr<tls_context>, tls_file_failure> tls_context::load(
+    tls_settings settings) {
+  std::shared_ptr<tls_context> context(new tls_context(std::move(settings)));
+  if (const auto read = context->reload(); !read.has_value()) return raft::unexpected(read.error());
+  return context;
+}
+
+raft::expected<bool, tls_file_failure> tls_context::reload() {
+  auto files = read_tls_files(settings_);
+  if (!files) return raft::unexpected(files.error());
+  const auto before = current();
+  if (before && before->files == *files) return false;
+  auto next = std::make_shared<loaded>(std::move(*files));
+  if (auto failed = next->set_up(settings_.host)) return raft::unexpected(std::move(*failed));
+  const std::lock_guard lock(guard_);
+  current_ = std::move(next);
+  return true;
+}
+
+std::shared_ptr<const tls_context::loaded> tls_context::current() const {
+  const std::lock_guard lock(guard_);
+  return current_;
+}
+
+std::int64_t tls_context::expires_at_s() const {
+  return current()->expires_at_s;
+}
+
+ssl_st* tls_context::new_connection() const {
+  return SSL_new(current()->openssl.get());
+}
+
+}  // namespace troupe::actors

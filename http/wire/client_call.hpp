@@ -1,0 +1,44 @@
+// client_call: one HTTP request on a connection of its own, with TLS or without. Knows nothing of
+// what is asked, nor of what to do when it fails.
+#pragma once
+
+#include <boost/system/error_code.hpp>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/links/name_lookup.hpp"
+#include "actors/tls/settings.hpp"
+
+namespace troupe::http {
+
+struct client_call {
+  std::string address;  ///< host:port
+  actors::tls_ptr tls;  ///< null: plain
+  std::string method;
+  std::string target;
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string body;
+  std::uint64_t answer_bytes_max = 0;
+  std::chrono::milliseconds connect_timeout{0};   ///< for the name; again for connection and TLS
+  std::chrono::milliseconds transfer_timeout{0};  ///< for the request; again for the answer
+  std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
+};
+
+struct call_outcome {
+  boost::system::error_code failure;  ///< none: there is an answer
+  std::string why;                    ///< the failure, for people
+  bool was_sent = false;              ///< the server may have seen the request
+  unsigned status = 0;
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string body;
+};
+
+/// `done` is called once, on a thread of `io` or, for an address that is none, at once.
+void make_call(boost::asio::io_context& io, actors::name_lookup& names, client_call call,
+               std::function<void(call_outcome)> done);
+
+}  // namespace troupe::http
