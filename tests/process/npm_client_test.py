@@ -71,7 +71,7 @@ class NpmClientTest(unittest.TestCase):
         return count
 
     def test_ephemeral_instances_are_registered_by_default_and_listed(self):
-        # They are known to the node that they were registered with, as in one-node clusters.
+        # At one node: the others show them a moment later.
         node = self.cluster.nodes[0].http_address
         client = NpmClient(node)
         self.enterContext(client)
@@ -115,5 +115,7 @@ class NpmClientTest(unittest.TestCase):
             wait_until(lambda: self.listed(client, "kept") == expected, f"{expected}")
             node.start()
             self.cluster.wait_ready([node])
-        client.wait_event(lambda e: e["event"] == "hosts" and ports(e["hosts"]) == expected,
-                          "all instances, by push or by the client's own asking")
+        # Not wait_event: the last push may have come before the last configuration.
+        wait_until(lambda: any(e["event"] == "hosts" and ports(e["hosts"]) == expected
+                               for e in list(client.heard)),
+                   "all instances, by push or by the client's own asking")
