@@ -11,6 +11,7 @@ namespace troupe::apps {
 namespace {
 
 constexpr std::chrono::milliseconds share_tick{50};
+constexpr std::chrono::milliseconds save_tick{1'000};
 /// Answers come within a second.
 constexpr std::chrono::milliseconds share_patience{4'000};
 
@@ -56,7 +57,9 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
 
 instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
                                    const http::naming_services& naming)
-    : on_(on) {
+    : on_(on),
+      file_(on->inside().options.data_directory, naming.shared),
+      disk_(std::make_unique<naming::blocking_work>(1, 1)) {
   const auto shared = naming.shared;
   shared->on_visit([own = std::weak_ptr(naming.ephemeral)](const naming::visit& v) {
     if (const auto to = own.lock()) {
@@ -71,10 +74,17 @@ instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
         }
       });
   ticks_ = std::make_unique<naming::periodic>(on->io(), share_tick, [shared] { shared->tick(); });
+  saves_ = std::make_unique<naming::periodic>(on->io(), save_tick, [this] {
+    // Refused while the last one is under way.
+    static_cast<void>(disk_->post([this] { file_.keep(steady_now_ms()); }));
+  });
 }
 
 instance_sharing::~instance_sharing() {
   on_->inside().others->serve(std::string(naming::copies_part), nullptr);
+  saves_.reset();
+  disk_.reset();
+  file_.finish();
 }
 
 }  // namespace troupe::apps

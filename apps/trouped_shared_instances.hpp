@@ -7,6 +7,8 @@
 
 #include "groups/node.hpp"
 #include "http/naming/naming_services.hpp"
+#include "naming/blocking_work.hpp"
+#include "naming/copies/copies_file.hpp"
 #include "naming/periodic.hpp"
 
 namespace troupe::apps {
@@ -16,7 +18,7 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     const std::shared_ptr<node>& on, const std::shared_ptr<naming::catalogue>& shown,
     raft::node_id self, std::chrono::milliseconds grace);
 
-/// Asks the other nodes and answers them until it is destroyed.
+/// Asks the other nodes, answers them, and saves the instances, until it is destroyed.
 class instance_sharing {
  public:
   instance_sharing(const std::shared_ptr<node>& on, const http::naming_services& naming);
@@ -27,6 +29,9 @@ class instance_sharing {
  private:
   const std::shared_ptr<node> on_;
   std::unique_ptr<naming::periodic> ticks_;
+  naming::copies_file file_;
+  std::unique_ptr<naming::blocking_work> disk_;  ///< the thread that uses the file
+  std::unique_ptr<naming::periodic> saves_;
 };
 
 }  // namespace troupe::apps

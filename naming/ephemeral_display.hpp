@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "naming/catalogue.hpp"
 
@@ -39,6 +41,8 @@ class ephemeral_display {
 
   /// This node stops: what ended connections had registered is to stay.
   [[nodiscard]] virtual bool is_leaving() const { return false; }
+  /// This node stood still a moment ago: its clients may be at other nodes without its knowing.
+  [[nodiscard]] virtual bool is_waking() const { return false; }
 
   struct elsewhere {
     host_ptr instance;  ///< null: no other node has it from a client that beats
@@ -49,6 +53,9 @@ class ephemeral_display {
   virtual elsewhere beaten_here(const service_key&, const std::string& /*address*/) { return {}; }
   /// Likewise when it deregisters. False when no other node has it from a client that beats.
   virtual bool withdrawn_here(const service_key&, const std::string& /*address*/) { return false; }
+  /// Addresses of this node's connections that a client has registered or given up at another node
+  /// since the last call.
+  virtual std::vector<std::pair<service_key, std::string>> take_contested() { return {}; }
 };
 
 /// Of a node that is alone.

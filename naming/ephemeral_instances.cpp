@@ -210,7 +210,11 @@ beat_answer ephemeral_instances::hear(const service_key& service, const std::str
   }
   if (!e || !e->registered) {
     if (!there.instance) return {};
-    if (there.is_without_node && enroll(service, address, *there.instance, now)) return {};
+    if (there.is_without_node) {
+      auto taken_over = *there.instance;
+      taken_over.healthy = true;  // it has just beaten
+      if (enroll(service, address, std::move(taken_over), now)) return {};
+    }
     const auto its = beat_times::of(there.instance->metadata);
     return {beat_outcome::alive, its.own_interval ? std::optional(its.interval_ms) : std::nullopt};
   }
@@ -253,6 +257,7 @@ std::optional<ephemeral_failure> ephemeral_instances::hold(const std::string& co
   std::erase_if(e->publications, [&](const auto& p) {
     return p.connection == connection || left_.contains(p.connection);
   });
+  doubt_publisher(*e);
   h.ephemeral = true;
   e->publications.push_back({connection, next_registration(), std::move(h)});
   return show(*e);
@@ -262,9 +267,32 @@ void ephemeral_instances::release(const std::string& connection, const service_k
                                   const std::string& address) {
   auto* e = find(service, address);
   if (!e) return;  // a persistent service has taken its place
+  const bool was_latest =
+      !e->publications.empty() && e->publications.back().connection == connection;
   const auto gone =
       std::erase_if(e->publications, [&](const auto& p) { return p.connection == connection; });
-  if (gone != 0) settle(*e);
+  if (gone == 0) return;
+  if (was_latest) doubt_publisher(*e);
+  settle(*e);
+}
+
+/// The latest one only: each of the others was doubted when the next one came.
+void ephemeral_instances::doubt_publisher(const entry& e) {
+  if (!e.publications.empty()) doubted_.insert(e.publications.back().connection);
+}
+
+std::set<std::string> ephemeral_instances::take_doubted() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [service, address] : display_->take_contested()) {
+    auto* e = find(service, address);
+    if (!e) continue;
+    // A client that was sent away has arrived.
+    const auto gone =
+        std::erase_if(e->publications, [&](const auto& p) { return left_.contains(p.connection); });
+    doubt_publisher(*e);
+    if (gone != 0) settle(*e);
+  }
+  return std::exchange(doubted_, {});
 }
 
 std::optional<ephemeral_failure> ephemeral_instances::publish(const std::string& connection,
@@ -320,6 +348,13 @@ bool ephemeral_instances::end(const std::string& connection) {
   const std::lock_guard lock(mutex_);
   advance();
   left_.erase(connection);
+  doubted_.erase(connection);
+  if (!display_->is_waking()) return take_away(connection);
+  if (connections_.contains(connection)) ended_.insert(connection);
+  return false;
+}
+
+bool ephemeral_instances::take_away(const std::string& connection) {
   const auto of = connections_.find(connection);
   if (of == connections_.end()) return false;
   if (display_->is_leaving()) {
@@ -349,6 +384,10 @@ void ephemeral_instances::check() {
 bool ephemeral_instances::check_some() {
   const std::lock_guard lock(mutex_);
   const auto now = advance();
+  if (!ended_.empty() && !display_->is_waking()) {
+    if (!take_away(*ended_.begin())) ended_.erase(ended_.begin());
+    return true;
+  }
   for (std::size_t judged = 0; judged < judged_at_once; ++judged) {
     if (deadlines_.empty() || deadlines_.begin()->first > now) return false;
     judge(*deadlines_.begin()->second);

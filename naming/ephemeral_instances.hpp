@@ -80,8 +80,12 @@ class ephemeral_instances {
   /// What the connection published stays, until another one publishes the same address, or end().
   void leave(const std::string& connection);
   /// Takes away what an ended connection published, a portion; true when there is more. It stays
-  /// when the node stops: the client is on its way to another one.
+  /// when the node stops: the client is on its way to another one. A node that has stood still
+  /// leaves it to check(), until it has heard the others.
   bool end(const std::string& connection);
+  /// Connections with an address that another one has registered or given up since the last call,
+  /// here or at another node. Their client has probably moved, and they are dead.
+  std::set<std::string> take_doubted();
   /// A sign of life; also of what was registered at another node.
   beat_answer beat(const service_key& service, const std::string& ip, std::uint16_t port);
   /// Another node heard the client of something that is registered here.
@@ -137,7 +141,9 @@ class ephemeral_instances {
   beat_times learn_times(entry& e) const;
   /// Lets users see the entry as it is now. Drops it when the service is persistent by now.
   std::optional<ephemeral_failure> show(entry& e);
+  bool take_away(const std::string& connection);
   void judge(entry& e);
+  void doubt_publisher(const entry& e);
   /// A registration has gone: shows the one that counts now, if there is any.
   void settle(entry& e);
   std::optional<ephemeral_failure> refusal_of(const service_key& service,
@@ -156,6 +162,8 @@ class ephemeral_instances {
   std::map<service_key, entries> services_;
   std::map<std::string, published> connections_;
   std::set<std::string, std::less<>> left_;  ///< of these
+  std::set<std::string> ended_;              ///< of these, while the node was waking
+  std::set<std::string> doubted_;            ///< of these
   std::uint64_t registered_us_ = 0;          ///< of the last registration
   deadlines deadlines_;                      ///< one an entry
   std::uint64_t clock_ms_;

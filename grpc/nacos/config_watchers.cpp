@@ -37,9 +37,8 @@ std::optional<std::vector<std::size_t>> config_watchers::listen(
     if (size_ + beliefs.size() > options_.watches_max) return std::nullopt;
     auto& mine = clients_[who.get()];
     for (const auto& b : beliefs) {
-      if (!mine.watches.emplace(b.key, b.form).second) continue;
-      watches_[b.key].try_emplace({who, b.form});
-      ++size_;
+      if (mine.watches.emplace(b.key, b.form).second) ++size_;
+      watches_[b.key][{who, b.form}].reminders = 0;
     }
   }
   // A change that this does not see yet finds the watches.
@@ -81,7 +80,8 @@ void config_watchers::forget(const session_ptr& who) {
   clients_.erase(of);
 }
 
-bool config_watchers::acknowledged(const session_ptr& who, std::uint64_t request) {
+bool config_watchers::acknowledged(const session_ptr& who, std::uint64_t request,
+                                   std::uint64_t time_ms) {
   const std::lock_guard lock(mutex_);
   const auto of = clients_.find(who.get());
   if (of == clients_.end()) return false;
@@ -90,7 +90,8 @@ bool config_watchers::acknowledged(const session_ptr& who, std::uint64_t request
   auto& w = watches_[found->second.first][{who, found->second.second}];
   // He may have looked before it changed, and his answer have taken longer.
   if (w.behind) behind_.emplace_back(who, found->second);
-  w = {};
+  w = {.reminders = w.reminders, .reminder_ms = time_ms + options_.pause_ms};
+  if (w.reminders > 0) reminders_.emplace(w.reminder_ms, std::pair(who, found->second));
   of->second.awaited.erase(found);
   return true;
 }
@@ -130,7 +131,10 @@ void config_watchers::changed(const http::config_table::changed_keys& keys) {
 bool config_watchers::has_work(std::uint64_t time_ms) const {
   if (noted_) return true;
   const std::lock_guard lock(mutex_);
-  return !behind_.empty() || (!repeats_.empty() && repeats_.begin()->first <= time_ms);
+  const auto is_due = [&](const auto& all) {
+    return !all.empty() && all.begin()->first <= time_ms;
+  };
+  return !behind_.empty() || is_due(repeats_) || is_due(reminders_);
 }
 
 void config_watchers::work(std::uint64_t time_ms) {
@@ -145,13 +149,11 @@ void config_watchers::work(std::uint64_t time_ms) {
     const std::lock_guard lock(mutex_);
     for (const auto& [late, what] : std::exchange(behind_, {})) {
       const auto who = late.lock();
-      const auto on_key = watches_.find(what.first);
-      if (!who || on_key == watches_.end()) continue;
-      const auto w = on_key->second.find({who, what.second});
-      if (w != on_key->second.end()) notify(who, w->second, what, time_ms, out);
+      if (auto* w = find(who, what)) notify(who, *w, what, time_ms, out);
     }
     for (const auto& key : keys) notify(key, time_ms, out);
     repeat(time_ms, out);
+    remind(time_ms, out);
   }
   for (const auto& n : out) {
     const auto names = http::config_names(n.what.first);
@@ -167,7 +169,10 @@ void config_watchers::notify(const std::string& key, std::uint64_t time_ms,
                              std::vector<notification>& out) {
   const auto on_key = watches_.find(key);
   if (on_key == watches_.end()) return;
-  for (auto& [who, w] : on_key->second) notify(who.first, w, {key, who.second}, time_ms, out);
+  for (auto& [who, w] : on_key->second) {
+    w.reminders = options_.reminders_max;
+    notify(who.first, w, {key, who.second}, time_ms, out);
+  }
 }
 
 void config_watchers::notify(const session_ptr& who, watch& w, const watched& what,
@@ -181,6 +186,25 @@ void config_watchers::notify(const session_ptr& who, watch& w, const watched& wh
   repeats_.emplace(time_ms + options_.answer_wait_ms + options_.pause_ms,
                    unanswered{who, w.awaits});
   out.push_back({who, w.awaits, what});
+}
+
+config_watchers::watch* config_watchers::find(const session_ptr& who, const watched& what) {
+  const auto on_key = watches_.find(what.first);
+  if (on_key == watches_.end()) return nullptr;
+  const auto found = on_key->second.find({who, what.second});
+  return found == on_key->second.end() ? nullptr : &found->second;
+}
+
+void config_watchers::remind(std::uint64_t time_ms, std::vector<notification>& out) {
+  while (!reminders_.empty() && reminders_.begin()->first <= time_ms) {
+    const auto due = reminders_.extract(reminders_.begin());
+    const auto& [of, what] = due.mapped();
+    const auto who = of.lock();
+    auto* w = find(who, what);
+    if (!w || w->reminders == 0 || w->awaits != 0 || w->reminder_ms != due.key()) continue;
+    --w->reminders;
+    notify(who, *w, what, time_ms, out);
+  }
 }
 
 void config_watchers::repeat(std::uint64_t time_ms, std::vector<notification>& out) {

@@ -5,6 +5,9 @@
 // One notification is unanswered at a time; what changes meanwhile follows the answer. Who does not
 // answer is told repeats_max times more; he compares everything every few minutes.
 //
+// A client that answers and then does not compare is reminded. The Go client drops a notification
+// that arrives while it handles another one, and would keep the old content for five minutes.
+//
 // From any thread, but for work(): one at a time. Bound: watches_max pairs of client and
 // configuration.
 #pragma once
@@ -39,6 +42,7 @@ class config_watchers {
     std::uint64_t answer_wait_ms = 3'000;
     std::uint64_t pause_ms = 2'000;  ///< before the first repetition, twice that before the second…
     std::uint32_t repeats_max = 5;
+    std::uint8_t reminders_max = 3;  ///< of one change, each pause_ms after the answer
   };
 
   config_watchers(std::shared_ptr<const http::config_table> table, options limits)
@@ -54,7 +58,7 @@ class config_watchers {
   void ignore(const session_ptr& who, const std::vector<http::config_belief>& beliefs);
   void forget(const session_ptr& who);
   /// The client has answered a notification; false when it was none of these.
-  bool acknowledged(const session_ptr& who, std::uint64_t request);
+  bool acknowledged(const session_ptr& who, std::uint64_t request, std::uint64_t time_ms);
 
   /// Returns at once. The table must show the change already.
   void changed(const http::config_table::changed_keys& keys);
@@ -72,7 +76,9 @@ class config_watchers {
   struct watch {
     std::uint64_t awaits = 0;  ///< the notification that is not answered
     std::uint32_t repeats = 0;
-    bool behind = false;  ///< it changed since
+    bool behind = false;            ///< it changed since
+    std::uint8_t reminders = 0;     ///< that are left; none once the client has compared
+    std::uint64_t reminder_ms = 0;  ///< when the next one is due
   };
   /// One client may write a namespace in several ways.
   using listener = std::pair<session_ptr, http::tenant_form>;
@@ -97,6 +103,9 @@ class config_watchers {
   void notify(const std::string& key, std::uint64_t time_ms, std::vector<notification>& out);
   void notify(const session_ptr& who, watch& w, const watched& what, std::uint64_t time_ms,
               std::vector<notification>& out);
+  /// Null when the client is gone or does not listen to it any more.
+  watch* find(const session_ptr& who, const watched& what);
+  void remind(std::uint64_t time_ms, std::vector<notification>& out);
   void repeat(std::uint64_t time_ms, std::vector<notification>& out);
 
   const std::shared_ptr<const http::config_table> table_;
@@ -111,6 +120,8 @@ class config_watchers {
   std::unordered_map<const session*, client> clients_;
   std::multimap<std::uint64_t, unanswered> repeats_;
   std::vector<std::pair<std::weak_ptr<session>, watched>> behind_;  ///< who have answered since
+  /// One for each answer of the last pause_ms.
+  std::multimap<std::uint64_t, std::pair<std::weak_ptr<session>, watched>> reminders_;
   std::size_t size_ = 0;
 };
 

@@ -204,7 +204,7 @@ void nacos_clients::inside::acknowledged(const session_ptr& who, const message& 
   const auto now = steady_ms_();
   if (subscribers_->acknowledged(who, *request, now)) {
     if (subscribers_->has_work(now)) push();
-  } else if (!watchers_->acknowledged(who, *request) &&
+  } else if (!watchers_->acknowledged(who, *request, now) &&
              (service_names_->acknowledged(who, *request) ||
               config_names_->acknowledged(who, *request))) {
     push();
@@ -315,6 +315,7 @@ void nacos_clients::inside::warn_about_calls_without_stream(const client_link_pt
 
 void nacos_clients::inside::tick() {
   const auto now = steady_ms_();
+  for (const auto& name : naming_.ephemeral->take_doubted()) sessions_->doubt(name);
   if (now - looked_ms_ >= session_look_ms) {
     looked_ms_ = now;
     for (const auto& who : sessions_->silent()) give_up(who);

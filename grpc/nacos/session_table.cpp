@@ -4,6 +4,14 @@
 
 namespace troupe::grpc {
 
+namespace {
+
+void ask_whether_alive(session& who) {
+  who.push("ClientDetectionRequest", "internal", who.next_request());
+}
+
+}  // namespace
+
 session_ptr session_table::begin(const client_link_ptr& link, session::client said) {
   const std::lock_guard lock(mutex_);
   const auto found = by_link_.find(link->id());
@@ -33,14 +41,30 @@ session_ptr session_table::end(const client_link_ptr& link) {
   return of;
 }
 
+void session_table::advance() {
+  const auto now = clock_();
+  time_ms_ += std::min(now - std::min(now, clock_ms_), options_.gap_ms_max);
+  clock_ms_ = now;
+}
+
+void session_table::doubt(const std::string& name) {
+  std::unique_lock lock(mutex_);
+  const auto found = by_link_.find(name.substr(0, name.rfind('_')));
+  if (found == by_link_.end() || found->second.asked_ms) return;
+  if (found->second.of->is_sent_away()) return;  // it is about to be ended anyway
+  advance();
+  found->second.asked_ms = time_ms_;
+  const auto who = found->second.of;
+  lock.unlock();
+  ask_whether_alive(*who);
+}
+
 std::vector<session_ptr> session_table::silent() {
   std::vector<session_ptr> gone;
   std::vector<session_ptr> asked;
   {
     const std::lock_guard lock(mutex_);
-    const auto now = clock_();
-    time_ms_ += std::min(now - std::min(now, clock_ms_), options_.gap_ms_max);
-    clock_ms_ = now;
+    advance();
     for (auto& [id, e] : by_link_) {
       if (e.asked_ms) {
         if (time_ms_ - *e.asked_ms >= options_.answer_wait_ms) gone.push_back(e.of);
@@ -50,9 +74,7 @@ std::vector<session_ptr> session_table::silent() {
       }
     }
   }
-  for (const auto& each : asked) {
-    each->push("ClientDetectionRequest", "internal", each->next_request());
-  }
+  for (const auto& each : asked) ask_whether_alive(*each);
   return gone;
 }
 

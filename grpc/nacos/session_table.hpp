@@ -46,6 +46,8 @@ class session_table {
   /// Asks who has not been heard for a while, and returns those who did not answer. To be called
   /// every second or so.
   std::vector<session_ptr> silent();
+  /// Asks the session of this name now, however recently it was heard.
+  void doubt(const std::string& name);
 
   [[nodiscard]] std::size_t size() const;
   [[nodiscard]] std::vector<session_ptr> all() const;
@@ -58,6 +60,8 @@ class session_table {
     std::uint64_t heard_ms = 0;
     std::optional<std::uint64_t> asked_ms;  ///< unanswered
   };
+
+  void advance();
 
   const clock clock_;
   const options options_;

@@ -24,6 +24,7 @@ copies::copies(copies_options o, std::uint64_t wall_ms, std::uint64_t steady_ms)
 void copies::advance(std::uint64_t steady_ms) {
   if (steady_ms <= steady_ms_) return;
   now_ms_ += std::min(steady_ms - steady_ms_, gap_ms_max);
+  if (steady_ms - steady_ms_ > gap_ms_max) woke_ms_ = now_ms_;
   steady_ms_ = steady_ms;
 }
 
@@ -37,6 +38,7 @@ void copies::publish(const instance_name& name, host_ptr instance, std::uint64_t
 bool copies::withdraw(const instance_name& name) {
   const auto* known = own_.find(name.service, name.address);
   if (!known || !known->instance) return false;
+  contested_.erase(name);
   own_.put({name, nullptr, own_.last_revision() + 1, known->registered_us, known->beats}, now_ms_);
   return true;
 }
@@ -60,8 +62,12 @@ const owner_records::record* copies::visited(const instance_name& name, bool der
 
 bool copies::is_without_owner(const instance_name& name) const {
   return std::none_of(copies_.begin(), copies_.end(), [&](const auto& each) {
-    const auto* r = each.second.records.find(name.service, name.address);
-    return r && r->instance && now_ms_ - each.second.confirmed_ms() < patience_ms();
+    const auto& [owner, copy] = each;
+    const auto* r = copy.records.find(name.service, name.address);
+    const bool is_replaced =
+        owner.node == options_.self.node || heard_.owner_at(owner.node).value_or(owner) != owner;
+    return r && r->instance && !copy.is_leaving && !is_replaced &&
+           now_ms_ - copy.confirmed_ms() < patience_ms();
   });
 }
 
@@ -126,12 +132,18 @@ bool copies::is_back(const candidate& c) {
 host_ptr copies::shown(const instance_name& name) {
   host_ptr best;
   for (const auto& c : candidates(name)) {
+    auto& r = *c.record;
+    const bool was_outdone = r.outdone_ms != 0;
     if (best) {
-      if (c.record->outdone_ms == 0) c.record->outdone_ms = now_ms_;
+      if (!was_outdone) r.outdone_ms = now_ms_;
     } else if (is_back(c)) {
-      best = c.record->instance;
-      c.record->outdone_ms = 0;
+      best = r.instance;
+      r.outdone_ms = 0;
+      r.is_hidden = false;
+    } else {
+      r.is_hidden = true;
     }
+    if (!c.of && !r.beats && was_outdone != (r.outdone_ms != 0)) contested_.insert(name);
   }
   return best;
 }
@@ -163,8 +175,15 @@ copy_question copies::ask(raft::node_id node) {
   };
   const auto owner = heard_.owner_at(node);
   if (owner) has(*owner);
-  for (const auto& other : heard_.told_by(node, options_.self, now_ms_)) has(other);
-  for (const auto& other : unknown_owners(node)) has(other);
+  for (const auto& other : heard_.known_to(node, now_ms_)) {
+    const auto& who = other.who;
+    if (who == options_.self || heard_.hears(who, now_ms_, heard_nodes::late_after_ms)) continue;
+    if (is_recalling(who)) continue;
+    // Any node may be the first to hear a silent owner again, and has to tell of it before it tells
+    // what follows from that: an instance that it has given up to that owner.
+    const bool waits_for_it = other.remembered != 0 && !lacks(other);
+    if (waits_for_it ? copies_.contains(who) : heard_.best_teller(who, now_ms_) == node) has(who);
+  }
   if (owner) {
     auto& waiting = visits_[*owner];
     auto& told = told_visits_[node];
@@ -178,42 +197,23 @@ copy_question copies::ask(raft::node_id node) {
   return q;
 }
 
-std::vector<instance_owner> copies::unknown_owners(raft::node_id node) const {
-  std::vector<instance_owner> out;
-  for (const auto& h : heard_.remembered_by(node)) {
-    // Once is enough: nodes that told each other again and again would keep it for ever.
-    const auto copy = copies_.find(h.who);
-    const bool is_unknown = copy == copies_.end() || !copy->second.is_whole();
-    if (is_unknown && h.who != options_.self && !over_.contains(h.who) &&
-        heard_.first_to_know(h.who, now_ms_) == node) {
-      out.push_back(h.who);
-    }
-  }
-  return out;
+bool copies::lacks(const heard_owner& of) const {
+  if (of.who == options_.self || over_.contains(of.who)) return false;
+  const auto copy = copies_.find(of.who);
+  return copy == copies_.end() || !copy->second.is_whole() ||
+         copy->second.revision() < of.remembered;
 }
 
-bool copies::has_caught_up() const {
-  constexpr std::uint64_t patience_ms = 10'000;
-  constexpr std::uint64_t connecting_ms = 1'500;
-  if (!changed_.empty()) return false;  // they are not shown yet
-  if (now_ms_ > patience_ms) return true;
-  const auto others = heard_.all();
-  return std::all_of(others.begin(), others.end(), [&](raft::node_id node) {
-    const auto owner = heard_.owner_at(node);
-    if (!owner) return now_ms_ > connecting_ms && heard_.has_nothing_to_say(node);
-    const auto copy = copies_.find(*owner);
-    return copy != copies_.end() && copy->second.is_whole() && unknown_owners(node).empty();
-  });
-}
-
-std::vector<heard_owner> copies::known_owners() const {
+/// Every copy is named, however short its owner's silence: a node that restarts within seconds
+/// needs its own last run.
+std::vector<heard_owner> copies::known_owners(const instance_owner& asker) const {
+  const auto is_replaced = [&](const auto& who) { return who.node == asker.node && who != asker; };
   auto out = heard_.heard(now_ms_);
+  std::erase_if(out, [&](const auto& h) { return is_replaced(h.who); });
   for (const auto& [owner, copy] : copies_) {
-    const auto before_ms = now_ms_ - copy.confirmed_ms();
-    const bool is_silent = before_ms >= silent_after_ms && !heard_.hears(owner, now_ms_);
-    if (is_silent && copy.is_whole() && !copy.is_over) {
-      out.push_back({owner, before_ms, copy.is_leaving});
-    }
+    if (heard_.hears(owner, now_ms_) && !is_replaced(owner)) continue;
+    if (!copy.is_whole() || copy.is_over) continue;
+    out.push_back({owner, now_ms_ - copy.confirmed_ms(), copy.is_leaving, copy.revision()});
   }
   return out;
 }
@@ -229,6 +229,7 @@ void copies::failed(raft::node_id node, bool has_no_copies) {
 void copies::take(raft::node_id node, const copy_answer& answer) {
   time_.hear(answer.time_ms, steady_ms_);
   heard_.answered(node, answer, now_ms_);
+  awake_since_ms_ = std::min(awake_since_ms_, now_ms_ - answer.awake_ms);
   told_visits_.erase(node);
   for (const auto& news : answer.news) take_news(answer.from.who, news);
 }
@@ -236,7 +237,7 @@ void copies::take(raft::node_id node, const copy_answer& answer) {
 void copies::take_news(const instance_owner& teller, const owner_news& news) {
   const auto& owner = news.of.who;
   const bool is_second_hand = owner != teller;
-  const bool is_remembered = news.of.before_ms >= silent_after_ms;
+  const bool is_remembered = news.of.remembered != 0;
   if (owner == options_.self || (is_remembered && over_.contains(owner))) return;
   if (is_second_hand && heard_.hears(owner, now_ms_, heard_nodes::late_after_ms)) return;
   const auto heard_ms = now_ms_ - std::min(now_ms_, news.of.before_ms);
@@ -259,14 +260,14 @@ std::optional<copy_answer> copies::answer(const copy_question& question, bool no
   a.from = {options_.self, 0, leaving_};
   a.time_ms = time_.at(steady_ms_);
   a.ready = ready_ && !leaving_;
-  a.hears = known_owners();
+  a.awake_ms = now_ms_ - awake_since_ms_;
+  a.hears = known_owners(question.from);
   telling_room room;
   bool has_news = false;
   const auto add = [&](const owner_records& records, std::uint64_t revision,
                        const copy_position& has, const heard_owner& of) {
-    const bool is_silent = of.before_ms >= silent_after_ms;
-    a.news.push_back(is_silent ? tell_rest(records, revision, has, room)
-                               : tell(records, revision, has, room));
+    a.news.push_back(of.remembered != 0 ? tell_rest(records, revision, has, room)
+                                        : tell(records, revision, has, room));
     a.news.back().of = of;
     has_news =
         has_news || has.in_full || a.news.back().from_start || !a.news.back().changes.empty();
@@ -280,6 +281,8 @@ std::optional<copy_answer> copies::answer(const copy_question& question, bool no
                                   [&](const auto& h) { return h.of == of.who; });
     const auto copy = copies_.find(of.who);
     if (has == question.has.end() || copy == copies_.end() || !copy->second.is_whole()) continue;
+    // Nodes that kept confirming to each other what they only remember would prolong its life.
+    if (of.remembered != 0 && has->revision >= of.remembered && !has->in_full) continue;
     add(copy->second.records, copy->second.revision(), *has, of);
   }
   if (!has_news && !now) return std::nullopt;
@@ -289,13 +292,14 @@ std::optional<copy_answer> copies::answer(const copy_question& question, bool no
 // ---- silence ------------------------------------------------------------------------------------
 
 std::uint64_t copies::grace_of(const owner_copy& c) const {
-  // Who hears no more than half of all nodes is probably the one that is cut off.
-  if (!heard_.hears_most(now_ms_, patience_ms())) return options_.grace_ms * 3;
-  // Its clients were told to go, and need less time for it.
-  return c.is_leaving ? options_.grace_ms / 3 * 2 : options_.grace_ms;
+  // Who hears no more than half of all nodes is probably the one that is cut off. Afterwards the
+  // links come back one by one: the first must not cost the instances behind the others.
+  if (now_ms_ - heard_few_ms_ <= patience_ms()) return options_.grace_ms * 3;
+  return c.is_leaving ? leaving_grace_ms() : options_.grace_ms;
 }
 
 bool copies::expire() {
+  if (!heard_.hears_most(now_ms_, patience_ms())) heard_few_ms_ = now_ms_;
   own_.forget_removals(now_ms_);
   std::erase_if(over_, [&](const auto& o) { return now_ms_ - o.second > over_kept_ms; });
   for (auto at = copies_.begin(); at != copies_.end(); ++at) {

@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -47,6 +48,8 @@ class copies {
 
   /// Before anything else is called at a later time.
   void advance(std::uint64_t steady_ms);
+  /// It stood still a moment ago, and may not have heard yet what happened meanwhile.
+  [[nodiscard]] bool is_waking() const { return now_ms_ - woke_ms_ < heard_nodes::late_after_ms; }
   /// On which the nodes agree.
   [[nodiscard]] const cluster_time& time() const { return time_; }
 
@@ -59,14 +62,25 @@ class copies {
   /// A client was here about an instance of another node; that one is told. The record of it; null
   /// when there is none whose client beats.
   const owner_records::record* visited(const instance_name& name, bool deregisters);
-  /// Nobody hears the owner of what is shown under this name any more.
+  /// The owner of what is shown under this name is silent, stops, or has restarted.
   [[nodiscard]] bool is_without_owner(const instance_name& name) const;
   /// This node stops. What its clients had here stays where they are known.
   void leave() { leaving_ = true; }
   void set_ready(bool is_ready) { ready_ = is_ready; }
-  /// After its start: it has been told everything by each node that it hears; or ten seconds have
-  /// passed. Before that its lists may be shorter than theirs.
-  [[nodiscard]] bool has_caught_up() const;
+  /// Names of this node's connections that a client has registered or given up at another node:
+  /// the connection here may be dead.
+  std::set<instance_name> take_contested() { return std::exchange(contested_, {}); }
+
+  // ---- starting
+  /// What the last run of this node saved. It counts for what the other nodes do not know better.
+  void recall(saved_copies saved, std::uint64_t wall_ms);
+  /// One step of the start; true when another one can follow at once.
+  bool catch_up();
+  /// It has been told everything that the nodes it hears know, or has waited ten seconds for that,
+  /// and has added what it recalls. Before that its lists may be shorter than theirs.
+  [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  /// Adds the next portion; false when `to` has everything. Records may change between two calls.
+  bool save_some(saved_copies& to) const;
 
   // ---- what is to be shown
   /// The names of which something else may be to be shown than before; some of them when there are
@@ -110,19 +124,31 @@ class copies {
   /// A later registration stood in its place and went: it counts only if its node lives.
   bool is_back(const candidate& c);
   void take_news(const instance_owner& teller, const owner_news& news);
-  /// Owners of which only `node` may tell: nobody hears them, and this node has just started.
-  [[nodiscard]] std::vector<instance_owner> unknown_owners(raft::node_id node) const;
-  [[nodiscard]] std::vector<heard_owner> known_owners() const;
+  /// Another node knows `of`, and this one has less of it.
+  [[nodiscard]] bool lacks(const heard_owner& of) const;
+  [[nodiscard]] bool is_recalling(const instance_owner& owner) const;
+  [[nodiscard]] bool has_heard_all() const;
+  [[nodiscard]] std::vector<heard_owner> known_owners(const instance_owner& asker) const;
   [[nodiscard]] std::uint64_t grace_of(const owner_copy& c) const;
+  /// Clients that were told to go need less time for it.
+  [[nodiscard]] std::uint64_t leaving_grace_ms() const { return options_.grace_ms / 3 * 2; }
   /// Who has not been heard for so long is silent; well before its time is over.
   [[nodiscard]] std::uint64_t patience_ms() const {
     return std::min(silent_after_ms, options_.grace_ms / 3);
   }
 
+  /// Leaves room for what happened before this node started.
+  static constexpr std::uint64_t start_ms = std::uint64_t{1} << 54U;
+
   const copies_options options_;
   cluster_time time_;
   std::uint64_t steady_ms_;
-  std::uint64_t now_ms_ = 1;  ///< as steady_ms_, without what this node slept through
+  std::uint64_t now_ms_ = start_ms;  ///< as steady_ms_, without what this node slept through
+  std::uint64_t awake_since_ms_ = start_ms;  ///< since then some node has always been running
+  std::uint64_t heard_few_ms_ = start_ms;    ///< when it last heard no more than half of all nodes
+  std::uint64_t woke_ms_ = 0;
+  bool has_asked_all_ = false;
+  bool has_caught_up_ = false;
   bool leaving_ = false;
   bool ready_ = false;
 
@@ -132,7 +158,9 @@ class copies {
   std::map<instance_owner, std::uint64_t> over_;
   heard_nodes heard_;
   std::set<instance_name> changed_;
-  copy_position named_;  ///< where next_names() goes on
+  std::set<instance_name> contested_;
+  std::deque<owner_news> recalled_;  ///< not taken yet
+  copy_position named_;              ///< where next_names() goes on
   /// Of an owner: what would be shown again if it were heard.
   std::map<instance_owner, std::set<instance_name>> hidden_;
   std::map<instance_owner, std::set<visit>> visits_;

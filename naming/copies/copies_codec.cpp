@@ -1,5 +1,6 @@
 #include "naming/copies/copies_codec.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "processors/naming/naming_fields.hpp"
@@ -40,7 +41,7 @@ void write(payload_writer& w, const instance_name& n) {
 
 void write(payload_writer& w, const heard_owner& h) {
   write(w, h.who);
-  w.integer(h.before_ms).boolean(h.leaving);
+  w.integer(h.before_ms).boolean(h.leaving).integer(h.remembered);
 }
 
 void write(payload_writer& w, const host& h) {
@@ -62,7 +63,7 @@ void write(payload_writer& w, const copied_instance& c) {
 }
 
 void write(payload_writer& w, const owner_news& n) {
-  w.array(10);
+  w.array(11);
   write(w, n.of);
   w.boolean(n.from_start).integer(n.after).integer(n.revision).boolean(n.complete).integer(n.count);
   w.array(size_of(n.changes));
@@ -90,6 +91,7 @@ heard_owner read_heard(payload_reader& r) {
   h.who = read_owner(r);
   h.before_ms = r.integer("before");
   h.leaving = r.boolean("leaving");
+  h.remembered = r.integer("remembered");
   return h;
 }
 
@@ -126,7 +128,7 @@ copied_instance read_copied(payload_reader& r) {
 }
 
 owner_news read_news(payload_reader& r) {
-  r.tuple("news", 10);
+  r.tuple("news", 11);
   owner_news n;
   n.of = read_heard(r);
   n.from_start = r.boolean("from start");
@@ -187,12 +189,12 @@ raft::expected<copy_question, codec::decode_error> decode_question(std::string_v
 }
 
 std::string encode(const copy_answer& a) {
-  payload_writer w(copies_version, payload_kind::reply, 9);
+  payload_writer w(copies_version, payload_kind::reply, 11);
   w.integer(operation_news);
   write(w, a.from);
-  w.integer(a.time_ms).boolean(a.ready).array(size_of(a.hears));
+  w.integer(a.time_ms).boolean(a.ready).integer(a.awake_ms).array(size_of(a.hears));
   for (const auto& h : a.hears) {
-    w.array(4);
+    w.array(5);
     write(w, h);
   }
   w.array(size_of(a.news));
@@ -207,14 +209,34 @@ raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view 
   a.from = read_heard(r);
   a.time_ms = r.integer("time", told::proposer_ms_max);
   a.ready = r.boolean("ready");
+  a.awake_ms = r.integer("awake", told::proposer_ms_max);
   const auto heard = r.array("hears", owners_max);
   for (std::size_t i = 0; i < heard && r.ok(); ++i) {
-    r.tuple("owner", 4);
+    r.tuple("owner", 5);
     a.hears.push_back(read_heard(r));
   }
   const auto news = r.array("news", owners_max);
   for (std::size_t i = 0; i < news && r.ok(); ++i) a.news.push_back(read_news(r));
   return r.finish(std::move(a));
+}
+
+std::string encode(const saved_copies& s) {
+  payload_writer w(copies_version, payload_kind::record, 4);
+  w.integer(operation_news).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.news));
+  for (const auto& n : s.news) write(w, n);
+  return std::move(w).take();
+}
+
+raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view bytes) {
+  // A field takes at least one byte.
+  payload_reader r(bytes, copies_version, payload_kind::record, std::max(fields_max, bytes.size()));
+  r.expect(operation_news);
+  saved_copies s;
+  s.wall_ms = r.integer("wall", told::proposer_ms_max);
+  s.time_ms = r.integer("time", told::proposer_ms_max);
+  const auto news = r.array("news", bytes.size());
+  for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r));
+  return r.finish(std::move(s));
 }
 
 }  // namespace troupe::naming

@@ -16,7 +16,9 @@ inline constexpr std::string_view copies_part = "#ephemeral";
 
 std::string encode(const copy_question& q);
 std::string encode(const copy_answer& a);
+std::string encode(const saved_copies& s);
 raft::expected<copy_question, codec::decode_error> decode_question(std::string_view bytes);
 raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view bytes);
+raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view bytes);
 
 }  // namespace troupe::naming

@@ -67,6 +67,8 @@ struct heard_owner {
   instance_owner who;
   std::uint64_t before_ms = 0;  ///< so long ago
   bool leaving = false;         ///< it stops: its clients are on their way to other nodes
+  /// The teller does not hear the owner, and has its instances up to this revision. 0: it hears it.
+  std::uint64_t remembered = 0;
 };
 
 /// What is new of one owner, in the order of revisions: a portion, or all of it.
@@ -87,6 +89,15 @@ struct copy_answer {
   /// Owners that it hears itself, and those that it has heard and remembers: others may take their
   /// instances from it.
   std::vector<heard_owner> hears;
+  std::vector<owner_news> news;
+  std::uint64_t awake_ms = 0;  ///< for so long at least one node has always been running
+};
+
+/// What a node keeps on disk for the day when all nodes end at once: what it would tell a starting
+/// node about every owner, itself included.
+struct saved_copies {
+  std::uint64_t wall_ms = 0;  ///< when, by its own clock
+  std::uint64_t time_ms = 0;  ///< and by cluster_time
   std::vector<owner_news> news;
 };
 

@@ -1,7 +1,6 @@
 #include "naming/copies/heard_nodes.hpp"
 
 #include <algorithm>
-#include <iterator>
 
 namespace troupe::naming {
 
@@ -108,49 +107,34 @@ std::vector<raft::node_id> heard_nodes::ready(std::uint64_t now_ms) const {
   return out;
 }
 
-bool heard_nodes::tells_of(const other& o, const instance_owner& who, std::uint64_t now_ms,
-                           std::uint64_t within_ms) const {
-  return o.has_copies && is_heard(o, now_ms, late_after_ms) &&
-         std::any_of(o.said.hears.begin(), o.said.hears.end(),
-                     [&](const auto& h) { return h.who == who && h.before_ms < within_ms; });
-}
-
-raft::node_id heard_nodes::first_to_know(const instance_owner& who, std::uint64_t now_ms) const {
-  const auto first = std::find_if(others_.begin(), others_.end(), [&](const auto& o) {
-    return tells_of(o.second, who, now_ms, UINT64_MAX);
-  });
-  return first == others_.end() ? raft::node_id{} : first->first;
-}
-
 bool heard_nodes::has_nothing_to_say(raft::node_id node) const {
   const auto found = others_.find(node);
   if (found == others_.end()) return true;
-  return found->second.has_failed || (found->second.has_answered && !found->second.has_copies);
+  // The first question fails while the link comes up; the one under way may not.
+  return found->second.has_failed && found->second.unanswered == 0;
 }
 
-std::vector<heard_owner> heard_nodes::remembered_by(raft::node_id node) const {
-  std::vector<heard_owner> out;
+std::span<const heard_owner> heard_nodes::known_to(raft::node_id node, std::uint64_t now_ms) const {
   const auto found = others_.find(node);
-  if (found == others_.end()) return out;
-  std::copy_if(found->second.said.hears.begin(), found->second.said.hears.end(),
-               std::back_inserter(out),
-               [](const auto& h) { return h.before_ms >= silent_after_ms; });
-  return out;
+  if (found == others_.end()) return {};
+  const auto& o = found->second;
+  if (!o.has_copies || !is_heard(o, now_ms, late_after_ms)) return {};
+  return o.said.hears;
 }
 
-std::vector<instance_owner> heard_nodes::told_by(raft::node_id teller, instance_owner self,
-                                                 std::uint64_t now_ms) const {
-  std::vector<instance_owner> out;
-  const auto asked = others_.find(teller);
-  if (asked == others_.end()) return out;
-  for (const auto& h : asked->second.said.hears) {
-    if (h.who == self || hears(h.who, now_ms, late_after_ms)) continue;
-    const auto first = std::find_if(others_.begin(), others_.end(), [&](const auto& o) {
-      return tells_of(o.second, h.who, now_ms, silent_after_ms);
-    });
-    if (first != others_.end() && first->first == teller) out.push_back(h.who);
+raft::node_id heard_nodes::best_teller(const instance_owner& who, std::uint64_t now_ms) const {
+  raft::node_id best;
+  std::uint64_t most = 0;
+  for (const auto& [node, o] : others_) {
+    for (const auto& h : known_to(node, now_ms)) {
+      if (h.who != who) continue;
+      if (h.remembered == 0) return node;
+      if (h.remembered <= most) continue;
+      most = h.remembered;
+      best = node;
+    }
   }
-  return out;
+  return best;
 }
 
 }  // namespace troupe::naming

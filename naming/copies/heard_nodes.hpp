@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "naming/copies/copy_messages.hpp"
@@ -41,13 +42,12 @@ class heard_nodes {
   [[nodiscard]] std::vector<raft::node_id> ready(std::uint64_t now_ms) const;
   /// It has not been reached, or is an older program.
   [[nodiscard]] bool has_nothing_to_say(raft::node_id node) const;
-  /// The first node that answers and knows of this owner, heard or remembered; none: nobody does.
-  [[nodiscard]] raft::node_id first_to_know(const instance_owner& who, std::uint64_t now_ms) const;
-  /// What it says to remember of owners that are silent.
-  [[nodiscard]] std::vector<heard_owner> remembered_by(raft::node_id node) const;
-  /// Owners that this node does not hear and `teller` does, unless another one is to tell of them.
-  [[nodiscard]] std::vector<instance_owner> told_by(raft::node_id teller, instance_owner self,
-                                                    std::uint64_t now_ms) const;
+  /// The owners that it hears or remembers; none when it is late itself.
+  [[nodiscard]] std::span<const heard_owner> known_to(raft::node_id node,
+                                                      std::uint64_t now_ms) const;
+  /// Whom to ask about an owner that this node does not hear: the first node that hears it, else
+  /// the one that remembers most.
+  [[nodiscard]] raft::node_id best_teller(const instance_owner& who, std::uint64_t now_ms) const;
 
  private:
   struct other {
@@ -63,9 +63,6 @@ class heard_nodes {
   [[nodiscard]] bool is_heard(const other& o, std::uint64_t now_ms, std::uint64_t within_ms) const {
     return o.has_answered && now_ms - o.answered_ms < within_ms;
   }
-  /// It says to have heard the owner within this time.
-  [[nodiscard]] bool tells_of(const other& o, const instance_owner& who, std::uint64_t now_ms,
-                              std::uint64_t within_ms) const;
 
   std::map<raft::node_id, other> others_;
 };

@@ -56,7 +56,7 @@ void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>&
 
 void owner_copy::judge(const owner_news& news, std::uint64_t now_ms) {
   // What others remember of a silent owner is what is left of it.
-  const bool is_rest = news.of.before_ms >= silent_after_ms;
+  const bool is_rest = news.of.remembered != 0;
   if (is_rest || records.count() == news.count) {
     const auto heard_ms = now_ms - std::min(now_ms, news.of.before_ms);
     confirmed_ms_ = std::max(confirmed_ms_, heard_ms);

@@ -35,6 +35,7 @@ owner_records::record& owner_records::put(const copied_instance& c, std::uint64_
   r.registered_us = c.registered_us;
   r.beats = c.beats;
   r.is_withdrawn = false;
+  r.is_hidden = false;
   by_revision_.emplace(c.revision, &r);
   return r;
 }

@@ -35,6 +35,8 @@ class owner_records {
     bool is_withdrawn = false;
     /// Since when a later registration has stood in its place; 0: none has.
     std::uint64_t outdone_ms = 0;
+    /// That later registration has gone, and this one's node has not been heard since.
+    bool is_hidden = false;
     std::uint64_t told_in = 0;  ///< the count of full tellings in which it came up last
 
     [[nodiscard]] instance_name name() const { return {*service, *address}; }

@@ -1,5 +1,6 @@
 #include "naming/copies/shared_instances.hpp"
 
+#include <thread>
 #include <utility>
 
 #include "actors/logging.hpp"
@@ -14,6 +15,9 @@ constexpr std::uint64_t news_wait_ms = 1'000;
 
 /// All of 200,000 within three minutes, for a thousandth of a core.
 constexpr std::size_t reviewed_at_once = 64;
+
+/// 40,000 saved instances a second.
+constexpr int start_steps_at_once = 4;
 
 /// Clocks that are set by the network agree within a second.
 constexpr std::uint64_t lead_ms_max = 60'000;
@@ -51,7 +55,10 @@ void shared_instances::show(const instance_name& name) {
 }
 
 void shared_instances::show_changed() {
-  for (const auto& name : copies_.take_changed()) show(name);
+  for (const auto& name : copies_.take_changed()) {
+    show(name);
+    ++changes_;
+  }
 }
 
 /// A persistent service may have been in the place of instances, and gone again.
@@ -87,6 +94,7 @@ std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_k
       copies_.publish(name, std::move(h), r.registered_us, r.beats);
     }
     show(name);
+    ++changes_;
     ready = answers(false);
   }
   give(std::move(ready));
@@ -100,6 +108,7 @@ bool shared_instances::erase_ephemeral(const service_key& key, std::string_view 
     const auto lock = at_this_moment();
     if (!copies_.withdraw(name)) return false;
     show(name);
+    ++changes_;
     ready = answers(false);
   }
   give(std::move(ready));
@@ -121,6 +130,18 @@ bool shared_instances::withdrawn_here(const service_key& key, const std::string&
   show_changed();
   ask_due(std::move(lock));
   return true;
+}
+
+std::vector<std::pair<service_key, std::string>> shared_instances::take_contested() {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::pair<service_key, std::string>> out;
+  for (const auto& name : copies_.take_contested()) out.emplace_back(name.service, name.address);
+  return out;
+}
+
+bool shared_instances::is_waking() const {
+  const auto lock = at_this_moment();
+  return copies_.is_waking();
 }
 
 void shared_instances::leave() {
@@ -222,11 +243,31 @@ void shared_instances::tick() {
   show_changed();
   review();
   warn_about_clocks();
+  for (int i = 0; i < start_steps_at_once && copies_.catch_up(); ++i) show_changed();
   if (copies_.has_caught_up()) catalogue_->copies_loaded();
   copies_.set_ready(catalogue_->is_loaded());
   auto ready = answers(false);
   ask_due(std::move(lock));
   give(std::move(ready));
+}
+
+// ---- on disk ------------------------------------------------------------------------------------
+
+void shared_instances::recall(saved_copies saved) {
+  const auto lock = at_this_moment();
+  copies_.recall(std::move(saved), options_.wall_ms());
+}
+
+std::optional<saved_copies> shared_instances::saved() const {
+  saved_copies all{options_.wall_ms(), time_ms(), {}};
+  while (true) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (!copies_.has_caught_up()) return std::nullopt;
+      if (!copies_.save_some(all)) return all;
+    }
+    std::this_thread::yield();  // the lock is not fair
+  }
 }
 
 // ---- figures ------------------------------------------------------------------------------------

@@ -54,6 +54,15 @@ class shared_instances final : public ephemeral_display,
   /// Clients of this node's instances were at other nodes. Set before anything is answered.
   void on_visit(std::function<void(const visit&)> told) { visited_ = std::move(told); }
 
+  // ---- for who keeps them on disk
+  /// What the last run saved. Before the first tick.
+  void recall(saved_copies saved);
+  /// Nothing while it is starting: what was saved before is better. Takes the lock portion by
+  /// portion, a millisecond for 1,000 instances in all.
+  [[nodiscard]] std::optional<saved_copies> saved() const;
+  /// Rises whenever saved() would have other instances.
+  [[nodiscard]] std::uint64_t changes() const { return changes_; }
+
   /// On which the nodes agree, ms since 1970. Without the lock.
   [[nodiscard]] std::uint64_t time_ms() const;
   /// By how much another clock is ahead of this node's.
@@ -66,8 +75,10 @@ class shared_instances final : public ephemeral_display,
   bool erase_ephemeral(const service_key& key, std::string_view client) override;
   [[nodiscard]] std::uint64_t now_us() const override { return time_ms() * 1'000; }
   [[nodiscard]] bool is_leaving() const override { return is_leaving_; }
+  [[nodiscard]] bool is_waking() const override;
   elsewhere beaten_here(const service_key& key, const std::string& address) override;
   bool withdrawn_here(const service_key& key, const std::string& address) override;
+  std::vector<std::pair<service_key, std::string>> take_contested() override;
 
  private:
   struct waiting {
@@ -94,6 +105,7 @@ class shared_instances final : public ephemeral_display,
   const shared_instances_options options_;
   std::function<void(const visit&)> visited_;
   std::atomic<bool> is_leaving_{false};
+  std::atomic<std::uint64_t> changes_{0};
 
   mutable std::mutex mutex_;  ///< taken before the catalogue's
   mutable copies copies_;     ///< mutable: time passes

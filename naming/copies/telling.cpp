@@ -15,10 +15,6 @@ std::size_t bytes_of(const owner_records::record& r) {
   return bytes + r.instance->generated_id.size();
 }
 
-bool stands(const owner_records::record& r) {
-  return r.instance && r.outdone_ms == 0 && !r.is_withdrawn;
-}
-
 template <class Wanted>
 owner_news tell_those(const owner_records& records, std::uint64_t revision,
                       const copy_position& has, telling_room& room, const Wanted& is_wanted) {
@@ -55,13 +51,8 @@ owner_news tell(const owner_records& records, std::uint64_t revision, const copy
 
 owner_news tell_rest(const owner_records& records, std::uint64_t revision, const copy_position& has,
                      telling_room& room) {
-  auto news = tell_those(records, revision, has, room, stands);
-  if (!news.complete) return news;
-  records.each_after(0, [&](const auto& r) {
-    if (stands(r)) ++news.count;
-    return true;
-  });
-  return news;
+  return tell_those(records, revision, has, room,
+                    [](const auto& r) { return !r.is_hidden && !r.is_withdrawn; });
 }
 
 }  // namespace troupe::naming

@@ -18,8 +18,8 @@ struct telling_room {
 /// `records` are complete up to `revision`. Takes its part of the room.
 owner_news tell(const owner_records& records, std::uint64_t revision, const copy_position& has,
                 telling_room& room);
-/// Of an owner that nobody hears any more: without what its clients have registered elsewhere
-/// since. Whoever does not know that would show it again.
+/// Of an owner that is not heard any more: without a count, and without the instances that have
+/// ended at other nodes since. A node that does not know of their end would show them again.
 owner_news tell_rest(const owner_records& records, std::uint64_t revision, const copy_position& has,
                      telling_room& room);
 

@@ -105,4 +105,12 @@ TEST_CASE("questions and answers about instances are refused when they are cut o
   CHECK_FALSE(decode_question(bytes));
 }
 
+TEST_CASE("saved instances have the bytes that are written down") {
+  owner_news news;
+  news.of = {{node_id{2}, 9}, 0, false, 5};
+  news.from_start = news.complete = true;
+  news.revision = 5;
+  CHECK(hex(encode(saved_copies{7, 8, {news}})) == "960104010708919b020900c205c30005c30090");
+}
+
 }  // namespace copies_codec_test

@@ -22,6 +22,8 @@ constexpr std::uint64_t tick_ms = 200;
 constexpr std::uint32_t short_trouble_ms = 12'000;
 /// There the next trouble comes when the last one is over everywhere.
 constexpr std::uint64_t pause_ms = 8 * second;
+/// A question that was lost has to time out first.
+constexpr std::uint64_t relinking_ms = 6 * second;
 
 struct client {
   std::string ip;
@@ -32,6 +34,7 @@ struct client {
   bool is_connected = false;
   std::uint64_t acts_ms = 0;  ///< registers anew, or beats
   std::uint32_t version = 0;
+  std::string connection{};  ///< the name of its last one
 };
 
 /// One seed: everything is drawn from it.
@@ -76,6 +79,7 @@ class run {
   void step() {
     world_.run_for(100 + chance_.below(900));
     heal();
+    if (const auto n = steps_++ % nodes_; takes_clients(n)) world_.save(n);
     if (is_gentle_) look_for_gaps();
     if (traces_) tell_lists();
   }
@@ -85,13 +89,18 @@ class run {
       if (std::exchange(told_[n], shown) != shown) tell(std::to_string(n) + ": " + shown);
     }
   }
-  /// A node that has shown a client goes on until the client ends, or the node.
+  /// A node that has shown a client goes on until the client ends; after a restart, too, if every
+  /// node showed it.
   void look_for_gaps() {
     for (std::size_t n = 0; n < nodes_; ++n) {
-      if (!world_.is_up(n)) continue;
+      if (!world_.is_ready(n)) continue;
       const auto shown = world_.ips(n);
       auto& seen = seen_[n];
-      if (std::exchange(seen.run, runs_[n]) != runs_[n]) seen.ips.clear();
+      if (std::exchange(seen.run, runs_[n]) != runs_[n]) {
+        for (const auto& other : seen_) {
+          std::erase_if(seen.ips, [&](const auto& ip) { return !other.ips.contains(ip); });
+        }
+      }
       for (const auto& c : clients_) {
         if (!c.lives) {
           seen.ips.erase(c.ip);
@@ -128,11 +137,13 @@ class run {
       case 2:
         tell("cut off " + std::to_string(n));
         world_.cut_off(n);
+        links_whole_ms_ = until + relinking_ms;
         break;
       case 3: {
         const auto other = (n + 1 + chance_.below(nodes_ - 1)) % nodes_;
         tell("cut " + std::to_string(n) + " > " + std::to_string(other));
         world_.cut(n, other);
+        links_whole_ms_ = until + relinking_ms;
         break;
       }
       default:
@@ -219,10 +230,9 @@ class run {
     // The node may notice before the client has registered elsewhere.
     for (auto& seen : seen_) seen.ips.erase(c.ip);
     if (!world_.is_frozen(c.home) && chance_.one_in(2)) {
-      world_.disconnect(c.home, c.ip + '/' + std::to_string(c.home_run));
+      world_.disconnect(c.home, c.connection);
     } else {
-      lost_.push_back({c.home, c.home_run, c.ip + '/' + std::to_string(c.home_run),
-                       world_.now_ms() + chance_.below(25'000)});
+      lost_.push_back({c.home, c.home_run, c.connection, world_.now_ms() + chance_.below(25'000)});
     }
   }
   void notice_lost() {
@@ -230,12 +240,11 @@ class run {
       if (l.at_ms > world_.now_ms()) return false;
       if (runs_[l.node] != l.run || !world_.is_up(l.node)) return true;
       if (world_.is_frozen(l.node)) return false;
-      if (std::none_of(clients_.begin(), clients_.end(), [&](const auto& c) {
-            return c.is_connected && c.home == l.node &&
-                   c.ip + '/' + std::to_string(c.home_run) == l.name;
-          })) {
-        world_.disconnect(l.node, l.name);
+      // Over a broken link no node can know that the client has registered elsewhere.
+      if (world_.now_ms() < links_whole_ms_) {
+        for (auto& seen : seen_) seen.ips.erase(l.name.substr(0, l.name.find('/')));
       }
+      world_.disconnect(l.node, l.name);
       return true;
     });
   }
@@ -253,10 +262,11 @@ class run {
     const auto n = any_node();
     if (n == nodes_) return;
     c.home = n;
+    c.connection = c.ip + '/' + std::to_string(world_.now_ms());
     c.home_run = runs_[n];
     c.is_connected = true;
     naming::host h = host_of(c);
-    world_.own(n).publish(c.ip + '/' + std::to_string(c.home_run), orders, {h});
+    world_.own(n).publish(c.connection, orders, {h});
     tell("client " + c.ip + " registers at " + std::to_string(n));
   }
   /// A beat says nothing of metadata: who restarts with other ones while its node is cut off may be
@@ -346,6 +356,8 @@ class run {
   std::vector<std::uint64_t> runs_;
   std::vector<std::uint64_t> troubled_until_;
   std::uint64_t calm_since_ms_ = 0;
+  std::uint64_t links_whole_ms_ = 0;
+  std::size_t steps_ = 0;
   std::vector<client> clients_;
   std::vector<lost_connection> lost_;
   std::vector<shown_here> seen_ = std::vector<shown_here>(nodes_);

@@ -9,11 +9,11 @@ using namespace copies_world;
 
 namespace {
 
-/// No node that is up ever shows less than `wanted`.
+/// No node that answers clients ever shows less than `wanted`.
 void expect_always(world& w, const std::set<std::string>& wanted) {
   w.on_step([&w, wanted] {
     for (std::size_t n = 0; n < w.size(); ++n) {
-      if (!w.is_up(n)) continue;
+      if (!w.is_ready(n)) continue;
       const auto shown = w.ips(n);
       for (const auto& ip : wanted) {
         if (!shown.contains(ip)) {
@@ -22,6 +22,22 @@ void expect_always(world& w, const std::set<std::string>& wanted) {
       }
     }
   });
+}
+
+/// Three nodes with a client each, which all of them show and have saved.
+void settle_three(world& w) {
+  for (std::size_t n = 0; n < 3; ++n) w.connect(n, "10.0.0." + std::to_string(n + 1));
+  w.run_for(100 * second);
+  REQUIRE(w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"));
+  for (std::size_t n = 0; n < 3; ++n) w.save(n);
+}
+
+void kill_all(world& w) {
+  for (std::size_t n = 0; n < w.size(); ++n) w.kill(n);
+}
+
+void start_all(world& w) {
+  for (std::size_t n = 0; n < w.size(); ++n) w.start(n);
 }
 
 std::string ip_of(int i) {
@@ -285,6 +301,208 @@ TEST_CASE("a publication that is withdrawn uncovers an older one that still stan
   expect_always(w, {"10.0.0.1"});
   w.disconnect(1, "10.0.0.1");
   CHECK(w.run_until([&] { return w.all_show("10.0.0.1=old"); }, 3 * second));
+}
+
+TEST_CASE("nodes that restart one right after the other show what their last runs had") {
+  world w(3);
+  w.connect(0, "10.0.0.1");
+  w.connect(1, "10.0.0.2");
+  w.run_for(20 * second);
+  expect_always(w, {"10.0.0.1", "10.0.0.2"});
+  const auto down_ms = GENERATE(100, 2'000, 11'000);
+  const auto began_ms = w.now_ms();
+  for (std::size_t n = 0; n < 3; ++n) {
+    w.kill(n);
+    w.run_for(down_ms);
+    w.start(n);
+    REQUIRE(w.run_until([&] { return w.is_ready(n); }, second));
+  }
+  w.run_for(began_ms + 55 * second - w.now_ms());
+  w.on_step(nullptr);
+  // Handing a copy on does not renew its grace.
+  w.run_for(6 * second + down_ms);
+  CHECK(w.all_show(""));
+}
+
+TEST_CASE("a restarted node does not bring back an instance that has moved and ended") {
+  world w(3);
+  settle_three(w);
+  w.kill(0);
+  w.connect(1, "10.0.0.1");
+  w.run_for(second);
+  w.deregister(1, "10.0.0.1");
+  w.run_for(second);
+  w.start(0);
+  REQUIRE(w.run_until([&] { return w.is_ready(0); }, second));
+  CHECK(w.all_show("10.0.0.2 10.0.0.3"));
+}
+
+TEST_CASE("a node that was cut off loses nothing while its links come back one by one") {
+  world w(3);
+  settle_three(w);
+  w.cut_off(0);
+  w.run_for(100 * second);
+  w.on_step([&] { REQUIRE(w.list(0) == "10.0.0.1 10.0.0.2 10.0.0.3"); });
+  w.mend(0, 1);
+  w.mend(1, 0);
+  w.run_for(30 * second);
+}
+
+TEST_CASE(
+    "after a power failure of all nodes no list is shorter, and the dead go after the grace") {
+  world w(GENERATE(1, 3));
+  std::set<std::string> all;
+  for (int i = 0; i < 1'800; ++i) w.connect(i % w.size(), *all.insert(ip_of(i)).first);
+  w.run_for(3 * second);
+  for (std::size_t n = 0; n < w.size(); ++n) w.save(n);
+  kill_all(w);
+  w.run_for(20 * second);
+  expect_always(w, all);
+  const auto began_ms = w.now_ms();
+  const auto apart_ms = GENERATE(0, 5'000);
+  for (std::size_t n = 0; n < w.size(); ++n) {
+    w.start(n);
+    w.run_for(apart_ms);
+  }
+  REQUIRE(w.run_until([&] { return w.is_ready(0); }, second));
+  w.connect(0, "10.0.0.1");
+  w.run_for(began_ms + 59 * second - w.now_ms());
+  expect_always(w, {"10.0.0.1"});
+  w.run_for(3 * second);
+  CHECK(w.all_show("10.0.0.1"));
+}
+
+TEST_CASE("after a power failure the newest file counts on all nodes") {
+  world w(3);
+  settle_three(w);
+  w.deregister(0, "10.0.0.1");
+  w.connect(0, "10.0.0.4");
+  w.run_for(second);
+  w.save(GENERATE(0, 1, 2));
+  kill_all(w);
+  start_all(w);
+  w.run_for(3 * second);
+  CHECK(w.all_show("10.0.0.2 10.0.0.3 10.0.0.4"));
+}
+
+TEST_CASE("instances that were saved ten minutes ago do not count") {
+  world w(3);
+  settle_three(w);
+  kill_all(w);
+  w.run_for(600 * second);
+  start_all(w);
+  w.run_for(3 * second);
+  CHECK(w.all_show(""));
+}
+
+TEST_CASE("a node that comes back after five minutes shows nothing that went meanwhile") {
+  world w(3);
+  settle_three(w);
+  w.kill(0);
+  w.deregister(1, "10.0.0.2");
+  w.run_for(300 * second);
+  w.start(0);
+  REQUIRE(w.run_until([&] { return w.is_ready(0); }, second));
+  w.on_step([&] { REQUIRE(w.all_show("10.0.0.3")); });
+  w.run_for(20 * second);
+}
+
+TEST_CASE("the time of lists goes back neither when a clock jumps nor over a power failure") {
+  world w(3);
+  w.kill(0);
+  w.set_clock(0, 300'000);
+  w.start(0);
+  settle_three(w);
+  const auto seen = w.shared(0).time_ms();
+  w.set_clock(0, -3'600'000);
+  w.run_for(second);
+  CHECK(w.shared(0).time_ms() > seen);
+  kill_all(w);
+  w.start(1);
+  CHECK(w.shared(1).time_ms() > seen);
+}
+
+TEST_CASE("a connection is doubted when another one registers its address or gives it up") {
+  world w(3);
+  settle_three(w);
+  const std::set<std::string> old{"10.0.0.1"};
+  CHECK(w.own(0).take_doubted().empty());
+  w.connect(1, "10.0.0.1");
+  w.run_for(second / 2);
+  CHECK(w.own(0).take_doubted() == old);
+  w.run_for(10 * second);
+  CHECK(w.own(0).take_doubted().empty());
+  w.deregister(1, "10.0.0.1");
+  w.run_for(second / 2);
+  CHECK(w.own(0).take_doubted() == old);
+  CHECK(w.own(1).take_doubted().empty());
+}
+
+TEST_CASE("a node that stood still hears the others before it drops the clients that have left") {
+  world w(3);
+  settle_three(w);
+  w.connect(0, "10.0.0.4");
+  w.freeze(0);
+  w.run_for(20 * second);
+  w.connect(1, "10.0.0.1");
+  w.run_for(10 * second);
+  w.go_on(0);
+  w.disconnect(0, "10.0.0.1");
+  w.disconnect(0, "10.0.0.4");
+  CHECK(w.ips(0).contains("10.0.0.1"));
+  expect_always(w, {"10.0.0.1"});
+  w.run_for(4 * second);
+  CHECK(w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"));
+}
+
+TEST_CASE("the first beat takes an instance over from a node that stops or has restarted") {
+  world w(3);
+  naming::host h;
+  h.ip = "10.0.0.1";
+  h.port = 80;
+  REQUIRE_FALSE(w.own(0).enroll(orders, h));
+  w.run_for(2 * second);
+  SECTION("stops") {
+    w.stop_in_order(0);
+  }
+  SECTION("has restarted") {
+    w.kill(0);
+    w.start(0);
+  }
+  w.run_for(5 * second);
+  w.own(1).beat(orders, h.ip, h.port);
+  CHECK(w.own(1).size() == 1);
+}
+
+TEST_CASE("what a client that was sent away has left goes when it registers at another node") {
+  world w(3);
+  settle_three(w);
+  w.on_step([&] { w.own(0).take_doubted(); });
+  w.own(0).leave("10.0.0.1");
+  w.connect(1, "10.0.0.1");
+  w.run_for(5 * second);
+  CHECK(w.own(0).size() == 0);
+  CHECK(w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"));
+}
+
+TEST_CASE("an instance that was taken over in a partition is missed nowhere when that ends") {
+  world w(3);
+  naming::host h;
+  h.ip = "10.0.0.1";
+  h.port = 80;
+  REQUIRE_FALSE(w.own(1).enroll(orders, h));
+  w.run_for(2 * second);
+  w.cut_off(2);
+  w.run_for(12 * second);
+  w.own(2).beat(orders, h.ip, h.port);
+  w.mend(1, 2);
+  w.mend(2, 1);
+  for (int ms = 0; ms < 6'000; ++ms) {
+    w.run_for(1);
+    w.own(1).beat(orders, h.ip, h.port);
+    REQUIRE(w.ips(0).size() == 1);
+  }
+  CHECK(w.own(1).size() == 0);
 }
 
 }  // namespace copies_stories_test

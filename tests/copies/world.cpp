@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "naming/copies/copies_codec.hpp"
+
 namespace copies_world {
 
 using troupe::completion;
@@ -81,6 +83,7 @@ void world::start(std::size_t n) {
     ask(n, index_of(to), question, std::move(done));
   };
   o.shared = std::make_shared<naming::shared_instances>(o.shown, std::move(s));
+  if (!o.file.empty()) o.shared->recall(naming::decode_saved(o.file).value());
   o.own = std::make_unique<naming::ephemeral_instances>(
       o.shown, [this] { return now_ms_; }, naming::ephemeral_instances::options(), o.shared);
   o.shared->on_visit([own = o.own.get()](const naming::visit& v) {
@@ -114,6 +117,10 @@ void world::kill(std::size_t n) {
   o.own.reset();
   o.shared.reset();
   o.shown.reset();
+}
+
+void world::save(std::size_t n) {
+  if (const auto saved = shared(n).saved()) nodes_.at(n).file = encode(*saved);
 }
 
 void world::stop_in_order(std::size_t n) {

@@ -41,6 +41,8 @@ class world {
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   void start(std::size_t n);
   void kill(std::size_t n);
+  /// Its next starts find what it knows now.
+  void save(std::size_t n);
   void stop_in_order(std::size_t n);
   /// As by SIGSTOP; or of the whole machine.
   void freeze(std::size_t n);
@@ -48,6 +50,10 @@ class world {
   /// The wall clock of a node, from its next start on.
   void set_clock(std::size_t n, std::int64_t ahead_ms) { nodes_.at(n).ahead_ms = ahead_ms; }
   [[nodiscard]] bool is_up(std::size_t n) const { return nodes_.at(n).shared != nullptr; }
+  /// It answers clients.
+  [[nodiscard]] bool is_ready(std::size_t n) const {
+    return is_up(n) && nodes_.at(n).shown->is_loaded();
+  }
   [[nodiscard]] bool is_frozen(std::size_t n) const { return nodes_.at(n).is_frozen; }
   [[nodiscard]] naming::shared_instances& shared(std::size_t n) { return *nodes_.at(n).shared; }
   [[nodiscard]] naming::ephemeral_instances& own(std::size_t n) { return *nodes_.at(n).own; }
@@ -81,6 +87,7 @@ class world {
     std::int64_t ahead_ms = 0;
     std::uint64_t run = 0;
     bool is_frozen = false;
+    std::string file;
     std::shared_ptr<naming::catalogue> shown;
     std::shared_ptr<naming::shared_instances> shared;
     std::unique_ptr<naming::ephemeral_instances> own;

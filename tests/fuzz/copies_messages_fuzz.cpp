@@ -1,4 +1,4 @@
-// What nodes ask each other about ephemeral instances, and what they answer.
+// What nodes ask each other about ephemeral instances, what they answer, and what they save.
 #include "naming/copies/copies_codec.hpp"
 #include "tests/fuzz/demands.hpp"
 
@@ -28,8 +28,10 @@ void check(std::string_view bytes, Decode decode) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const auto input = fuzz::view_of(data, size);
-  if (input.front() % 2 == 0) {
+  if (input.front() % 3 == 0) {
     check(input.substr(1), naming::decode_question);
+  } else if (input.front() % 3 == 2) {
+    check(input.substr(1), naming::decode_saved);
   } else {
     check(input.substr(1), naming::decode_answer);
   }

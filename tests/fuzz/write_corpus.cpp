@@ -262,6 +262,7 @@ void write_copies_messages(const seeds& to) {
                   {{orders, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
   a.news = {news};
   to.add("answer", '\1' + naming::encode(a));
+  to.add("saved", '\2' + naming::encode(naming::saved_copies{7, 8, a.news}));
 }
 
 }  // namespace

@@ -196,6 +196,23 @@ TEST_CASE("what changes before a listener has answered is told behind his answer
   CHECK_FALSE(slow.was_told());
 }
 
+TEST_CASE("a listener that answers a notification is reminded until it compares, three times") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  listen(c, json::array({named("a")}));
+  publish(c, "a", "1");
+  const bool compares = GENERATE(true, false);
+  for (int told = 0; told < (compares ? 2 : 4); ++told) {
+    rig.pass_until([&] { return c.was_told(); });
+    c.next("ConfigChangeNotifyRequest");
+  }
+  if (compares) listen(c, json::array({named("a", {{"md5", md5_hex("1")}})}));
+  for (int i = 0; i < 60; ++i) {
+    rig.pass(1'000);
+    CHECK_FALSE(c.was_told());
+  }
+}
+
 TEST_CASE("a notification that nobody answers is repeated, and then left") {
   nacos_rig rig;
   nacos_client c(rig, "one");

@@ -110,6 +110,47 @@ class SharedInstancesTest(unittest.TestCase):
         for link in (*links, moved):
             link.close()
 
+    def test_a_connection_that_its_client_has_left_is_asked_at_once_and_dropped(self):
+        nodes = first, second, _ = self.start()
+        blocked = {"127.0.0.1": connect(first, "127.0.0.1"),
+                   "127.0.0.2": connect(second, "127.0.0.2")}
+        self.wait_for(list(blocked), nodes, "registered")
+        for ip, old in blocked.items():
+            moved = connect(second, ip)
+            # An idle connection is pinged after 10 s, and asked after 20.
+            old.socket.settimeout(9)
+            self.assertEqual(old.next(old.stream)[0], "ClientDetectionRequest")
+            moved.close()
+            self.addCleanup(old.close)
+        self.wait_for([], nodes, "the old connections do not answer")
+
+    def test_instances_outlive_a_power_failure_of_all_nodes_and_a_damaged_file(self):
+        self.cluster = self.enterContext(Cluster(3))
+        self.cluster.start()
+        nodes = first, *others = self.cluster.nodes
+        self.addCleanup(connect(first, "127.0.0.1").close)
+        files = [node.data / "ephemeral" for node in nodes]
+        wait_until(lambda: all(file.exists() for file in files), "every node has saved it")
+        self.cluster.kill_all()
+        files[0].write_bytes(files[0].read_bytes().replace(b"127.0.0.1", b"127.0.0.9"))
+        self.cluster.start()
+        for node in others:
+            self.assertEqual(ips(node), ["127.0.0.1"])
+        self.wait_for(["127.0.0.1"], [first], "the others tell the node with the damaged file")
+        self.assertIn("ephemeral: wrong checksum", first.log.read_text())
+
+    def test_a_node_that_restarts_at_once_shows_what_it_had(self):
+        self.cluster = self.enterContext(Cluster(3))
+        self.cluster.start()
+        self.addCleanup(connect(self.cluster.nodes[0], "127.0.0.1").close)
+        self.wait_for(["127.0.0.1"], self.cluster.nodes, "registered")
+        for node in self.cluster.nodes:
+            node.kill()
+            (node.data / "ephemeral").unlink(missing_ok=True)
+            node.start()
+            self.cluster.wait_ready([node])
+            self.assertEqual(ips(node), ["127.0.0.1"])
+
     def test_a_node_that_is_cut_off_keeps_its_lists_for_longer(self):
         reason = network.why_not()
         if reason:
