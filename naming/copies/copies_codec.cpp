@@ -18,6 +18,7 @@ using processors::payload_writer;
 
 constexpr std::uint32_t copies_version = 1;
 constexpr std::uint64_t operation_news = 1;
+constexpr std::uint64_t operation_long_news = 2;
 
 /// A reader takes more than a writer writes: the next release may write more.
 constexpr std::size_t fields_max = 4U << 20U;
@@ -39,9 +40,12 @@ void write(payload_writer& w, const instance_name& n) {
   w.text(n.address);
 }
 
-void write(payload_writer& w, const heard_owner& h) {
+void write(payload_writer& w, const heard_owner& h, bool is_long) {
   write(w, h.who);
-  w.integer(h.before_ms).boolean(h.leaving).integer(h.remembered);
+  // The short form tells a remembered owner by its silence.
+  const auto at_least_ms = !is_long && h.remembered != 0 ? silent_after_ms : 0;
+  w.integer(std::max(h.before_ms, at_least_ms)).boolean(h.leaving);
+  if (is_long) w.integer(h.remembered);
 }
 
 void write(payload_writer& w, const host& h) {
@@ -62,12 +66,28 @@ void write(payload_writer& w, const copied_instance& c) {
   }
 }
 
-void write(payload_writer& w, const owner_news& n) {
-  w.array(11);
-  write(w, n.of);
+void write(payload_writer& w, const owner_news& n, bool is_long) {
+  w.array(is_long ? 11 : 10);
+  write(w, n.of, is_long);
   w.boolean(n.from_start).integer(n.after).integer(n.revision).boolean(n.complete).integer(n.count);
   w.array(size_of(n.changes));
   for (const auto& c : n.changes) write(w, c);
+}
+
+std::string answer_bytes(const copy_answer& a, bool is_long) {
+  payload_writer w(copies_version, payload_kind::reply, is_long ? 11 : 9);
+  w.integer(is_long ? operation_long_news : operation_news);
+  write(w, a.from, is_long);
+  w.integer(a.time_ms).boolean(a.ready);
+  if (is_long) w.integer(a.awake_ms);
+  w.array(size_of(a.hears));
+  for (const auto& h : a.hears) {
+    w.array(is_long ? 5 : 4);
+    write(w, h, is_long);
+  }
+  w.array(size_of(a.news));
+  for (const auto& n : a.news) write(w, n, is_long);
+  return std::move(w).take();
 }
 
 // ---- reading ------------------------------------------------------------------------------------
@@ -86,12 +106,12 @@ instance_name read_instance_name(payload_reader& r) {
   return n;
 }
 
-heard_owner read_heard(payload_reader& r) {
+heard_owner read_heard(payload_reader& r, bool is_long) {
   heard_owner h;
   h.who = read_owner(r);
   h.before_ms = r.integer("before");
   h.leaving = r.boolean("leaving");
-  h.remembered = r.integer("remembered");
+  h.remembered = is_long ? r.integer("remembered") : std::uint64_t{h.before_ms >= silent_after_ms};
   return h;
 }
 
@@ -127,10 +147,10 @@ copied_instance read_copied(payload_reader& r) {
   return c;
 }
 
-owner_news read_news(payload_reader& r) {
-  r.tuple("news", 11);
+owner_news read_news(payload_reader& r, bool is_long) {
+  r.tuple("news", is_long ? 11 : 10);
   owner_news n;
-  n.of = read_heard(r);
+  n.of = read_heard(r, is_long);
   n.from_start = r.boolean("from start");
   n.after = r.integer("after");
   n.revision = r.integer("revision");
@@ -189,41 +209,37 @@ raft::expected<copy_question, codec::decode_error> decode_question(std::string_v
 }
 
 std::string encode(const copy_answer& a) {
-  payload_writer w(copies_version, payload_kind::reply, 11);
-  w.integer(operation_news);
-  write(w, a.from);
-  w.integer(a.time_ms).boolean(a.ready).integer(a.awake_ms).array(size_of(a.hears));
-  for (const auto& h : a.hears) {
-    w.array(5);
-    write(w, h);
-  }
-  w.array(size_of(a.news));
-  for (const auto& n : a.news) write(w, n);
-  return std::move(w).take();
+  return answer_bytes(a, true);
+}
+
+std::string encode_short(const copy_answer& a) {
+  return answer_bytes(a, false);
 }
 
 raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view bytes) {
   payload_reader r(bytes, copies_version, payload_kind::reply, fields_max);
-  r.expect(operation_news);
+  const auto operation = r.integer("operation");
+  const bool is_long = operation == operation_long_news;
+  if (!is_long && operation != operation_news) r.fail("operation: is unknown");
   copy_answer a;
-  a.from = read_heard(r);
+  a.from = read_heard(r, is_long);
   a.time_ms = r.integer("time", told::proposer_ms_max);
   a.ready = r.boolean("ready");
-  a.awake_ms = r.integer("awake", told::proposer_ms_max);
+  if (is_long) a.awake_ms = r.integer("awake", told::proposer_ms_max);
   const auto heard = r.array("hears", owners_max);
   for (std::size_t i = 0; i < heard && r.ok(); ++i) {
-    r.tuple("owner", 5);
-    a.hears.push_back(read_heard(r));
+    r.tuple("owner", is_long ? 5 : 4);
+    a.hears.push_back(read_heard(r, is_long));
   }
   const auto news = r.array("news", owners_max);
-  for (std::size_t i = 0; i < news && r.ok(); ++i) a.news.push_back(read_news(r));
+  for (std::size_t i = 0; i < news && r.ok(); ++i) a.news.push_back(read_news(r, is_long));
   return r.finish(std::move(a));
 }
 
 std::string encode(const saved_copies& s) {
   payload_writer w(copies_version, payload_kind::record, 4);
   w.integer(operation_news).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.news));
-  for (const auto& n : s.news) write(w, n);
+  for (const auto& n : s.news) write(w, n, true);
   return std::move(w).take();
 }
 
@@ -235,7 +251,7 @@ raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view 
   s.wall_ms = r.integer("wall", told::proposer_ms_max);
   s.time_ms = r.integer("time", told::proposer_ms_max);
   const auto news = r.array("news", bytes.size());
-  for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r));
+  for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r, true));
   return r.finish(std::move(s));
 }
 

@@ -14,6 +14,12 @@ namespace troupe::naming {
 /// The part of a server that these questions are for.
 inline constexpr std::string_view copies_part = "#ephemeral";
 
+/// In a question's `has`: the asker reads answers with `remembered` and `awake_ms`. Nodes that know
+/// neither take it for an owner that they have never heard of.
+inline const copy_position reads_long_answers{{}, 2, false};
+
+/// The answer for a node that does not say so.
+std::string encode_short(const copy_answer& a);
 std::string encode(const copy_question& q);
 std::string encode(const copy_answer& a);
 std::string encode(const saved_copies& s);

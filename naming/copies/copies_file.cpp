@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <new>
 #include <utility>
 
 #include "actors/logging.hpp"
@@ -21,7 +22,7 @@ constexpr std::uint64_t saved_bytes_per_ms = 1'000;
 /// An old file does not count, so it is renewed even when nothing changes.
 constexpr std::uint64_t renewal_ms = 60'000;
 
-raft::expected<saved_copies, std::string> read_saved(const std::string& path) {
+raft::expected<saved_copies, std::string> read_saved(const std::string& path) try {
   const auto bytes = persistence::read_file(path);
   if (!bytes) return raft::unexpected(std::string(bytes.error().message()));
   const auto body = persistence::unseal(copies_file_name, *bytes);
@@ -29,6 +30,8 @@ raft::expected<saved_copies, std::string> read_saved(const std::string& path) {
   auto saved = decode_saved(*body);
   if (!saved) return raft::unexpected(path + ": " + saved.error().what);
   return std::move(*saved);
+} catch (const std::bad_alloc&) {
+  return raft::unexpected(path + ": out of memory");
 }
 
 bool holds_instances(const saved_copies& saved) {
@@ -58,10 +61,10 @@ void copies_file::keep(std::uint64_t steady_ms) {
 }
 
 void copies_file::finish() {
-  if (of_->changes() != changes_) save();
+  if (of_->changes() != changes_ || has_instances_) save();
 }
 
-bool copies_file::save() {
+bool copies_file::save() try {
   const auto changes = of_->changes();
   const auto saved = of_->saved();
   if (!saved) return false;
@@ -75,6 +78,11 @@ bool copies_file::save() {
   has_failed_ = !written.ok();
   has_instances_ = holds_instances(*saved);
   bytes_ = bytes.size();
+  return true;
+} catch (const std::bad_alloc&) {
+  if (!std::exchange(has_failed_, true)) {
+    actors::log_warning("ephemeral instances cannot be saved: out of memory");
+  }
   return true;
 }
 

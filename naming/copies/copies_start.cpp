@@ -60,7 +60,7 @@ bool copies::catch_up() {
   auto& news = recalled_.front();
   // No client could register while all nodes were down: the grace begins with the first one's
   // start.
-  news.of.before_ms = awake_ms;
+  news.of.before_ms += awake_ms;
   if (news.from_start ? lacks(news.of) : is_recalling(news.of.who)) take_news(options_.self, news);
   recalled_.pop_front();
   return true;
@@ -73,6 +73,10 @@ bool copies::save_some(saved_copies& to) const {
     auto news = tell_rest(records, revision, has, room);
     news.from_start = !has.in_full;
     news.of.remembered = begun_at;
+    // Else restart after restart would keep the instances of a dead run for ever.
+    if (has.of != options_.self && !heard_.hears(has.of, now_ms_)) {
+      news.of.before_ms = now_ms_ - copies_.at(has.of).confirmed_ms();
+    }
     // A removal matters only where an earlier portion may have the instance.
     std::erase_if(news.changes,
                   [&](const auto& c) { return !c.instance && c.revision <= begun_at; });

@@ -183,6 +183,12 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
   if (!q) {
     return done(raft::unexpected(error{error_code::invalid_argument, q.error().what, {}}));
   }
+  if (std::erase(q->has, reads_long_answers) == 0) {
+    done = [to = std::move(done)](const result& r) {
+      const auto a = decode_answer(r->data.view());
+      to(a ? result(response{raft::bytes(encode_short(*a)), {}, {}}) : r);
+    };
+  }
   // Without the lock: whoever is told uses this.
   if (visited_) {
     for (const auto& v : q->visits) visited_(v);
@@ -210,7 +216,8 @@ void shared_instances::ask_due(std::unique_lock<std::mutex> lock) {
   std::vector<std::pair<raft::node_id, copy_question>> questions;
   for (const auto node : copies_.due()) questions.emplace_back(node, copies_.ask(node));
   lock.unlock();
-  for (const auto& [node, question] : questions) {
+  for (auto& [node, question] : questions) {
+    question.has.push_back(reads_long_answers);
     options_.ask(node, raft::bytes(encode(question)),
                  [weak = weak_from_this(), node = node](const result& r) {
                    if (const auto self = weak.lock()) self->answered(node, r);

@@ -105,6 +105,14 @@ TEST_CASE("questions and answers about instances are refused when they are cut o
   CHECK_FALSE(decode_question(bytes));
 }
 
+TEST_CASE("a short answer tells a remembered owner by its silence") {
+  copy_answer a;
+  a.from = {{node_id{2}, 9}};
+  a.hears = {{{node_id{3}, 5}, 40, false, 812}};
+  CHECK(hex(encode_short(a)) == "9b010301020900c200c291940305cd2710c290");
+  CHECK(decode_answer(encode_short(a)).value().hears.at(0).remembered != 0);
+}
+
 TEST_CASE("saved instances have the bytes that are written down") {
   owner_news news;
   news.of = {{node_id{2}, 9}, 0, false, 5};

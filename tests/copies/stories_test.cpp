@@ -385,6 +385,18 @@ TEST_CASE("after a power failure the newest file counts on all nodes") {
   CHECK(w.all_show("10.0.0.2 10.0.0.3 10.0.0.4"));
 }
 
+TEST_CASE("restart after restart does not keep a dead instance") {
+  world w(1);
+  w.connect(0, "10.0.0.1");
+  for (int i = 0; i < 4; ++i) {
+    w.run_for(25 * second);
+    CHECK(w.list(0).empty() == (i == 3));
+    w.save(0);
+    w.kill(0);
+    w.start(0);
+  }
+}
+
 TEST_CASE("instances that were saved ten minutes ago do not count") {
   world w(3);
   settle_three(w);
