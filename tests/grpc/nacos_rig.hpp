@@ -110,6 +110,7 @@ class nacos_rig {
         web.cluster->configs,
         {web.cluster->servers, "127.0.0.7:8848", now_ms, {}},
         {}};
+    who_ = parts.access.who;
     grpc::nacos_options options;
     options.node = raft::node_id{7};
     options.now_ms = now_ms;
@@ -123,6 +124,8 @@ class nacos_rig {
     thread_ = std::thread([this] { io_.run(); });
   }
   ~nacos_rig() {
+    // As a server does: else the thread that checked a password may have to join itself.
+    who_->stop();
     web.cluster->release();
     web.cluster->group("kv").query(std::string()).wait();
     work_.reset();
@@ -170,6 +173,7 @@ class nacos_rig {
   std::unique_ptr<grpc::nacos_clients> clients;
 
  private:
+  std::shared_ptr<http::authenticator> who_;
   boost::asio::io_context io_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
       io_.get_executor()};
