@@ -2,10 +2,13 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
+#include "actors/links/peer_listener.hpp"
 #include "actors/logging.hpp"
+#include "grpc/wire/server_options.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::apps {
@@ -34,6 +37,25 @@ void raise_descriptor_limit(const trouped_options& options) {
           "http-connections-max");
   compare(descriptor_use::peer_connections, options.client_connections_max,
           "other nodes and native clients", "client-connections-max");
+  const auto over_grpc =
+      descriptor_share(descriptor_use::grpc_connections) + spare_descriptors(options);
+  if (over_grpc >= grpc::server_options().connections_max) return;
+  actors::log_warning(
+      "at most {} files may be open: {} gRPC connections are served at a time; raise the hard "
+      "limit, "
+      "or lower --http-connections-max and --client-connections-max",
+      files.rlim_cur, over_grpc);
+}
+
+std::size_t spare_descriptors(const trouped_options& options) {
+  using persistence::descriptor_use;
+  const auto left = [](descriptor_use use, std::size_t wanted) {
+    const auto share = descriptor_share(use);
+    return share - std::min(share, wanted);
+  };
+  return left(descriptor_use::http_connections, options.http_connections_max) +
+         left(descriptor_use::peer_connections,
+              options.client_connections_max + actors::listener_options::members_room_max);
 }
 
 }  // namespace troupe::apps

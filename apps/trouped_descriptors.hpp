@@ -10,4 +10,7 @@ namespace troupe::apps {
 /// connections than the options ask for. Before anything takes its share.
 void raise_descriptor_limit(const trouped_options& options);
 
+/// What the other ports leave of their shares because their settings allow less: gRPC may use it.
+std::size_t spare_descriptors(const trouped_options& options);
+
 }  // namespace troupe::apps

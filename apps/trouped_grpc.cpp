@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/logging.hpp"
+#include "apps/trouped_descriptors.hpp"
 #include "codec/address.hpp"
 
 namespace troupe::apps {
@@ -42,6 +43,7 @@ grpc::nacos_options clients_of(const trouped_options& o,
 grpc::server_options port_of(const trouped_options& o) {
   grpc::server_options s;
   const auto at = codec::split_address(o.grpc).value();
+  s.spare_descriptors = spare_descriptors(o);
   s.address = at.host;
   s.port = static_cast<std::uint16_t>(std::stoul(at.port));
   s.node = o.node_id;

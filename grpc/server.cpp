@@ -15,9 +15,10 @@ class server::core {
   core(boost::asio::io_context& io, server_options options, std::shared_ptr<link_events> events)
       : io_(io),
         parts_(std::make_shared<connection_parts>(std::move(options), std::move(events))),
-        connections_max_(std::min(
-            parts_->options.connections_max,
-            persistence::descriptor_share(persistence::descriptor_use::grpc_connections))) {}
+        connections_max_(
+            std::min(parts_->options.connections_max,
+                     persistence::descriptor_share(persistence::descriptor_use::grpc_connections) +
+                         parts_->options.spare_descriptors)) {}
 
   raft::expected<void, error> start() {
     const auto& o = parts_->options;

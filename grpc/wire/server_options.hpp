@@ -22,8 +22,9 @@ struct server_options {
   std::string setting = "--grpc";  ///< how messages call the setting that holds address and port
   raft::node_id node;              ///< stands in the ids of connections
 
-  /// Never more than persistence/descriptor_share.hpp allows.
+  /// Never more than persistence/descriptor_share.hpp allows, and spare_descriptors.
   std::size_t connections_max = 20'000;
+  std::size_t spare_descriptors = 0;  ///< of the shares of other ports, which never use them
   /// What the messages of all clients take together. Null: not counted.
   std::shared_ptr<actors::memory_budget> client_memory;
   h2_limits calls;

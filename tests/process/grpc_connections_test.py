@@ -54,6 +54,19 @@ class GrpcConnectionsTest(unittest.TestCase):
             with contextlib.closing(connect(node)) as link:
                 self.assertEqual(link.ask("ServiceListRequest", {})[0], "ServiceListResponse")
 
+    def test_grpc_gets_the_open_files_that_the_other_ports_may_not_use(self):
+        cluster = self.enterContext(
+            Cluster(1, ("--http-connections-max", "50", "--client-connections-max", "10")))
+        node = cluster.nodes[0]
+        node.prefix = ["prlimit", "--nofile=512"]
+        cluster.start()
+        self.assertIn("212 gRPC connections are served", node.log.read_text())
+        for _ in range(212):
+            self.link_to(node).ask("HealthCheckRequest", {})
+        with self.assertRaises(ConnectionError):
+            self.link_to(node).ask("HealthCheckRequest", {})
+        self.assertTrue(node.is_ready())
+
     def test_a_single_node_that_stops_ends_its_streams_at_once(self):
         node = self.cluster_of(1).nodes[0]
         client = self.link_to(node)
