@@ -105,6 +105,7 @@ class member {
   void refuse_collected();
   void follow_book(const persistence::group_state& data);
   void meet_new_members(const raft::entries& appended);
+  void read_book(const raft::bytes& context);
   void promote_learner(clock::time_point now);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
                                        const std::vector<raft::node_id>& to_vote) const;

@@ -113,7 +113,12 @@ void member::change(change_request&& r) {
 
 raft::bytes member::context_of(codec::address_book book,
                                const std::vector<raft::node_id>& to_vote) const {
+  const auto& facts = *node_.facts;
   mark_to_vote(book, to_vote);
+  // Programs that know only the first level would take a birth for the time of an addition.
+  if (level_.level() >= codec::group_level::second) {
+    tell_births(book, *facts.nodes, facts.self, facts.birth);
+  }
   return raft::bytes(codec::encode_book(book));
 }
 
@@ -168,21 +173,20 @@ void member::follow_book(const persistence::group_state& data) {
 /// New members are reachable as soon as their entry is in the log: they take part from then on.
 void member::meet_new_members(const raft::entries& appended) {
   for (const auto& e : appended) {
-    if (e->type != raft::entry_type::configuration || e->data.empty()) continue;
-    const auto book = codec::decode_book(e->data.view());
-    if (!book) continue;
-    node_.facts->nodes->learn_of(*book);
-    to_vote_ = marked_to_vote(*book);
+    if (e->type == raft::entry_type::configuration) read_book(e->data);
   }
 }
 
+void member::read_book(const raft::bytes& context) {
+  const auto book = codec::decode_book(context.view());
+  if (!book) return;  // leaving a joint phase brings no news of addresses
+  const auto& facts = *node_.facts;
+  facts.nodes->learn_of(as_read_by(*book, facts.self, facts.birth));
+  to_vote_ = marked_to_vote(*book);
+}
+
 void member::reconfigured(const actors::reconfigured& now) {
-  // Leaving a joint phase brings no news of addresses.
-  const auto told = codec::decode_book(now.book.view());
-  if (told) {
-    node_.facts->nodes->learn_of(*told);
-    to_vote_ = marked_to_vote(*told);
-  }
+  read_book(now.book);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
   node_.facts->nodes->follow(spec_.id, node_.facts->nodes->book_of(now.peers.members()));
 }

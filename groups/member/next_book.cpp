@@ -57,8 +57,10 @@ std::vector<raft::node_id> marked_to_vote(const codec::address_book& book) {
   return marked;
 }
 
-void tell_births(codec::address_book& book, const roster& nodes) {
-  const auto known = nodes.remembered();
+void tell_births(codec::address_book& book, const roster& nodes, raft::node_id self,
+                 std::uint64_t birth) {
+  auto known = nodes.remembered();
+  known[self].birth = birth;
   for (const auto& record : codec::address_book(book)) {
     const auto node = known.find(record.id);
     const bool is_met = node != known.end() && node->second.birth != 0;
@@ -67,6 +69,14 @@ void tell_births(codec::address_book& book, const roster& nodes) {
       book.push_back({record.id, {}, node->second.birth});
     }
   }
+}
+
+codec::address_book as_read_by(codec::address_book book, raft::node_id self, std::uint64_t birth) {
+  const bool is_of_this_life = std::any_of(book.begin(), book.end(), [&](const auto& record) {
+    return tells_birth(record) && record.id == self && record.added == birth;
+  });
+  if (!is_of_this_life) std::erase_if(book, tells_birth);
+  return book;
 }
 
 }  // namespace troupe::groups

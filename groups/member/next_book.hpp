@@ -27,7 +27,12 @@ raft::expected<codec::address_book, std::string> book_after(
 void mark_to_vote(codec::address_book& book, const std::vector<raft::node_id>& learners);
 std::vector<raft::node_id> marked_to_vote(const codec::address_book& book);
 
-/// With which data directories the members take part, as far as `nodes` has met them.
-void tell_births(codec::address_book& book, const roster& nodes);
+/// With which data directories the members take part: `self` with `birth`, the others as far as
+/// `nodes` knows. So the entry that gives a node its vote tells it whose votes to count.
+void tell_births(codec::address_book& book, const roster& nodes, raft::node_id self,
+                 std::uint64_t birth);
+/// The book without its births, unless ours is among them. A node that joins replays the books of
+/// the past, and by theirs it would refuse a leader whose disk was replaced since.
+codec::address_book as_read_by(codec::address_book book, raft::node_id self, std::uint64_t birth);
 
 }  // namespace troupe::groups

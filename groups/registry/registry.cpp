@@ -47,7 +47,7 @@ struct registry_state {
   std::map<raft::group_id, running_group> groups;
   std::map<caf::actor_addr, raft::group_id> members;  ///< whose actor that is, while it runs
   std::optional<start_queue> starts;
-  std::map<raft::node_id, std::string> linked;         ///< where our links lead
+  codec::known_nodes linked;                           ///< where our links lead, and to whom
   std::map<raft::node_id, clock::time_point> leaving;  ///< until when the links of those are kept
   roster_keeper_actor roster_keeper;
   actors::snapshot_intake_actor intake;
@@ -70,11 +70,11 @@ Handle adopt(self_pointer self, const char* role, Handle child) {
   return child;
 }
 
-void start_link(self_pointer self, raft::node_id node, const std::string& address) {
+void start_link(self_pointer self, raft::node_id node, const codec::known_node& known) {
   auto& state = self->state;
   auto& o = state.options;
   o.links->put(node, adopt(self, "peer_link", o.make_link(node, state.shared.ticker)));
-  state.linked[node] = address;
+  state.linked[node] = known;
 }
 
 void stop_link(self_pointer self, raft::node_id node) {
@@ -95,25 +95,40 @@ bool has_left(self_pointer self, raft::node_id node) {
   return now >= until->second;
 }
 
+/// Only a hello tells whose data are at the other end of a link. It takes another one when the
+/// roster has forgotten the last, as the node was added again, or has been told of other data.
+bool needs_hello(const codec::known_node& linked, const codec::known_node& now) {
+  if (linked.birth != 0) return now.birth != linked.birth;
+  return now.birth == 0 && now.added != linked.added;
+}
+
 /// Links follow the roster: one to each other node, at its present address. A node that came back
-/// before its old link was closed gets another one: only a hello tells whether its data is the
-/// same.
+/// before its old link was closed gets another one.
 void update_links(self_pointer self) {
   auto& state = self->state;
-  auto wanted = state.options.facts->nodes->addresses();
+  auto wanted = state.options.facts->nodes->remembered();
+  std::erase_if(wanted, [](const auto& node) { return node.second.removed; });
   wanted.erase(state.options.facts->self);
   std::erase_if(state.linked, [&](const auto& link) {
-    const auto& [node, address] = link;
+    const auto& [node, known] = link;
     const auto at = wanted.find(node);
-    const bool stays = at == wanted.end() ? !has_left(self, node)
-                                          : at->second == address && !state.leaving.contains(node);
-    if (stays) return false;
+    if (at == wanted.end()) {
+      if (!has_left(self, node)) return false;
+    } else if (needs_hello(known, at->second)) {
+      if (at->second.birth != 0 && state.options.node_left) state.options.node_left();
+    } else if (at->second.address == known.address && !state.leaving.contains(node)) {
+      return false;
+    }
     state.leaving.erase(node);
     stop_link(self, node);
     return true;
   });
-  for (const auto& [node, address] : wanted) {
-    if (!state.linked.contains(node) && split_address(address)) start_link(self, node, address);
+  for (const auto& [node, known] : wanted) {
+    if (state.linked.contains(node)) {
+      state.linked[node] = known;
+    } else if (split_address(known.address)) {
+      start_link(self, node, known);
+    }
   }
 }
 
@@ -297,7 +312,7 @@ bool replace_shared(self_pointer self, const caf::actor_addr& who) {
     start_content_checker(self);
     actors::kill(s.forwarder);
     start_forwarder(self);
-    for (const auto& [node, address] : self->state.linked) {
+    for (const auto& [node, known] : self->state.linked) {
       if (const auto link = s.links->find(node)) {
         actors::kill(*link);
       }
@@ -310,10 +325,10 @@ bool replace_shared(self_pointer self, const caf::actor_addr& who) {
 
 bool replace_link(self_pointer self, const caf::actor_addr& who) {
   auto& s = self->state.shared;
-  for (const auto& [node, address] : std::map(self->state.linked)) {
+  for (const auto& [node, known] : std::map(self->state.linked)) {
     const auto link = s.links->find(node);
     if (!link || link->address() != who) continue;
-    start_link(self, node, address);
+    start_link(self, node, known);
     return true;
   }
   return false;

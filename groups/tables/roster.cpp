@@ -71,13 +71,14 @@ bool roster::has_group(node_id n) const {
   });
 }
 
-/// Others have met that directory since the node was added: a later one is known as such here, too.
+/// The group's word counts over our own: whom we met first may have been the successor of a lost
+/// disk.
 bool roster::learn_birth(const codec::address_book& in, const codec::member_record& told) {
   const auto added =
       std::find_if(in.begin(), in.end(), [&](const auto& record) { return record.id == told.id; });
   const auto node = nodes_.find(told.id);
-  const bool is_news =
-      node != nodes_.end() && node->second.birth == 0 && node->second.added == added->added;
+  const bool is_news = node != nodes_.end() && node->second.birth != told.added &&
+                       node->second.added == added->added;
   if (is_news) node->second.birth = told.added;
   return is_news;
 }

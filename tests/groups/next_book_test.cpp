@@ -75,7 +75,7 @@ TEST_CASE("who never met a node knows it from the book, and refuses another dire
   leader.follow(orders, all);
   REQUIRE(leader.meet(node_id{3}, 33, "h:3") == acquaintance::welcome);
   auto told = leader.book_of({node_id{1}, node_id{2}, node_id{3}});
-  groups::tell_births(told, leader);
+  groups::tell_births(told, leader, node_id{1}, 11);
   CHECK(groups::marked_to_vote(told).empty());
   auto stranger = roster_of_two();
   stranger.learn_of(*codec::decode_book(codec::encode_book(told)));
@@ -90,6 +90,21 @@ TEST_CASE("who never met a node knows it from the book, and refuses another dire
   CHECK(newer.meet(node_id{3}, 34, "h:3") == acquaintance::welcome);
   stranger.learn_of(all);
   CHECK(stranger.meet(node_id{3}, 34, "h:3") == acquaintance::welcome);
+}
+
+TEST_CASE("a book of a node's own life counts over whom it met, and an older one does not") {
+  auto leader = roster_of_two();
+  REQUIRE(leader.meet(node_id{2}, 22, {}) == acquaintance::welcome);
+  auto told = leader.book_of({node_id{1}, node_id{2}});
+  groups::tell_births(told, leader, node_id{1}, 11);
+
+  auto second = roster_of_two();
+  REQUIRE(second.meet(node_id{1}, 12, {}) == acquaintance::welcome);
+  second.learn_of(groups::as_read_by(told, node_id{2}, 23));
+  CHECK(second.meet(node_id{1}, 12, {}) == acquaintance::welcome);
+  second.learn_of(groups::as_read_by(told, node_id{2}, 22));
+  CHECK(second.meet(node_id{1}, 12, {}) == acquaintance::wiped);
+  CHECK(second.meet(node_id{1}, 11, {}) == acquaintance::welcome);
 }
 
 }  // namespace next_book_test

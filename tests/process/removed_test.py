@@ -158,18 +158,57 @@ class ReplaceTest(Members):
         self.cluster.wait_ready([first, joined])
         self.assertEqual(ctl(joined.http_address, "kv", "get", "k").stdout.decode().strip(), "v")
 
-    def test_a_lost_disk_is_replaced_where_a_leader_never_knew_the_old_one(self):
+    def lose_and_join(self):
+        """Node 2 without its data, not started, and a node 4 that never met them."""
+        for group in self.groups:
+            wait_until(lambda: all(node.group(group)["level"] >= 1 for node in self.cluster.nodes),
+                       "the level at which members are known by their data")
         node = self.cluster.nodes[1]
         self.lose(node)
         joined = self.cluster.add_node()
         joined.start()
+        node.flags, node.members = joined.flags, joined.members
+        return node, joined
+
+    def assert_counts_only_once_replaced(self, node, joined):
+        self.cluster.wait_ready([joined])
+        wait_until(lambda: ask(node, "/health/live").status == 200, "node 2 is up")
+        wait_until(lambda: node.group(KV)["last"] > 0
+                   or "node 2 came back with other data" in joined.log.read_text(),
+                   "node 4 takes or refuses node 2")
+        self.assertEqual(ctl(joined.http_address, "kv", "put", "k", "v").returncode, 0)
+        self.assertEqual(node.group(KV)["last"], 0)
         others = self.others(node)
-        self.member(others, "add", "4", joined.peer_address, "--promote")
-        self.cluster.transfer(KV, joined)
-        node.flags = ["--join"]
-        node.start()
         self.member(others, "replace", "2")
         self.assertEqual(self.voters(others), {group: {1, 2, 3, 4} for group in self.groups})
+
+    def test_a_leader_that_never_met_a_lost_disk_refuses_the_empty_one(self):
+        node, joined = self.lose_and_join()
+        self.member(self.others(node), "add", "4", joined.peer_address, "--promote")
+        self.cluster.transfer(KV, joined)
+        node.start()
+        self.assert_counts_only_once_replaced(node, joined)
+
+    def test_a_node_that_met_the_empty_disk_first_refuses_it_once_it_votes(self):
+        node, joined = self.lose_and_join()
+        node.start()
+        wait_until(lambda: "link to node 2 is up" in joined.log.read_text(), "the two meet")
+        self.member(self.others(node), "add", "4", joined.peer_address, "--promote")
+        moved = ctl(self.others(node), "leader", "transfer", KV, "--to", "4")
+        self.assertEqual(moved.returncode, 0, moved.stderr.decode())
+        self.assert_counts_only_once_replaced(node, joined)
+
+    def test_a_node_joins_although_every_disk_in_the_history_was_replaced(self):
+        for node in self.cluster.nodes:
+            self.lose(node)
+            node.flags = ["--join"]
+            node.start()
+            self.member(self.cluster.endpoints(), "replace", str(node.id))
+            self.cluster.wait_ready()
+        joined = self.cluster.add_node()
+        joined.start()
+        self.member(self.cluster.endpoints(), "add", "4", joined.peer_address, "--promote")
+        self.cluster.wait_ready()
 
     def test_a_disk_is_replaced_though_the_lost_one_had_seen_more_starts(self):
         node = self.cluster.nodes[1]
