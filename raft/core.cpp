@@ -9,6 +9,16 @@ namespace troupe::raft {
 
 namespace {
 
+/// The end of remembering, until any other member is heard: see remembering.cpp.
+constexpr std::uint64_t nobody_heard = std::numeric_limits<std::uint64_t>::max();
+
+/// A member that stays cut off asks no more often than it would campaign.
+std::uint32_t ticks_between_questions(const core_options& o, std::uint64_t now,
+                                      std::uint64_t until) {
+  const bool is_cut_off = until == nobody_heard && now >= o.election_timeout_ticks;
+  return is_cut_off ? o.election_timeout_ticks : o.heartbeat_ticks;
+}
+
 log_limits limits_of(const core_options& o) {
   return {.cached_bytes_max = o.cached_bytes_max,
           .apply_bytes_max = o.apply_bytes_max,
@@ -54,7 +64,9 @@ core::core(core_options options, restored_state state)
   enter_role(role::follower, node_id{});
   told_soft_ = soft_;
   if (options_.asks_what_is_committed && !hard_.term.is_none()) {
-    remembers_until_ = options_.election_timeout_ticks;
+    // The only voter has nobody to wait for, also when others join later.
+    const bool is_alone = remembered_by_.has_all(peers(), options_.self);
+    remembers_until_ = is_alone ? options_.election_timeout_ticks : nobody_heard;
     for (const node_id id : peers().members()) {
       ask_what_is_committed(id);
     }
@@ -72,6 +84,7 @@ void core::step(message m) {
   if (is_foreign || !differs_at_.is_none()) {
     return;
   }
+  remembers_until_ = std::min(remembers_until_, now_ + options_.election_timeout_ticks);
   // From any term: whoever asks may have forgotten in which it was.
   if (auto* asked = std::get_if<commit_request>(&m.body)) {
     return receive(m, *asked);
@@ -168,8 +181,8 @@ void core::tick(std::uint32_t count) {
   }
   election_elapsed_ = saturating_add(election_elapsed_, count);
   // The answer may have been lost: the link back is often later than ours.
-  if (is_remembering() &&
-      now_ / options_.heartbeat_ticks != (now_ - count) / options_.heartbeat_ticks) {
+  const auto pause = ticks_between_questions(options_, now_, remembers_until_);
+  if (is_remembering() && now_ / pause != (now_ - count) / pause) {
     for (const node_id id : peers().members()) {
       ask_what_is_committed(id);
     }
@@ -257,8 +270,8 @@ std::uint32_t core::ticks_until_due() const {
     due = remaining(randomised_timeout_, election_elapsed_);
   }
   if (is_remembering()) {
-    const auto passed = static_cast<std::uint32_t>(now_ % options_.heartbeat_ticks);
-    due = std::min(due, remaining(options_.heartbeat_ticks, passed));
+    const auto pause = ticks_between_questions(options_, now_, remembers_until_);
+    due = std::min(due, remaining(pause, static_cast<std::uint32_t>(now_ % pause)));
   }
   const auto* f = std::get_if<follower_state>(&role_);
   if (f != nullptr && !f->forwarded.empty()) {

@@ -7,6 +7,9 @@
 // No rightful leader is kept out, as each holds all committed entries (Raft §5.4.3). It may have
 // forgotten a vote, too: it gives none in a term that others have entered already. Where nobody is
 // up who knows of an entry, nobody can tell of it.
+//
+// The timeout counts from the first message of another member. Before that no election could be won
+// anyway, and it may be long: a copy that runs beside its original is refused until that one ends.
 #include <algorithm>
 #include <tuple>
 

@@ -85,6 +85,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   ticks_.emplace(now, node_.facts->tick);
   candidacy_.emplace(*node_.facts, spec_.id);
   story_.emplace(node_.facts->self, node_.facts->election_timeout_ticks * node_.facts->tick);
+  story_->changed(core_->soft(), false, false, now);  // without a leader from now on
   proposal_times_.emplace(node_.figures->stages);
   const actors::member_actor self = host_->self;
   processor_ = spec_.make_processor(system, loaded.data);

@@ -160,6 +160,9 @@ DEFECTS = [
     Defect("forgotten_vote_given_again", "a member votes in a term in which it may have voted", [
         ("raft/remembering.cpp", "  if (is_remembering()) {\n",
          "  if (!PLANTED && is_remembering()) {\n")]),
+    Defect("copy_stops_asking", "a member that nobody has heard stops asking what is committed", [
+        ("raft/core.cpp", "remembers_until_ = is_alone ?",
+         "remembers_until_ = PLANTED || is_alone ?")]),
     Defect("wiped_node_accepted", "a node that lost its disks takes part under its old id", [
         ("tests/simulation/carrying.cpp", "  return disk_marks_[from.id.value()] !=",
          "  if (PLANTED) return false;\n  return disk_marks_[from.id.value()] !=")]),

@@ -25,6 +25,23 @@ def shown(node):
     return len(page["items"])
 
 
+def start_copy(cluster, original):
+    """A second process with its data, at another address."""
+    wait_until(lambda: all(group["level"] >= 1
+                           for group in original.get_json("/admin/v1/groups")["groups"]),
+               "the level at which a member asks what it has forgotten")
+    original.terminate()
+    copy = cluster.add_node()
+    shutil.copytree(original.data, copy.data)
+    original.start()
+    cluster.wait_ready(cluster.nodes[:3])
+    copy.id = original.id
+    copy.members = original.members.replace(original.peer_address, copy.peer_address)
+    copy.flags = []
+    copy.start()
+    return copy
+
+
 class CopiesTest(unittest.TestCase):
     def test_a_directory_that_was_put_back_loses_nothing_that_another_node_knows_of(self):
         with Cluster() as cluster:
@@ -48,20 +65,23 @@ class CopiesTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(shown(node), 1 + WRITES)
 
+    def test_a_copy_that_outlives_its_node_gets_what_that_had_acknowledged(self):
+        with Cluster() as cluster:
+            cluster.start()
+            original = next(node for node in cluster.nodes if node is not cluster.leader_of(KV))
+            copy = start_copy(cluster, original)
+            wait_until(lambda: f"group {KV}: no leader for" in copy.log.read_text(),
+                       "the copy has been refused for longer than an election timeout")
+            put(original, 0, WRITES)
+            original.kill()
+            cluster.wait_ready([copy])
+            self.assertEqual(shown(copy), WRITES)
+
     def test_a_copy_beside_its_node_is_refused_and_named(self):
         with Cluster() as cluster:
             cluster.start()
             original = cluster.nodes[2]
-            original.terminate()
-            copy = cluster.add_node()
-            shutil.copytree(original.data, copy.data)
-            original.start()
-            cluster.wait_ready(cluster.nodes[:3])
-            copy.id = original.id
-            copy.members = cluster.nodes[0].members.replace(original.peer_address,
-                                                            copy.peer_address)
-            copy.flags = []
-            copy.start()
+            copy = start_copy(cluster, original)
             both = f"runs at {original.peer_address}, and {copy.peer_address} runs with a copy"
             for node in (*cluster.nodes[:2], copy):
                 wait_until(lambda seen=node: both in seen.log.read_text(), "both named in the log")

@@ -38,6 +38,7 @@ enum class fault : std::uint8_t {
   stray_request,    ///< requests and answers of clients get lost, requests come late
   time_of_day,      ///< each node takes it for another day, and for another one now and then
   old_copy,         ///< somebody puts a node's disks back to what they were
+  copied_node,      ///< such a copy has been running, refused by all, when its original ends
   count_of,
 };
 
@@ -49,7 +50,7 @@ inline constexpr std::array<std::string_view, fault_count> fault_names = {
     "torn_write",  "unsynced_state", "slow_disk",       "failed_sync",    "full_disk",
     "clock_jump",  "clock_drift",    "pause",           "slow_processor", "broken_transfer",
     "membership",  "leader_removal", "transfer",        "refusal",        "wipe",
-    "impostor",    "stray_request",  "time_of_day",     "old_copy",
+    "impostor",    "stray_request",  "time_of_day",     "old_copy",       "copied_node",
 };
 
 class fault_set {

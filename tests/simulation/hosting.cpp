@@ -20,22 +20,24 @@ void world::start(node& n) {
     arrange(n.full_until - timeline_.now(), event_kind::start, n);
     return;
   }
-  if (std::exchange(n.gets_copy_back, false) && may_put_back(n)) {
+  const bool is_copy = std::exchange(n.gets_copy_back, false) && may_put_back(n);
+  if (is_copy) {
     put_back(n);
   }
+  const bool ran_beside = is_copy && plan_.faults.has(fault::copied_node);
   n.is_up = true;
   ++n.life;
   trace_.note(happening::started, n.index, 0, n.life);
   arrange(spread(n.tick_interval), event_kind::tick, n);
   for (auto& m : n.members) {
-    start(n, *m);
+    start(n, *m, ran_beside);
     if (!n.is_up) {
       return;
     }
   }
 }
 
-void world::start(node& n, member& m) {
+void world::start(node& n, member& m, bool ran_beside) {
   if (m.state.now().applied() < m.log.base().index) {
     // The log was replaced, and then the node stopped before the state was.
     install(m, m.log.base(), happening::snapshot_recovered);
@@ -61,6 +63,9 @@ void world::start(node& n, member& m) {
   m.configurations.insert(m.configurations.end(), held.configurations.begin(),
                           held.configurations.end());
   m.core.emplace(options, std::move(held));
+  if (ran_beside) {
+    run_refused(m);
+  }
   arrange(spread(plan_.flush_units), event_kind::flush, n, m.group);
   after_input(m);
   if (plan_.has_blackouts && chance_.one_in(2)) {

@@ -20,10 +20,11 @@ constexpr fault other_faults[] = {
     fault::broken_transfer, fault::membership, fault::leader_removal, fault::transfer,
     fault::refusal,         fault::wipe,       fault::impostor,       fault::stray_request};
 
-/// The last two are drawn by themselves, as they go with all others.
-constexpr std::size_t others_count = fault_count - 2;
+/// The last three are drawn by themselves, as they go with all others.
+constexpr std::size_t others_count = fault_count - 3;
 static_assert(static_cast<std::size_t>(fault::time_of_day) == others_count);
 static_assert(static_cast<std::size_t>(fault::old_copy) == others_count + 1);
+static_assert(static_cast<std::size_t>(fault::copied_node) == others_count + 2);
 
 template <std::size_t N>
 void choose(chance& c, const fault (&from)[N], std::uint32_t per_mille, fault_set& to) {
@@ -266,6 +267,9 @@ plan plan_of(std::uint64_t seed, const plan_changes& changes) {
   const bool finds_out = p.core.asks_what_is_committed && p.core.check_quorum;
   if (finds_out && is_answered_in_time && c.one_in(3)) {
     p.faults.add(fault::old_copy);
+    if (c.one_in(2)) {
+      p.faults.add(fault::copied_node);
+    }
   }
   p.faults = fault_set::of_bits(p.faults.bits() & ~changes.faults_off);
   drop_rates(p);

@@ -69,6 +69,14 @@ void world::put_back(node& n) {
   }
 }
 
+/// Beside its original a copy hears nobody and nobody hears it, so that time can pass at once.
+void world::run_refused(member& m) {
+  trace_.strike(fault::copied_node, m.node);
+  const auto unheard = m.core->take_output();
+  require(!unheard.write && unheard.committed.empty(), "a member that starts only asks");
+  m.core->tick(chance_.between(1, 10 * plan_.core.election_timeout_ticks));
+}
+
 bool world::is_quiet() const {
   if (!plan_.faults.has(fault::old_copy)) {
     return false;

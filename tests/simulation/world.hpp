@@ -79,7 +79,7 @@ class world {
 
   // ---- hosting.cpp ------------------------------------------------------------------------
   void start(node& n);
-  void start(node& n, member& m);
+  void start(node& n, member& m, bool ran_beside);
   void stop(node& n, happening why);
   void crash(node& n);
   /// At the border of two operations of a store: may crash the node. True when it did.
@@ -192,6 +192,7 @@ class world {
   void copy_or_restore(node& n);
   [[nodiscard]] bool may_put_back(const node& n) const;
   void put_back(node& n);
+  void run_refused(member& m);
   /// Somebody is learning what he has forgotten: no trouble meanwhile.
   [[nodiscard]] bool is_quiet() const;
 
