@@ -10,6 +10,7 @@
 
 #include "actors/messages.hpp"
 #include "codec/membership.hpp"
+#include "groups/backup/rescue.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
 
@@ -61,6 +62,13 @@ struct snapshot_request {
   std::shared_ptr<std::function<void(const error&)>> done;
 };
 
+/// See groups/backup/rescue.hpp. The member fills `view` before it answers.
+struct rescue_request {
+  std::string plan;
+  std::shared_ptr<rescue_view> view;
+  promise_ptr done;
+};
+
 struct status_request {
   std::shared_ptr<std::function<void(group_status, std::string not_ready)>> done;
 };
@@ -69,7 +77,8 @@ using group_actor =
     actors::member_actor::extend<caf::reacts_to<propose_request>, caf::reacts_to<query_request>,
                                  caf::reacts_to<request_batch>, caf::reacts_to<transfer_request>,
                                  caf::reacts_to<change_request>, caf::reacts_to<snapshot_request>,
-                                 caf::reacts_to<status_request>, caf::reacts_to<actors::flush>>;
+                                 caf::reacts_to<status_request>, caf::reacts_to<rescue_request>,
+                                 caf::reacts_to<actors::flush>>;
 
 // ---- forwarder ---------------------------------------------------------------------------------
 
@@ -213,7 +222,8 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::group_settled)    \
   X(troupe::groups::nodes_changed)    \
   X(troupe::groups::client_request)   \
-  X(troupe::groups::client_answer)
+  X(troupe::groups::client_answer)    \
+  X(troupe::groups::rescue_request)
 
 #define TROUPE_ADD_GROUP_TYPE_ID(type) CAF_ADD_TYPE_ID(troupe_groups, (type))
 CAF_BEGIN_TYPE_ID_BLOCK(troupe_groups, caf::id_block::troupe_actors::end)

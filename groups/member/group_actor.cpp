@@ -185,6 +185,13 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       [=](const status_request& r) {
         (*r.done)(member().status(self->clock().now()), member().not_ready());
       },
+      [=](const rescue_request& r) {
+        flush_now(self);  // the log writer has all that the core has
+        if (!member().serving()) {
+          return r.done->fail(error_code::no_leader, member().not_ready());
+        }
+        if (member().rescue(r, self->clock().now())) self->quit(caf::exit_reason::user_shutdown);
+      },
   };
 }
 

@@ -1,10 +1,9 @@
 #include "groups/member/leadership_story.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "raft/quorum.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -12,6 +11,8 @@ namespace {
 std::string milliseconds_between(actors::clock::time_point since, actors::clock::time_point now) {
   return std::to_string((now - since) / std::chrono::milliseconds{1}) + " ms";
 }
+
+}  // namespace
 
 std::string listed(const std::vector<raft::node_id>& nodes) {
   std::string all = nodes.size() == 1 ? "node " : "nodes ";
@@ -21,17 +22,6 @@ std::string listed(const std::vector<raft::node_id>& nodes) {
   }
   return all;
 }
-
-/// Those that are there could not elect anybody.
-bool lacks_quorum(const raft::configuration& peers, const std::vector<raft::node_id>& away) {
-  raft::votes there;
-  for (const auto node : peers.members()) {
-    there.record(node, std::find(away.begin(), away.end(), node) == away.end());
-  }
-  return there.result(peers) != raft::vote_result::won;
-}
-
-}  // namespace
 
 story_line leadership_story::lost_by_us(const raft::soft_state& before,
                                         const raft::soft_state& now_is, bool votes) {
@@ -83,7 +73,7 @@ story_line leadership_story::still_without(const raft::configuration& peers,
   is_length_told_ = is_loss_told_ = true;
   auto text = "no leader for " + milliseconds_between(without_since_.value_or(now), now);
   if (!away.empty()) {
-    text += lacks_quorum(peers, away) ? ", quorum lost: " : ": ";
+    text += raft::has_quorum_without(peers, away) ? ": " : ", quorum lost: ";
     text += listed(away) + (away.size() == 1 ? " is away" : " are away");
   }
   return {true, text};

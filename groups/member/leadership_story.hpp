@@ -17,6 +17,9 @@ struct story_line {
   std::string text;
 };
 
+/// "node 2", "nodes 2, 3"
+std::string listed(const std::vector<raft::node_id>& nodes);
+
 class leadership_story {
  public:
   using time_point = actors::clock::time_point;

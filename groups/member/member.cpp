@@ -10,6 +10,7 @@
 #include "codec/session_codec.hpp"
 #include "groups/backup/prepared_state.hpp"
 #include "persistence/group_agreement.hpp"
+#include "raft/term_runs.hpp"
 
 namespace troupe::groups {
 
@@ -81,6 +82,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   agreed(persistence::agreement_of(*loaded.data->own_view()));
   if (const auto why = stranger_beside(*loaded.state); !why.empty()) return node_.fatal(why);
   log_bytes_ = loaded.log_bytes;
+  last_term_ = raft::term_runs(*loaded.state).last_term();
   core_.emplace(options_for(node_, spec_, level_.level()), std::move(*loaded.state));
   ticks_.emplace(now, node_.facts->tick);
   candidacy_.emplace(*node_.facts, spec_.id);
@@ -491,6 +493,7 @@ void member::rearm() {
 
 void member::write(raft::write&& w, clock::time_point now) {
   writes_.push_back({w.sequence, now});
+  if (!w.entries.empty()) last_term_ = w.entries.back()->term;
   meet_new_members(w.entries);
   actors::append_job job;
   job.group = spec_.id;

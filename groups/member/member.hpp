@@ -1,6 +1,7 @@
 // member: the state of a group actor: the core, the roles around it, and what waits for the next
 // flush. member.cpp interprets outputs, member_administration.cpp serves operators,
-// member_standing.cpp tells whether the node takes part at all; group_actor.cpp routes messages.
+// member_standing.cpp tells whether the node takes part at all, member_rescue.cpp goes on without a
+// quorum; group_actor.cpp routes messages.
 #pragma once
 
 #include <deque>
@@ -53,6 +54,8 @@ class member {
   void transfer(transfer_request&& r);
   void change(change_request&& r);
   void snapshot(const snapshot_request& r);
+  /// After flush(). True: the member has to start again, from what it has written.
+  bool rescue(const rescue_request& r, clock::time_point now);
   void reconfigured(const actors::reconfigured& now);
   void agreed(const codec::agreement& on);
   void exported(const actors::exported& e);
@@ -113,6 +116,7 @@ class member {
   [[nodiscard]] std::string stranger_beside(const raft::restored_state& held) const;
   [[nodiscard]] std::string missing_founders() const;
   void tell_who_is_missing();
+  [[nodiscard]] rescue_view what_is_left() const;
 
   bool carry_out(clock::time_point now);
   bool hear_of_storage();
@@ -185,6 +189,7 @@ class member {
   /// A read of our own tells when everything committed before our start is applied.
   raft::read_id catch_up_read_;
   raft::log_index applied_;
+  raft::term last_term_;  ///< of the last entry that the log writer was given
   recent_longest apply_times_;
   std::optional<proposal_times> proposal_times_;
   struct timed_write {

@@ -5,6 +5,7 @@
 
 #include "groups/node.hpp"
 #include "http/cluster/offered_copies.hpp"
+#include "http/cluster/rescue_routes.hpp"
 #include "http/cluster/restorer.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
@@ -101,6 +102,7 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   if (!running) {
     return {};
   }
+  add_rescue_routes(routes, running);
   const auto states = copies_of(running);
   const auto copies = std::make_shared<offered_copies>(states);
   const auto restorer = std::make_shared<http::restorer>(view, states);

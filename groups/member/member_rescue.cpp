@@ -1,0 +1,57 @@
+// What a member does when an operator says that the majority of its group is lost for good.
+
+#include "actors/logging.hpp"
+#include "groups/member/member.hpp"
+#include "raft/rescue.hpp"
+
+namespace troupe::groups {
+
+rescue_view member::what_is_left() const {
+  const auto known = core_->status();
+  rescue_view view;
+  view.self = known.self;
+  view.last_index = known.last;
+  view.last_term = last_term_;
+  view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
+  for (const auto id : known.peers.members()) {
+    const bool is_reached = id == known.self || node_.levels->is_connected(id);
+    (is_reached ? view.reached : view.lost).push_back(id);
+    if (!is_reached) view.plan += "-" + to_string(id);
+  }
+  if (standing_ != standing::belongs || !known.peers.contains(known.self) || known.last.is_none()) {
+    view.quorum = quorum_state::outside;
+  } else if (raft::has_quorum_without(known.peers, view.lost)) {
+    view.quorum = quorum_state::present;
+  } else {
+    view.quorum = known.soft.leader.is_none() ? quorum_state::lost : quorum_state::fading;
+  }
+  return view;
+}
+
+bool member::rescue(const rescue_request& r, clock::time_point now) {
+  const auto& view = *r.view = what_is_left();
+  if (r.plan.empty()) {
+    r.done->answer(response{});
+    return false;
+  }
+  if (view.quorum != quorum_state::lost || r.plan != view.plan) {
+    r.done->fail(error_code::refused,
+                 "group '" + spec_.name +
+                     (view.quorum == quorum_state::lost
+                          ? "': its log, or who is lost, has changed since this plan was made"
+                          : "' has a quorum or a leader, or this node is no member of it"));
+    return false;
+  }
+  auto peers = raft::survivors_of(core_->peers(), view.lost, view.self);
+  std::erase_if(to_vote_, [&](raft::node_id id) { return !peers.is_learner(id); });
+  auto context = context_of(node_.facts->nodes->book_of(peers.members()), to_vote_);
+  actors::log_warning("group {}: rescued after entry {}, it goes on without {}", spec_.name,
+                      to_string(view.last_index), listed(view.lost));
+  write(raft::forced_configuration(core_->status().hard, view.last_index, std::move(peers),
+                                   std::move(context)),
+        now);
+  r.done->answer(response{});
+  return true;
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,14 @@
+// rescue_routes: what is left of a group that has lost its quorum, and going on with that. Knows
+// one node only. docs/rescue.md.
+#pragma once
+
+#include <memory>
+
+#include "groups/backup/rescue.hpp"
+#include "http/wire/router.hpp"
+
+namespace troupe::http {
+
+void add_rescue_routes(router& routes, const std::shared_ptr<node>& running);
+
+}  // namespace troupe::http

@@ -1,0 +1,39 @@
+#include "raft/rescue.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "raft/quorum.hpp"
+
+namespace troupe::raft {
+
+bool has_quorum_without(const configuration& peers, const std::vector<node_id>& away) {
+  votes there;
+  for (const node_id id : peers.members()) {
+    there.record(id, std::find(away.begin(), away.end(), id) == away.end());
+  }
+  return there.result(peers) == vote_result::won;
+}
+
+configuration survivors_of(const configuration& peers, const std::vector<node_id>& lost,
+                           node_id self) {
+  configuration left;
+  for (const node_id id : peers.members()) {
+    if (std::find(lost.begin(), lost.end(), id) != lost.end()) continue;
+    (id == self || peers.is_voter(id) ? left.voters : left.learners).push_back(id);
+  }
+  return left;
+}
+
+write forced_configuration(const hard_state& hard, log_index last, configuration peers,
+                           bytes context) {
+  const term beyond{hard.term.value() + rescue_term_leap};
+  write forced;
+  forced.hard = hard_state{.term = beyond, .vote = {}};
+  forced.entries.push_back(std::make_shared<const entry>(
+      entry{beyond, next(last), entry_type::configuration, std::move(context), std::move(peers)}));
+  return forced;
+}
+
+}  // namespace troupe::raft

@@ -1,0 +1,190 @@
+"""The procedures of docs/rescue.md, with the commands that stand there."""
+
+import json
+import re
+import shlex
+import subprocess
+import unittest
+
+from cluster import KV, Cluster, free_port
+from ctl import ctl, ctl_json
+from ctl_accounts_test import AUTH
+from programs import ROOT, program
+from waiting import PATIENCE_S, wait_until
+
+RESCUE = f"/admin/v1/groups/{KV}/rescue"
+
+
+def documented(section, name, cluster, node=None):
+    """The arguments that the section gives program `name`, for these nodes; `node` takes the place
+    of the one in the example."""
+    page = (ROOT / "docs" / "rescue.md").read_text().replace("\\\n", "")
+    line = re.search(rf"^## {section}$.*?^ *{name} ([^\n]*)", page, re.M | re.S).group(1)
+    for each in cluster.nodes:
+        line = line.replace(f"=192.0.2.{each.id}:7101", f"={each.peer_address}")
+    if node:
+        line = re.sub(r"(--node-id|add) \d", rf"\1 {node.id}", line)
+        line = re.sub(r"192\.0\.2\.\d:7101", node.peer_address, line)
+        line = re.sub(r"192\.0\.2\.\d:8101", node.http_address, line)
+        line = line.replace("/var/lib/troupe/node", str(node.data))
+    assert "192.0.2." not in line, line
+    return shlex.split(line)
+
+
+def start_as_documented(section, cluster, node):
+    before = type(node).command(node)
+    command = before[:before.index("--node-id")] + documented(section, "trouped", cluster, node)
+    node.command = lambda: command
+    node.start()
+
+
+class RescueTest(unittest.TestCase):
+    def begin(self, size=3, flags=()):
+        self.cluster = self.enterContext(Cluster(size, flags))
+        self.cluster.start()
+        self.token = []
+        return self.cluster.nodes
+
+    def ask(self, *arguments, code=0, at=None, **how):
+        endpoints = at.http_address if at else self.cluster.endpoints()
+        done = ctl(endpoints, *self.token, *arguments, **how)
+        self.assertEqual(done.returncode, code, done.stderr.decode())
+        return (done.stdout.decode() + done.stderr.decode()).strip()
+
+    def put(self, key, reaching):
+        self.ask("kv", "put", key, "v", at=reaching)
+        self.assert_has(key, reaching)
+
+    def assert_has(self, key, *nodes):
+        for node in nodes:
+            self.assertEqual(self.ask("kv", "get", key, at=node), "v")
+
+    def lose(self, *nodes):
+        for node in nodes:
+            node.kill()
+        for left in self.cluster.running():
+            self.await_loss(left)
+
+    def await_loss(self, node):
+        wait_until(lambda: (node.get_json(RESCUE) or {}).get("quorum") == "lost", "no quorum")
+
+    def rescue(self, answer=b"yes\n", **how):
+        return self.ask(*documented("Lost quorum", "troupectl", self.cluster), stdin=answer, **how)
+
+    def assert_voters(self, *nodes):
+        for group in ctl_json(nodes[0].http_address, "member", "list")["groups"]:
+            self.assertEqual([(each["id"], each["role"], each["address"])
+                              for each in group["members"]],
+                             [(node.id, "voter", node.peer_address) for node in nodes])
+
+    def test_one_node_of_three_goes_on_and_becomes_three_again(self):
+        left, *lost = self.begin()
+        self.put("before", left)
+        self.lose(*lost)
+        for answer in (b"", b"no\n"):
+            self.assertIn("are lost, also acknowledged", self.rescue(answer, code=1))
+        self.assert_voters(left, *lost)
+        self.assertRegex(self.rescue(), r"kv +1 +2, 3 +1 ")
+        self.assert_voters(left)
+        self.put("after", left)
+        self.assertIn("nothing to do", self.rescue())
+        left.kill()
+        left.start()
+        self.cluster.wait_ready([left])
+        for node in lost:
+            node.lose_data()
+            node.peer_port = free_port()
+        for node in lost:
+            start_as_documented("Back to three nodes", self.cluster, node)
+            self.ask(*documented("Back to three nodes", "troupectl", self.cluster, node))
+        self.cluster.wait_ready()
+        self.assert_voters(left, *lost)
+        left.kill()
+        self.assert_has("before", *lost)
+        self.assert_has("after", *lost)
+
+    def test_two_nodes_of_five_keep_what_either_has(self):
+        behind, ahead, *lost = self.begin(5)
+        behind.terminate()
+        self.put("late", ahead)
+        self.cluster.kill_all()
+        for node in (behind, ahead):
+            node.start()
+        for node in (behind, ahead):
+            wait_until(lambda: (node.get_json(RESCUE) or {}).get("reached") == [1, 2], "a link")
+        self.assertIn("reaches node 2: name it", self.rescue(at=behind, code=3, timeout="2"))
+        self.rescue()
+        self.assert_has("late", behind, ahead)
+        self.assert_voters(behind, ahead)
+
+    def test_nodes_that_were_given_up_do_not_disturb_the_survivor(self):
+        left, *lost = self.begin()
+        self.lose(*lost)
+        self.ask("rescue", "--yes")
+        for node in lost:
+            node.start()
+        self.cluster.wait_ready(lost)
+        self.put("theirs", lost[0])
+        left.kill()
+        left.start()
+        self.cluster.wait_ready([left])
+        self.put("ours", left)
+        self.ask("kv", "get", "theirs", at=left, code=1)
+        self.assert_voters(left)
+
+    def test_a_group_that_has_its_quorum_back_is_not_rescued(self):
+        left, *lost = self.begin()
+        self.lose(*lost)
+        client = left.client()
+        self.addCleanup(client.close)
+
+        def refusal(body):
+            return client.request("POST", RESCUE, json.dumps(body)).json()["code"]
+
+        self.assertEqual(refusal({"plan": "1-1-1"}), "refused")
+        self.assertEqual(refusal({"plan": 1}), "invalid_argument")
+        with subprocess.Popen([program("troupectl"), "--endpoints", left.http_address, "rescue"],
+                              stdin=subprocess.PIPE, stderr=subprocess.PIPE) as asking:
+            self.assertIn(b"GIVES UP", asking.stderr.readline())
+            lost[0].start()
+            self.cluster.wait_ready([left, lost[0]])
+            self.assertIn(b"no longer as shown", asking.communicate(b"yes\n", PATIENCE_S)[1])
+        self.assertEqual(refusal(left.get_json(RESCUE)), "refused")
+        self.assertIn("nothing to do", self.rescue())
+        self.assert_voters(left, *lost)
+
+    def test_an_administrator_signs_in_and_rescues_a_node_that_started_alone(self):
+        left, *lost = self.begin(flags=AUTH)
+        self.ask("user", "first-admin", stdin=b"secret")
+        wait_until(lambda: ctl(left.http_address, "login", "nacos", stdin=b"secret").stdout,
+                   "the survivor knows the administrator")
+        for node in lost:
+            node.kill()
+        left.terminate()
+        left.start()
+        token = wait_until(lambda: ctl(left.http_address, "login", "nacos", stdin=b"secret").stdout,
+                           "a token without a quorum")
+        self.assertIn("troupectl login", self.rescue(code=1))
+        self.token = ["--token", token.decode().strip()]
+        self.rescue()
+        self.put("after", left)
+
+    def test_all_nodes_come_back_at_new_addresses_and_at_those_of_each_other(self):
+        nodes = self.begin()
+        self.put("before", nodes[0])
+        self.ask("member", "remove", "3")  # so that the log holds old addresses
+        self.ask("member", "add", "3", nodes[2].peer_address, "--promote")
+        ports = [(free_port(), free_port()) for _ in nodes]
+        for places in (ports, ports[1:] + ports[:1]):
+            self.cluster.kill_all()
+            for node, place in zip(nodes, places):
+                node.peer_port, node.http_port = place
+            for node in nodes:
+                start_as_documented("New addresses", self.cluster, node)
+            self.cluster.wait_ready()
+            self.assert_has("before", *nodes)
+            self.assert_voters(*nodes)
+
+
+if __name__ == "__main__":
+    unittest.main()

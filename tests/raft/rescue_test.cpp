@@ -1,0 +1,36 @@
+#include "raft/rescue.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace rescue_test {
+
+using namespace troupe::raft;
+
+constexpr node_id a{1}, b{2}, c{3}, d{4}, e{5};
+
+TEST_CASE("rescue: learners make no quorum, and a joint phase needs both of its own") {
+  CHECK(has_quorum_without(make_configuration({a, b, c}), {c}));
+  CHECK_FALSE(has_quorum_without(make_configuration({a, b, c}, {d, e}), {b, c}));
+  auto joint = make_configuration({a, d, e});
+  joint.outgoing = {a, b, c};
+  CHECK_FALSE(has_quorum_without(joint, {b, c}));
+  CHECK(survivors_of(joint, {b, c}, a) == make_configuration({a, d, e}));
+  CHECK(survivors_of(joint, {d, e}, a) == make_configuration({a, b, c}));
+}
+
+TEST_CASE("rescue: a learner votes afterwards only if the log that counts is its own") {
+  const auto peers = make_configuration({a, b, c}, {d});
+  CHECK(survivors_of(peers, {b, c}, a) == make_configuration({a}, {d}));
+  CHECK(survivors_of(peers, {b, c}, d) == make_configuration({a, d}));
+  CHECK(survivors_of(peers, {a, b, c}, d) == make_configuration({d}));
+}
+
+TEST_CASE("rescue: the forced entry replaces nothing, and is of a term that nobody has led in") {
+  const auto w = forced_configuration({term{7}, b}, log_index{40}, make_configuration({a}), {});
+  REQUIRE(w.entries.size() == 1);
+  CHECK(w.entries[0]->index == log_index{41});
+  CHECK(w.entries[0]->term == term{1'000'007});
+  CHECK(w.hard->term == w.entries[0]->term);
+}
+
+}  // namespace rescue_test
