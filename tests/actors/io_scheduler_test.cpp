@@ -1,12 +1,16 @@
 // Actors on the threads of an io_context.
 #include "actors/io_scheduler.hpp"
 
+#include <spdlog/sinks/ostream_sink.h>
+#include <spdlog/spdlog.h>
+
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 #include <catch2/catch.hpp>
 #include <future>
 #include <memory>
+#include <sstream>
 #include <stdexcept>
 #include <thread>
 #include <vector>
@@ -112,6 +116,41 @@ TEST_CASE("an actor that is slow leaves messages for its next turn, so that othe
     send(other, 0);
   });
   CHECK(before.get_future().get() == 10);
+}
+
+namespace {
+
+struct dawdler_state {
+  static inline const char* name = "dawdler";
+  dawdler_state() = default;
+};
+
+}  // namespace
+
+TEST_CASE("an actor that holds a thread of the sockets is named in the log") {
+  const auto before = spdlog::default_logger();
+  std::ostringstream written;
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>(
+      "own", std::make_shared<spdlog::sinks::ostream_sink_mt>(written)));
+  {
+    io_system s(1);
+    std::promise<void> handled;
+    const auto slow = s.system->spawn(
+        [](counting_actor::stateful_pointer<dawdler_state> self, std::promise<void>* done) {
+          return counting_actor::behavior_type{[=](int ms) {
+            std::this_thread::sleep_for(std::chrono::milliseconds{ms});
+            if (ms > 0) return;
+            done->set_value();
+            self->quit();
+          }};
+        },
+        &handled);
+    send(slow, 100);
+    send(slow, 0);
+    handled.get_future().wait();
+  }
+  spdlog::set_default_logger(before);
+  CHECK_THAT(written.str(), Catch::Contains("dawdler held a thread"));
 }
 
 TEST_CASE("every message of many actors is handled, on one thread and on several") {

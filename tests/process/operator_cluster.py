@@ -35,6 +35,7 @@ REFUSALS = {"alone": "has data and is alone, but --members names",
 DEFECTS = ("invariant broken", "unexpected failure", "the registry ended", "starting it again",
            "start again from disk")
 SERVICE = "walked"
+LOCKS = "nacos_lock"  # a node is ready without it, and gives no reasons about it
 
 
 class Home:
@@ -459,7 +460,7 @@ class Walk:
         """Or that it waits: one that was removed before it had heard anything cannot know more."""
         said = reasons(node)
         return all(f"{group}: removed" in said or f"{group}: waits to be added" in said
-                   for group in self.groups)
+                   for group in self.groups if group != LOCKS)
 
     def views(self, group):
         """{node: (members, index and hash of its content)}"""

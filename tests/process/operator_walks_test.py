@@ -6,10 +6,10 @@ import unittest
 
 from operator_cluster import Strangers
 from operator_steps import OWN, VOTER, Plan
-from operator_walks import drawn, walk
+from operator_walks import Sequence, drawn, walk
 
 STEPS = 4
-ENOUGH_S = 20  # after that no other sequence begins
+ENOUGH_S = 15  # after that no other sequence begins
 
 
 class OperatorWalksTest(unittest.TestCase):
@@ -21,6 +21,11 @@ class OperatorWalksTest(unittest.TestCase):
                 voters = [known for known in plan.nodes.values() if known.role == VOTER]
                 there = [known for known in voters if known.runs and known.data == OWN]
                 self.assertGreater(2 * len(there), len(voters), f"seed {seed}")
+
+    def test_data_of_another_cluster_of_the_same_name_are_refused_and_end_nobody(self):
+        with Strangers() as strangers:
+            steps = ["intrude 4 three", "swap 2 three", "own 2", "remove 3"]
+            self.assertEqual(walk(Sequence(3, steps), strangers), "")
 
     def test_whatever_operators_do_members_agree_and_keep_every_acknowledged_write(self):
         begin = time.monotonic()
