@@ -57,6 +57,37 @@ class turn_with {
   std::unique_lock<std::timed_mutex> busy_;
 };
 
+/// Leaves loaded() before it can take a part of the state for all of it.
+struct load_abandoned {};
+
+/// What a host loads from, for as long as it has something to say: neither its successor nor a node
+/// that stops waits for millions of keys.
+class view_of_host final : public persistence::state_view {
+ public:
+  view_of_host(const state_view& whole, const served_processor& served, std::uint64_t host)
+      : whole_(whole), served_(served), host_(host) {}
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    return whole_.get(key);
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    whole_.scan(prefix, from,
+                [&](auto key, auto value) { return is_wanted() && visit(key, value); });
+    if (!is_wanted()) throw load_abandoned{};
+  }
+  [[nodiscard]] persistence::status read_status() const override { return whole_.read_status(); }
+
+ private:
+  [[nodiscard]] bool is_wanted() const {
+    return !served_.loads_aside || served_.newest_host == host_;
+  }
+
+  const state_view& whole_;
+  const served_processor& served_;
+  std::uint64_t host_;
+};
+
 /// The view that the queries of one turn share, and what it is a view of.
 struct shared_view {
   std::unique_ptr<persistence::state_view> view;
@@ -67,6 +98,9 @@ struct shared_view {
 struct host_state {
   static inline const char* name = "processor_host";
   host_state() = default;
+  ~host_state() {
+    if (served) served->newest_host.compare_exchange_strong(number, number + 1);
+  }
   std::shared_ptr<served_processor> served;
   std::uint64_t number = 0;  ///< of this host, among those of the processor
   std::shared_ptr<query_pool> pool;
@@ -84,6 +118,8 @@ template <class Hook>
 void run_hook(const char* which, Hook&& hook) {
   try {
     hook();
+  } catch (const load_abandoned&) {
+    actors::log_debug("a processor stops loading, as its member has ended");
   } catch (const std::exception& e) {
     actors::log_error("processor hook {} failed: {}", which, e.what());
   } catch (...) {
@@ -202,7 +238,8 @@ void tell_leadership(const host_state& state, const member_state& now) {
 /// The store says what counts: whoever keeps something beside it begins from there.
 void load(served_processor& served, std::uint64_t host, const persistence::group_state& data) {
   const turn_with now(served, host);
-  if (now) run_hook("loaded", [&] { served.object->loaded(*data.view()); });
+  if (now)
+    run_hook("loaded", [&] { served.object->loaded(view_of_host(*data.view(), served, host)); });
 }
 
 /// A host that takes over from one that was ended: the processor leads nothing now.
@@ -213,7 +250,7 @@ void begin_again(served_processor& served, std::uint64_t host,
   if (std::exchange(served.was_leader, false)) {
     run_hook("leader_stopped", [&] { served.object->leader_stopped(); });
   }
-  run_hook("loaded", [&] { served.object->loaded(*data.view()); });
+  run_hook("loaded", [&] { served.object->loaded(view_of_host(*data.view(), served, host)); });
 }
 
 /// One of the two above.

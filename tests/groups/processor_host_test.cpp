@@ -55,6 +55,21 @@ class moody : public processor {
 /// Has much to look at when it is loaded.
 class moody_view final : public moody, public loads_aside {};
 
+/// Its host ends while it looks at the first key.
+class interrupted_view final : public moody, public loads_aside {
+ public:
+  std::function<void()> end_host;
+
+  void loaded(const persistence::state_view& view) override {
+    view.scan({}, {}, [&](std::string_view key, std::string_view) {
+      hooks.emplace_back(key);
+      if (end_host) std::exchange(end_host, nullptr)();
+      return true;
+    });
+    moody::loaded(view);
+  }
+};
+
 struct host_rig {
   explicit host_rig(std::uint32_t queries_max = 10,
                     std::shared_ptr<moody> served = std::make_shared<moody>())
@@ -247,6 +262,23 @@ TEST_CASE("what comes while a processor loads much waits until it has, in order"
     CHECK(r.object->hooks == texts{"loaded", "started 1"});
     CHECK(*r.heard == answers{"a absent"});
   }
+}
+
+TEST_CASE("loading ends with its host, and a part is not taken for the whole") {
+  const auto served = std::make_shared<interrupted_view>();
+  host_rig r(10, served);
+  REQUIRE(*r.apply({"a", "b"}));
+  served->hooks.clear();
+  served->end_host = [&r] {
+    test_system::end(*r.host);
+    r.t.run();
+  };
+  r.host = r.t.keep(r.maker(*r.t.system, r.state));
+  r.t.run();
+  CHECK(served->hooks == texts{"a"});
+  r.host = r.t.keep(r.maker(*r.t.system, r.state));
+  r.t.run();
+  CHECK(served->hooks == texts{"a", "a", "b", "loaded"});
 }
 
 TEST_CASE("a host that has a successor applies nothing more, and does not wait for it") {
