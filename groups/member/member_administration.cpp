@@ -1,5 +1,6 @@
 // What operators ask of a member: its state, leadership elsewhere, other members.
 
+#include <algorithm>
 #include <chrono>
 
 #include "actors/fsm_caller.hpp"
@@ -198,9 +199,17 @@ std::string member::stranger_beside(const raft::restored_state& held) const {
   const auto& peers =
       held.configurations.empty() ? held.snapshot.peers : held.configurations.back().second;
   const bool is_alone = peers.members() == std::vector{facts.self} && !held.last.is_none();
-  if (!is_alone || facts.strangers.empty()) return {};
-  const auto who = to_string(facts.strangers.front());
-  const auto address = facts.address_of(facts.strangers.front());
+  // Who was unknown when the node started may have come and gone before this member did.
+  const auto was_member = [&](raft::node_id id) {
+    return !facts.nodes->contains(id) || held.snapshot.peers.contains(id) ||
+           std::any_of(held.configurations.begin(), held.configurations.end(),
+                       [id](const auto& each) { return each.second.contains(id); });
+  };
+  const auto stranger =
+      std::find_if_not(facts.strangers.begin(), facts.strangers.end(), was_member);
+  if (!is_alone || stranger == facts.strangers.end()) return {};
+  const auto who = to_string(*stranger);
+  const auto address = facts.address_of(*stranger);
   const auto found = "node " + to_string(facts.self) +
                      " has data and is alone, but --members names node " + who + ", too: ";
   if (facts.founders.empty()) {
