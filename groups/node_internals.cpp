@@ -12,6 +12,7 @@
 #include "actors/links/peer_link.hpp"
 #include "actors/logging.hpp"
 #include "groups/address.hpp"
+#include "groups/registry/address_finder.hpp"
 #include "groups/registry/lineage_file.hpp"
 #include "groups/registry/roster_keeper.hpp"
 #include "groups/requests/pauses.hpp"
@@ -79,6 +80,7 @@ std::optional<start_failure> node::internals::start() {
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
   others = std::make_shared<groups::neighbours>(facts, links, levels);
+  groups::serve_addresses(*others, *this);
 
   actors::register_messages(config_);
   groups::register_messages(config_);

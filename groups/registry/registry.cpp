@@ -11,6 +11,7 @@
 #include "codec/group_name.hpp"
 #include "groups/address.hpp"
 #include "groups/member/group_actor.hpp"
+#include "groups/registry/address_finder.hpp"
 #include "groups/registry/content_checker.hpp"
 #include "groups/registry/leader_balancer.hpp"
 #include "groups/registry/roster_keeper.hpp"
@@ -52,6 +53,7 @@ struct registry_state {
   roster_keeper_actor roster_keeper;
   actors::snapshot_intake_actor intake;
   std::optional<actors::woken_actor> content_checker;
+  actors::woken_actor address_finder;
 };
 
 using self_pointer = registry_actor::stateful_pointer<registry_state>;
@@ -210,6 +212,11 @@ void start_roster_keeper(self_pointer self) {
                                 o.lineages));
 }
 
+void start_address_finder(self_pointer self) {
+  self->state.address_finder =
+      adopt(self, "address_finder", spawn_address_finder(self->system(), self->state.options));
+}
+
 void start_shared(self_pointer self) {
   auto& o = self->state.options;
   auto& s = self->state.shared;
@@ -223,6 +230,7 @@ void start_shared(self_pointer self) {
   start_forwarder(self);
   start_roster_keeper(self);
   update_links(self);
+  start_address_finder(self);
   adopt(self, "leader_balancer", spawn_leader_balancer(self->system(), {o.facts, o.groups}));
   for (const auto& worker : o.queries->workers()) adopt(self, "query_worker", worker);
 }
@@ -346,6 +354,7 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
   }
   if (replace_link(self, m.source)) return;
   if (m.source == state.roster_keeper.address()) return start_roster_keeper(self);
+  if (m.source == state.address_finder.address()) return start_address_finder(self);
   if (m.source == state.intake.address()) return start_intake(self);
   if (m.source == state.content_checker->address()) return start_content_checker(self);
   if (const auto worker = state.options.queries->replace(m.source))

@@ -169,6 +169,21 @@ class RescueTest(unittest.TestCase):
         self.rescue()
         self.put("after", left)
 
+    def test_two_nodes_that_move_at_the_same_time_find_each_other_through_the_third(self):
+        stays, *moving = self.begin()
+        for node in moving:
+            wait_until(lambda: node.group(KV)["level"] >= 1, "the level at which nodes ask")
+        for node in moving:
+            node.kill()
+        for node in moving:
+            before, node.peer_port = node.peer_address, free_port()
+            node.members = node.members.replace(before, node.peer_address)
+            node.start()
+        for node in moving:
+            wait_until(lambda: (node.get_json(RESCUE) or {}).get("lost") == [], "links to all")
+        stays.kill()
+        self.cluster.leader_of(KV)
+
     def test_all_nodes_come_back_at_new_addresses_and_at_those_of_each_other(self):
         nodes = self.begin()
         self.put("before", nodes[0])
