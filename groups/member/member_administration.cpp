@@ -179,9 +179,14 @@ void member::meet_new_members(const raft::entries& appended) {
 }
 
 void member::read_book(const raft::bytes& context) {
-  const auto book = codec::decode_book(context.view());
+  auto book = codec::decode_book(context.view());
   if (!book) return;  // leaving a joint phase brings no news of addresses
   const auto& facts = *node_.facts;
+  // Where this node is it knows best: it may have been added with an address that it has left.
+  for (auto& record : *book) {
+    if (record.id != facts.self || record.address.empty()) continue;
+    record.address = facts.address_of(facts.self);
+  }
   facts.nodes->learn_of(as_read_by(*book, facts.self, facts.birth));
   to_vote_ = marked_to_vote(*book);
 }

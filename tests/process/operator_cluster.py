@@ -333,7 +333,8 @@ class Walk:
 
     def do_delete(self, node):
         node.kill()
-        node.lose_data()
+        if node.data.exists():  # it may have been removed after it lost them
+            node.lose_data()
 
     # ---- data that are gone, old, or of others -------------------------------------------------
 

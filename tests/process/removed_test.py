@@ -2,7 +2,7 @@
 
 import unittest
 
-from cluster import KV, Cluster
+from cluster import KV, Cluster, free_port
 from ctl import ctl, ctl_json
 from waiting import PATIENCE_S, wait_until
 
@@ -209,6 +209,17 @@ class ReplaceTest(Members):
         joined.start()
         self.member(self.cluster.endpoints(), "add", "4", joined.peer_address, "--promote")
         self.cluster.wait_ready()
+
+    def test_a_replaced_node_keeps_its_own_address_whichever_the_log_has(self):
+        node = self.cluster.nodes[1]
+        self.lose(node)
+        before, node.peer_port = node.peer_address, free_port()
+        node.members = node.members.replace(before, node.peer_address)
+        node.flags = ["--join"]
+        node.start()
+        self.member(self.others(node), "replace", "2")
+        self.cluster.wait_ready([node])
+        self.assertEqual(node.group(KV)["members"][1]["address"], node.peer_address)
 
     def test_a_disk_is_replaced_though_the_lost_one_had_seen_more_starts(self):
         node = self.cluster.nodes[1]
