@@ -18,12 +18,16 @@ rescue_view member::what_is_left() const {
     (is_reached ? view.reached : view.lost).push_back(id);
     if (!is_reached) view.plan += "-" + to_string(id);
   }
-  if (standing_ != standing::belongs || !known.peers.contains(known.self) || known.last.is_none()) {
+  // On a node with data an empty log is that of a group which has never had a leader.
+  const bool has_no_data = known.last.is_none() && node_.facts->is_new;
+  // A learner never gives up on a silent leader.
+  const bool is_led = !known.soft.leader.is_none() && known.peers.is_voter(known.self);
+  if (standing_ != standing::belongs || !known.peers.contains(known.self) || has_no_data) {
     view.quorum = quorum_state::outside;
   } else if (raft::has_quorum_without(known.peers, view.lost)) {
     view.quorum = quorum_state::present;
   } else {
-    view.quorum = known.soft.leader.is_none() ? quorum_state::lost : quorum_state::fading;
+    view.quorum = is_led ? quorum_state::fading : quorum_state::lost;
   }
   return view;
 }

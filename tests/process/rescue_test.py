@@ -117,6 +117,14 @@ class RescueTest(unittest.TestCase):
         self.assert_has("late", behind, ahead)
         self.assert_voters(behind, ahead)
 
+    def test_a_learner_survives_beside_the_former_leader(self):
+        left, *lost, learner = self.begin(4)
+        self.ask("member", "demote", "4")
+        self.cluster.transfer(KV, left)
+        self.lose(*lost)
+        self.rescue()
+        self.put("after", learner)
+
     def test_nodes_that_were_given_up_do_not_disturb_the_survivor(self):
         left, *lost = self.begin()
         self.lose(*lost)
@@ -125,6 +133,7 @@ class RescueTest(unittest.TestCase):
             node.start()
         self.cluster.wait_ready(lost)
         self.put("theirs", lost[0])
+        self.assertIn("second cluster: stop it", self.rescue(code=3, timeout="2"))
         left.kill()
         left.start()
         self.cluster.wait_ready([left])

@@ -52,6 +52,12 @@ raft::unexpected<failure> not_yet(std::string why) {
 raft::expected<remnant, failure> best_remnant(const remnants& all) {
   const auto& best = *std::max_element(
       all.begin(), all.end(), [](const auto& a, const auto& b) { return a.log_end < b.log_end; });
+  for (const auto& each : all) {
+    const bool is_member = best.reached.contains(each.node) || best.lost.contains(each.node);
+    if (is_member || each.quorum != "present") continue;
+    return not_yet(each.group + ": node " + std::to_string(each.node) +
+                   " was given up and runs in a second cluster: stop it");
+  }
   if (best.quorum == "present") return best;
   node_numbers heard;
   for (const auto& each : all) heard.insert(each.node);
