@@ -129,9 +129,30 @@ class replacement {
   outcome add_to_each(const presences& found) {
     for (const auto& [group, has] : found) {
       if (has != presence::none) continue;
-      if (auto done = change(group, {member_op::add, given_.id, given_.address, true}); !done) {
-        return done;
-      }
+      if (auto done = add_to(group); !done) return done;
+    }
+    return {};
+  }
+
+  /// Once one group has let the node in it says itself where it is, and a leader that has heard
+  /// that refuses the address that it had before.
+  outcome add_to(const std::string& group) {
+    auto done = change(group, {member_op::add, given_.id, given_.address, true});
+    for (const auto& endpoint : session_.client.endpoints()) {
+      if (done || done.error().exit_code != exit_refused) break;
+      const auto known = address_known_at(endpoint);
+      if (known.empty() || known == given_.address) continue;
+      given_.address = known;
+      done = change(group, {member_op::add, given_.id, known, true});
+    }
+    return done;
+  }
+
+  [[nodiscard]] std::string address_known_at(const std::string& endpoint) const {
+    const auto node = ask_for_json(session_, endpoint, "/admin/v1/node");
+    if (!node.contains("members")) return {};
+    for (const auto& member : node.at("members")) {
+      if (member.at("id") == given_.id) return member.at("address").get<std::string>();
     }
     return {};
   }
