@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import unittest
 
-from cluster import KV, Cluster, free_port
+from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
 from programs import ROOT, program
@@ -21,13 +21,13 @@ def documented(section, name, cluster, node=None):
     page = (ROOT / "docs" / "rescue.md").read_text().replace("\\\n", "")
     line = re.search(rf"^## {section}$.*?^ *{name} ([^\n]*)", page, re.M | re.S).group(1)
     for each in cluster.nodes:
-        line = line.replace(f"=192.0.2.{each.id}:7101", f"={each.peer_address}")
+        line = re.sub(rf"\b{each.id}=[\d.]+:7101", f"{each.id}={each.peer_address}", line)
     if node:
         line = re.sub(r"(--node-id|add) \d", rf"\1 {node.id}", line)
-        line = re.sub(r"192\.0\.2\.\d:7101", node.peer_address, line)
-        line = re.sub(r"192\.0\.2\.\d:8101", node.http_address, line)
+        line = re.sub(r"[\d.]+:7101", node.peer_address, line)
+        line = re.sub(r"[\d.]+:8101", node.http_address, line)
         line = line.replace("/var/lib/troupe/node", str(node.data))
-    assert "192.0.2." not in line, line
+    assert set(re.findall(r"([\w.]+):\d+", line)) <= {LOOPBACK}, line
     return shlex.split(line)
 
 
