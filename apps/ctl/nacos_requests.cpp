@@ -19,15 +19,14 @@ std::string joined_parameters(const parameters& all) {
   return text;
 }
 
-/// Results say 0, RestResults 200.
+}  // namespace
+
 bool tells_success(const json& body) {
   if (body.is_boolean()) return body.get<bool>();
   if (!body.is_object() || !body.contains("code")) return true;
   const auto& code = body.at("code");
   return !code.is_number() || code == 0 || code == 200;
 }
-
-}  // namespace
 
 std::string query_of(const parameters& all) {
   return all.empty() ? std::string() : '?' + joined_parameters(all);

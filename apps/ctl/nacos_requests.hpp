@@ -19,6 +19,9 @@ std::string query_of(const parameters& all);
 /// With the parameters as a form: a body has room for what no query has.
 http_request form(std::string method, std::string path, const parameters& all);
 
+/// Whether the body of an answer with status 200 agrees: Results say 0, RestResults 200.
+bool tells_success(const nlohmann::json& body);
+
 /// The body, or the text that is no JSON as a string. A body whose "code" tells of a refusal, and a
 /// bare `false`, are failures.
 raft::expected<nlohmann::json, failure> send_to_nacos(session& s, const http_request& request);

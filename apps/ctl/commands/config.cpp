@@ -1,12 +1,9 @@
 // troupectl config: texts that applications read, and what became of them.
 #include <algorithm>
-#include <cerrno>
-#include <fstream>
 #include <iostream>
-#include <iterator>
-#include <system_error>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/input_file.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
@@ -55,24 +52,6 @@ outcome config_get(session& s, const config_arguments& arguments) {
   return {};
 }
 
-/// In UTF-8, and otherwise as it is: line ends and the last line belong to the text.
-raft::expected<std::string, failure> content_of(const std::string& file) {
-  const auto read = [](std::istream& in) {
-    return std::string(std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>());
-  };
-  if (file == "-") return utf8_of(read(std::cin));
-  errno = 0;
-  std::ifstream in(file, std::ios::binary);
-  // A directory opens, and fails when it is read.
-  if (in) in.peek();
-  if (!in.is_open() || in.bad()) {
-    return raft::unexpected<failure>(
-        {exit_usage, file + " cannot be read: " + std::system_category().message(errno)});
-  }
-  in.clear();
-  return utf8_of(read(in));
-}
-
 /// "app.yaml" is yaml: who publishes it for the first time need not say so.
 std::string type_of(const std::string& name) {
   const auto dot = name.rfind('.');
@@ -85,10 +64,11 @@ std::string type_of(const std::string& name) {
 }
 
 outcome config_put(session& s, const config_arguments& arguments) {
-  const auto content = content_of(arguments.file);
+  const auto content = read_input(arguments.file);
   if (!content) return raft::unexpected<failure>(content.error());
   auto all = key_of(arguments);
-  all.emplace_back("content", *content);
+  // Line ends and the last line belong to the text.
+  all.emplace_back("content", utf8_of(*content));
   const auto type = arguments.type.empty() ? type_of(arguments.data_id) : arguments.type;
   if (!type.empty()) all.emplace_back("type", type);
   auto request = form("POST", configs_path, all);

@@ -1,0 +1,71 @@
+#include "apps/ctl/import/accounts.hpp"
+
+namespace troupe::apps::moving {
+
+inventory read_namespaces(const server& from) {
+  inventory out;
+  const auto listed = from.get("/v1/console/namespaces", {});
+  for (const auto& row : listed.at("data")) {
+    const auto id = text_at(row, "namespace");
+    if (id.empty() || id == default_namespace) continue;
+    out.items[{kind::name_space, {id}}].compared = {
+        {"namespaceName", CLI::detail::trim_copy(text_at(row, "namespaceShowName"))},
+        {"namespaceDesc", CLI::detail::trim_copy(text_at(row, "namespaceDesc"))}};
+  }
+  return out;
+}
+
+inventory read_accounts(const server& from) {
+  const auto rows_of = [&from](const std::string& list) {
+    return from.all_pages("/v1/auth/" + list, {{"search", "accurate"}}, {});
+  };
+  inventory out;
+  fields hashes;
+  for (const auto& row : rows_of("users")) {
+    const auto user = text_at(row, "username");
+    hashes[user] = text_at(row, "password");
+    out.items[{kind::user, {user}}].compared["hash"] = hashes[user];
+  }
+  for (const auto& row : rows_of("roles")) {
+    const auto user = text_at(row, "username");
+    const item role{kind::role, {text_at(row, "role"), user}};
+    if (hashes.contains(user)) {
+      out.items[role].other["hash"] = hashes[user];
+    } else {
+      out.notes[role] = "is left out: Nacos has no such user";
+    }
+  }
+  for (const auto& row : rows_of("permissions")) {
+    out.items[{kind::permission,
+               {text_at(row, "role"), text_at(row, "resource"), text_at(row, "action")}}] = {};
+  }
+  return out;
+}
+
+void write_namespace(const server& troupe, const difference& d, const record& r) {
+  parameters all(r.compared.begin(), r.compared.end());
+  all.emplace_back("namespaceId", d.which.name[0]);
+  const char* method = d.found == verdict::extra     ? "DELETE"
+                       : d.found == verdict::missing ? "POST"
+                                                     : "PUT";
+  troupe.write(method, "/nacos/v2/console/namespace", all);
+}
+
+void write_account(const server& troupe, const difference& d, const record& r) {
+  constexpr const char* user_route = "/admin/v1/import/user";
+  const auto& [what, name] = d.which;
+  const bool removes = d.found == verdict::extra;
+  const char* method = removes ? "DELETE" : "POST";
+  if (what == kind::user) {
+    troupe.write(method, removes ? "/nacos/v1/auth/users" : user_route,
+                 {{"username", name[0]}, {"hash", r.compared.at("hash")}});
+  } else if (what == kind::role) {
+    troupe.write(method, name[0] == administrator_role ? user_route : "/nacos/v1/auth/roles",
+                 {{"role", name[0]}, {"username", name[1]}, {"hash", r.other.at("hash")}});
+  } else {
+    troupe.write(method, "/nacos/v1/auth/permissions",
+                 {{"role", name[0]}, {"resource", name[1]}, {"action", name[2]}});
+  }
+}
+
+}  // namespace troupe::apps::moving

@@ -1,0 +1,205 @@
+#include "apps/ctl/import/configs.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "apps/ctl/import/history.hpp"
+#include "apps/ctl/shown_text.hpp"
+#include "codec/bounded_json.hpp"
+#include "codec/checksum.hpp"
+
+namespace troupe::apps::moving {
+namespace {
+
+using nlohmann::json;
+
+constexpr const char* configs_route = "/v1/cs/configs";
+constexpr const char* history_route = "/v1/cs/history";
+constexpr const char* replay_route = "/admin/v1/import/config";
+/// Pages of a search have the contents in them.
+constexpr server::paging searched{.size = 50};
+
+parameters config_key(const item& which, const std::string& tenant, const fields& more = {}) {
+  parameters all{{"tenant", tenant}, {"group", which.name[1]}, {"dataId", which.name[2]}};
+  all.insert(all.end(), more.begin(), more.end());
+  return all;
+}
+
+parameters search_in(const std::string& tenant) {
+  return {{"search", "accurate"}, {"dataId", ""}, {"group", ""}, {"tenant", tenant}};
+}
+
+/// Clients of Nacos 2 that name the default namespace "public" write to a tenant of that name,
+/// which its console does not show. In Troupe both are one.
+json hidden_public_configs(const server& from) {
+  auto first = search_in(default_namespace);
+  first.insert(first.end(), {{"pageNo", "1"}, {"pageSize", "1"}});
+  const auto found = from.get(configs_route, first).at("pageItems");
+  if (found.empty() || text_at(found[0], "tenant") != default_namespace) return json::array();
+  return from.all_pages(configs_route, search_in(default_namespace), searched);
+}
+
+std::string known_type(const std::string& said) {
+  auto type = CLI::ignore_case(said);
+  for (const auto* known : {"properties", "xml", "json", "html", "yaml", "toml", "unset"}) {
+    if (type == known) return type;
+  }
+  return "text";
+}
+
+std::string sorted_tags(const std::string& list) {
+  std::set<std::string> tags;
+  for (const auto& tag : CLI::detail::split(list, ',')) tags.insert(CLI::detail::trim_copy(tag));
+  tags.erase("");
+  return CLI::detail::join(tags, ",");
+}
+
+fields current_version(const json& shown) {
+  fields version{{"type", known_type(text_at(shown, "type"))},
+                 {"config_tags", sorted_tags(text_at(shown, "configTags"))}};
+  for (const auto* name :
+       {"content", "md5", "encryptedDataKey", "appName", "desc", "use", "effect", "schema"}) {
+    version[name] = text_at(shown, name);
+  }
+  return version;
+}
+
+/// Before Nacos 2.5 a row has no details: those of today stand in.
+fields old_version(const json& row, fields version) {
+  for (const auto* name : {"content", "md5", "encryptedDataKey", "appName"}) {
+    version[name] = text_at(row, name);
+  }
+  const auto details = read_json<json>(text_at(row, "extInfo")).value;
+  if (!details.is_object()) return version;
+  for (const std::string name : {"type", "config_tags", "desc", "use", "effect", "schema"}) {
+    version[name] = text_at(details, (details.contains(name) ? name : "c_" + name).c_str());
+  }
+  return version;
+}
+
+/// The server's own MD5 is of no use: it is stale in rows that were written by SQL.
+fields with_checksum(fields version) {
+  version["content"] = std::to_string(codec::checksum64(version["content"]));
+  version.erase("md5");
+  return version;
+}
+
+/// Empty when there is none.
+fields beta_of(const server& from, const item& which, const std::string& tenant) {
+  const auto beta =
+      from.get(configs_route, config_key(which, tenant, {{"beta", "true"}})).value("data", json());
+  if (beta.is_null()) return {};
+  return {{"content", text_at(beta, "content")},
+          {"betaIps", CLI::detail::trim_copy(text_at(beta, "betaIps"))}};
+}
+
+/// The last change of Nacos that Troupe has; nothing when it has no history of the configuration.
+std::optional<std::uint64_t> replayed_up_to(const config_copier& copier, const item& which) {
+  // This read is linearizable, so the node has the whole history when it is asked next.
+  (void)copier.troupe.find(configs_route, config_key(which, which.name[0], {{"show", "all"}}));
+  const auto rows = copier.troupe
+                        .get(history_route, config_key(which, which.name[0],
+                                                       {{"search", "accurate"}, {"pageSize", "1"}}))
+                        .at("pageItems");
+  if (rows.empty()) return std::nullopt;
+  if (const auto change = change_in(text_at(rows[0], "srcIp"))) return change;
+  if (!copier.overwrites) throw refused("was last changed in Troupe; --overwrite replaces that");
+  return UINT64_MAX;
+}
+
+fields authorship(const change& c) {
+  return {{"time", std::to_string(c.time_ms)}, {"src_user", c.user}, {"src_ip", marked_address(c)}};
+}
+
+}  // namespace
+
+inventory list_configs(const server& from, const std::string& name_space) {
+  inventory out;
+  const auto add = [&](const json& rows, const std::string& tenant) {
+    for (const auto& row : rows) {
+      item which{kind::config, {name_space, text_at(row, "group"), text_at(row, "dataId")}};
+      const auto& known = out.items.emplace(which, record{{}, {{"tenant", tenant}}}).first->second;
+      if (known.other.at("tenant") == tenant) continue;
+      which.name[0] = "tenant=public";
+      out.unreadable[which] =
+          "Nacos has it with the empty tenant, too, which is the one imported; remove one of them";
+    }
+  };
+  const auto tenant = name_space == default_namespace ? std::string() : name_space;
+  const auto listed = from.find("/v1/cs/history/configs", {{"tenant", tenant}});
+  // Early versions of Nacos have only the search.
+  add(listed.is_null() ? from.all_pages(configs_route, search_in(tenant), searched) : listed,
+      tenant);
+  if (tenant.empty()) add(hidden_public_configs(from), default_namespace);
+  return out;
+}
+
+inventory read_config(const server& from, const item& which, const record& listed) {
+  const auto& tenant = listed.other.at("tenant");
+  inventory out;
+  try {
+    const auto shown = from.find(configs_route, config_key(which, tenant, {{"show", "all"}}));
+    if (shown.is_null()) return out;
+    if (const auto beta = beta_of(from, which, tenant); !beta.empty()) {
+      out.items[{kind::beta, which.name}] = {with_checksum(beta), listed.other};
+    }
+    out.items[which] = {with_checksum(current_version(shown)), listed.other};
+  } catch (const refused& why) {
+    out.unreadable[which] = why.what();
+  }
+  return out;
+}
+
+void config_copier::copy(const item& which, const record& listed) const {
+  const auto& tenant = listed.other.at("tenant");
+  const auto known = replayed_up_to(*this, which);
+  // The history first: a change between the two reads is then replayed by a later run.
+  const auto rows = nacos.all_pages(
+      history_route, config_key(which, tenant, {{"search", "accurate"}}), {.size = 500});
+  const auto shown = nacos.find(configs_route, config_key(which, tenant, {{"show", "all"}}));
+  if (shown.is_null()) throw refused("was removed from Nacos during the import");
+  const auto replay = [&](const char* method, const change& c, fields version) {
+    version.merge(authorship(c));
+    troupe.write(method, replay_route, config_key(which, which.name[0], version));
+  };
+  const auto current = current_version(shown);
+  const auto plan = plan_replay(rows, shown, known);
+  for (const auto& [c, content_row] : plan.earlier) {
+    if (!content_row) {
+      replay("DELETE", c, {});
+      continue;
+    }
+    const auto row = nacos.find(history_route,
+                                config_key(which, tenant, {{"nid", std::to_string(*content_row)}}));
+    try {
+      replay("POST", c, old_version(row, current));
+    } catch (const invalid&) {
+      // Trimmed since it was listed, or beyond a limit: that must not keep today's version out.
+    }
+  }
+  replay("POST", plan.last, current);
+}
+
+void config_copier::remove(const item& which) const {
+  const auto known = replayed_up_to(*this, which).value_or(0);
+  const change removal{.id = known == UINT64_MAX ? 0 : known};
+  troupe.write("DELETE", replay_route, config_key(which, which.name[0], authorship(removal)));
+}
+
+void config_copier::copy_beta(const item& which, const record& listed) const {
+  replayed_up_to(*this, which);
+  const auto beta = beta_of(nacos, which, listed.other.at("tenant"));
+  // Without addresses it would be published to everybody.
+  if (beta.empty() || beta.at("betaIps").empty()) throw refused("is released to nobody");
+  if (which.name[2].starts_with("cipher-")) throw refused("is encrypted; publish it with a client");
+  troupe.write("POST", "/nacos/v1/cs/configs",
+               config_key(which, which.name[0], {{"content", beta.at("content")}}),
+               {{"betaIps", printable(beta.at("betaIps"))}});
+}
+
+void config_copier::remove_beta(const item& which) const {
+  troupe.write("DELETE", "/nacos/v1/cs/configs",
+               config_key(which, which.name[0], {{"beta", "true"}}));
+}
+
+}  // namespace troupe::apps::moving

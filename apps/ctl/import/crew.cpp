@@ -1,0 +1,37 @@
+#include "apps/ctl/import/crew.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+#include <iostream>
+#include <vector>
+
+#include "apps/ctl/backup_report.hpp"
+
+namespace troupe::apps::moving {
+
+void crew::each(const std::string& title, std::size_t count,
+                const std::function<void(std::size_t)>& step) const {
+  if (count == 0) return;
+  std::atomic<std::size_t> next{0};
+  const auto work = [&] {
+    try {
+      for (auto n = next++; n < count; n = next++) step(n);
+    } catch (...) {
+      next = count;
+      throw;
+    }
+  };
+  std::vector<std::future<void>> workers(std::min(threads, count));
+  for (auto& worker : workers) worker = std::async(std::launch::async, work);
+  for (progress_line line; auto& worker : workers) {
+    while (worker.wait_for(std::chrono::milliseconds(200)) != std::future_status::ready) {
+      line.show(title + ": " + std::to_string(std::min(next.load(), count)) + " of " +
+                std::to_string(count));
+    }
+    worker.get();
+  }
+  std::cerr << title << ": " << count << '\n';
+}
+
+}  // namespace troupe::apps::moving

@@ -1,0 +1,169 @@
+#include "apps/ctl/import/importer.hpp"
+
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "apps/ctl/import/accounts.hpp"
+#include "apps/ctl/import/configs.hpp"
+#include "apps/ctl/import/crew.hpp"
+#include "apps/ctl/import/services.hpp"
+
+namespace troupe::apps::moving {
+namespace {
+
+/// A further round finishes what a change of leader interrupted, or what a follower refused because
+/// it had not yet applied an earlier write.
+constexpr int rounds_max = 3;
+/// Lists come from the asked node, which may be a heartbeat behind its leader.
+constexpr std::chrono::milliseconds follower_delay{250};
+
+class importer {
+ public:
+  importer(const server& nacos, const server& troupe, const import_options& options)
+      : nacos_(nacos),
+        troupe_(troupe),
+        options_(options),
+        crew_{options.jobs},
+        configs_{nacos, troupe, options.overwrites} {}
+
+  import_result run() {
+    choose_namespaces();
+    // Troupe first: a missing token shows before the long read of Nacos.
+    found_ = read(troupe_);
+    wanted_ = read(nacos_);
+    import_result result{compare(wanted_, found_), {}};
+    for (int round = 0; round < rounds_max && !options_.checks_only; ++round) {
+      if (!write_all(result.after.differences)) break;
+      std::this_thread::sleep_for(follower_delay);
+      found_ = read(troupe_);
+      result.after = compare(wanted_, found_);
+    }
+    for (auto& d : result.after.differences) {
+      if (refusals_.contains(d.which)) d.why = refusals_.at(d.which);
+    }
+    for (const auto& which : written_) ++result.written[which.what];
+    return result;
+  }
+
+ private:
+  [[nodiscard]] bool wants(const char* part) const {
+    return options_.parts.empty() || options_.parts.contains(part);
+  }
+
+  void choose_namespaces() {
+    namespaces_ = options_.namespaces;
+    if (!namespaces_.empty()) return;
+    namespaces_.insert(default_namespace);
+    for (const auto* each : {&nacos_, &troupe_}) {
+      const auto listed = read_namespaces(*each);
+      for (const auto& entry : listed.items) namespaces_.insert(entry.first.name[0]);
+    }
+  }
+
+  [[nodiscard]] inventory read(const server& from) const {
+    auto all = wants("configs") || wants("services") ? read_namespaces(from) : inventory();
+    std::erase_if(all.items,
+                  [this](const auto& entry) { return !namespaces_.contains(entry.first.name[0]); });
+    if (wants("users")) all.merge(read_accounts(from));
+    inventory listed;
+    for (const auto& id : namespaces_) {
+      if (wants("configs")) listed.merge(list_configs(from, id));
+      if (wants("services")) listed.merge(list_services(from, id));
+    }
+    all.unreadable.merge(listed.unreadable);
+    const std::vector<std::pair<item, record>> names(listed.items.begin(), listed.items.end());
+    std::mutex guard;
+    crew_.each(std::string("reading configurations and services of ") + from.name(), names.size(),
+               [&](std::size_t n) {
+                 const auto& [which, r] = names[n];
+                 auto part = which.what == kind::config ? read_config(from, which, r)
+                                                        : read_service(from, which);
+                 const std::lock_guard lock(guard);
+                 all.merge(std::move(part));
+               });
+    return all;
+  }
+
+  /// Whether there was anything to try. Removals come last, and in the opposite order.
+  bool write_all(const std::vector<difference>& differences) {
+    std::map<kind, std::vector<difference>> writes;
+    std::map<kind, std::vector<difference>, std::greater<>> removals;
+    for (const auto& d : differences) {
+      if (d.found != verdict::extra) {
+        if (wanted_.items.contains(d.which)) writes[d.which.what].push_back(d);
+      } else if (options_.prunes && wanted_.unreadable.empty()) {
+        removals[d.which.what].push_back(d);
+      } else if (options_.prunes) {
+        refusals_[d.which] = "is kept, because not all of Nacos could be read";
+      }
+    }
+    for (const auto& [what, all] : writes) write_each("writing ", what, all);
+    for (const auto& [what, all] : removals) write_each("removing ", what, all);
+    return !writes.empty() || !removals.empty();
+  }
+
+  void write_each(const std::string& verb, kind what, const std::vector<difference>& all) {
+    std::mutex guard;
+    crew_.each(verb + name_of(what) + 's', all.size(), [&](std::size_t n) {
+      const auto& which = all[n].which;
+      try {
+        write(all[n]);
+        const std::lock_guard lock(guard);
+        written_.insert(which);
+        refusals_.erase(which);
+      } catch (const refused& why) {
+        const std::lock_guard lock(guard);
+        refusals_[which] = why.what();
+      }
+    });
+  }
+
+  void write(const difference& d) const {
+    const bool removes = d.found == verdict::extra;
+    const auto& r = (removes ? found_ : wanted_).items.at(d.which);
+    switch (d.which.what) {
+      case kind::name_space:
+        return write_namespace(troupe_, d, r);
+      case kind::config:
+        return removes ? configs_.remove(d.which) : configs_.copy(d.which, r);
+      case kind::beta:
+        return removes ? configs_.remove_beta(d.which) : configs_.copy_beta(d.which, r);
+      case kind::service:
+      case kind::cluster:
+      case kind::instance:
+        return write_naming(troupe_, d, r);
+      case kind::user:
+      case kind::role:
+      case kind::permission:
+        return write_account(troupe_, d, r);
+    }
+  }
+
+  const server& nacos_;
+  const server& troupe_;
+  const import_options& options_;
+  const crew crew_;
+  const config_copier configs_;
+  std::set<std::string> namespaces_;
+  inventory wanted_;  ///< of Nacos
+  inventory found_;   ///< of Troupe
+  std::set<item> written_;
+  std::map<item, std::string> refusals_;
+};
+
+}  // namespace
+
+raft::expected<import_result, failure> import_from(const source& from, const cluster_client& into,
+                                                   const import_options& options) {
+  try {
+    server nacos(product::nacos, from.client, from.root);
+    const server troupe(product::troupe, into);
+    if (!from.user.empty()) nacos.sign_in(from.user, from.password);
+    return importer(nacos, troupe, options).run();
+  } catch (const stopped& why) {
+    return raft::unexpected<failure>({why.exit_code, why.what()});
+  }
+}
+
+}  // namespace troupe::apps::moving
