@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iostream>
 
+#include "actors/tls/context.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/import/importer.hpp"
@@ -22,6 +23,7 @@ constexpr std::size_t findings_shown_max = 20;
 struct import_arguments {
   std::string from;
   std::string user;
+  std::string authority;
   moving::import_options options;
 };
 
@@ -39,8 +41,8 @@ std::string context_path(std::string path) {
   return path.empty() ? "/nacos" : path;
 }
 
-raft::expected<moving::source, failure> source_of(const session& s,
-                                                  const import_arguments& arguments) {
+raft::expected<moving::source, failure> old_server(const session& s,
+                                                   const import_arguments& arguments) {
   const auto& url = arguments.from;
   const auto scheme = url.find("://");
   const auto path =
@@ -53,8 +55,14 @@ raft::expected<moving::source, failure> source_of(const session& s,
   if (origin.rfind(':') == scheme || origin.ends_with(']')) origin += has_tls ? ":443" : ":80";
   const auto endpoints = read_endpoints(origin);
   if (!endpoints) return wrong_import("--from: " + endpoints.error());
+  actors::tls_ptr tls;
+  if (has_tls) {
+    const auto loaded = actors::tls_context::load({arguments.authority});
+    if (!loaded) return wrong_import("--from-authority: " + loaded.error().message);
+    tls = *loaded;
+  }
   moving::source from{
-      {*endpoints, s.client.timeout()}, context_path(url.substr(path)), arguments.user};
+      {*endpoints, s.client.timeout(), {}, tls}, context_path(url.substr(path)), arguments.user};
   if (from.user.empty()) return from;
   const auto password = read_password(from.user + " in Nacos", "NACOS_PASSWORD");
   if (!password) {
@@ -103,7 +111,7 @@ void print_import(const json& told) {
 }
 
 outcome import_server(session& s, const import_arguments& arguments) {
-  const auto from = source_of(s, arguments);
+  const auto from = old_server(s, arguments);
   if (!from) return raft::unexpected<failure>(from.error());
   const auto& options = arguments.options;
   // Nacos would take most of the writes, were the two addresses swapped.
@@ -195,6 +203,8 @@ void add_import_command(CLI::App& app, command& selected) {
   nacos->add_option("--only", options.parts, "only these parts (default all)")
       ->delimiter(',')
       ->transform(CLI::IsMember({"configs", "services", "users"}, CLI::ignore_case));
+  nacos->add_option("--from-authority", given->authority,
+                    "certificates to trust for https:// (default: those of the system)");
   nacos->add_flag("--check", options.checks_only, "compares, and writes nothing");
   nacos->add_flag("--prune", options.prunes, "removes from Troupe what Nacos does not have");
   nacos->add_flag("--overwrite", options.overwrites,
