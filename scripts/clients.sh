@@ -1,8 +1,28 @@
 # shellcheck shell=bash disable=SC2046
 # clients.sh: tries the public clients of Nacos. Sourced by test, after test.sh.
 
-# The Go client needs 1.21. From there on Go fetches a newer one by itself; Debian 12 has 1.19.
+# The Go client needs 1.21; Debian 12 has 1.19.
 has_go() { go version 2>/dev/null | grep -qE 'go(1\.(2[1-9]|[3-9][0-9])|[2-9])'; }
+
+# backported_go: puts the Go of Debian's backports on the PATH. It is unpacked under build/, so the
+# machine's sources of packages stay as they are.
+backported_go() {
+  local where=$TROUPE_ROOT/build/go version=1.23 mirror
+  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$where/sources.list" -o Dir::Etc::SourceParts=-
+    -o "Dir::State::Lists=$where/lists" -o "Dir::Cache=$where" -o "APT::Sandbox::User=$(id -un)")
+  if [ ! -d "$where/usr" ]; then
+    say "unpacking Go $version from Debian's backports"
+    # shellcheck disable=SC2016  # a field of apt
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' |
+      grep -m 1 -E '/debian(\.list)?/$') || return
+    rm -rf "$where" && mkdir -p "$where/lists/partial"
+    echo "deb $mirror bookworm-backports main" >"$where/sources.list"
+    (cd "$where" && "${apt[@]}" update && "${apt[@]}" download "golang-$version"-{go,src} &&
+      dpkg -x ./*-go_*.deb new && dpkg -x ./*-src_*.deb new && mv new/usr . && rm ./*.deb) || return
+  fi
+  export GOROOT=$where/usr/lib/go-$version
+  PATH=$GOROOT/bin:$PATH
+}
 
 # test_clients [NAME…]: all, or those whose names begin so.
 test_clients() {
@@ -11,7 +31,7 @@ test_clients() {
   install_packages_for npm packages-npm.txt
   command -v javac >/dev/null || install_packages packages-clients.txt openjdk-17-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
-  has_go || install_packages packages-clients.txt golang-go
+  has_go || backported_go || install_packages packages-clients.txt golang-go
   try_build release trouped || return
   rm -f "$counts"
   python3 tests/clients/run_clients.py --counts "$counts" "$@"

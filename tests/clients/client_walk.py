@@ -1,12 +1,13 @@
 """The walk of clients that applications call themselves."""
 
+import concurrent.futures
 import contextlib
 
 import guarded
 from driven import Driven
 from http_client import naming_target
 from waiting import wait_until
-from walk import BACK_S, Walk, instance, ports, same, step, within
+from walk import BACK_S, START_S, Walk, instance, ports, same, step, within
 
 # Some clients say less than they were told.
 REFUSALS = ("403", "authorization failed", "user not found", "access token failed",
@@ -34,6 +35,9 @@ class Connection:
         told = self._events("hosts", service=service)
         return ports(told[-1]["hosts"]) if told else None
 
+    def configurations_heard(self):
+        return {event["dataId"] for event in self._events("config") if event["content"]}
+
     def contents_heard(self, name):
         return [event["content"] for event in self._events("config", dataId=name)]
 
@@ -43,7 +47,7 @@ class ClientWalk(Walk):
 
     def launch(self):
         self.other = self.cluster.nodes[-1]
-        self.client = self.start(Driven(self.command))
+        self.client = self.start(Driven(self.command, START_S))
 
     @step("connects, and says that the server is up")
     def connects(self):
@@ -57,6 +61,7 @@ class ClientWalk(Walk):
     def prepares(self):
         service, (port,) = self.kept
         self.all.call("register", service=service, instance=instance(port))
+        self.shown(*self.kept)
         self.all.call("subscribe", service=self.named("changing"))
         self.all.call("watch", dataId=self.named("changing"))
 
@@ -155,12 +160,10 @@ class ClientWalk(Walk):
         for name in names:
             listener.call("watch", dataId=name)
             # Java 2.0.4 may forget one while it takes on another; Go takes on all at its next look.
-            if "every change" not in self.lacks:
+            if "listens at once" not in self.lacks:
                 hears(name)
         for name in names:
             hears(name)
-        # Go forgets a change that comes before it has read the last.
-        same(listener.call("get", dataId=names[0]), "first")
         return listener
 
     @step("a configuration is published, heard of on another node within 1 s, read, and removed")
@@ -191,6 +194,16 @@ class ClientWalk(Walk):
         same(listener.contents_heard(name), ["first"])
         listener.call("close")
 
+    @step("hears of configurations that change one right after the other")
+    def hears_a_burst(self):
+        names = [self.named(f"burst-{number}") for number in range(8)]
+        listener = self.listen(*names)
+        for name in names:
+            self.publish(name, "second")
+        within(3, lambda: all("second" in listener.contents_heard(name) for name in names),
+               "hears of all")
+        listener.call("close")
+
     @step("compares and sets", needs="cas")
     def compares(self):
         name = self.named("cas")
@@ -201,6 +214,20 @@ class ClientWalk(Walk):
         with contextlib.suppress(AssertionError):
             assert not self.one.call("cas", dataId=name, content="3", md5=old)
         same(self.one.call("get", dataId=name), "2")
+        assert self.one.call("cas", dataId=name, content="4", md5="")
+        same(self.one.call("get", dataId=name), "4")
+
+    @step("hears of each of 3,100 configurations, which take two connections", needs="3,100",
+          alone=True)
+    def listens_to_many(self):
+        names = {self.named(f"many-{number}") for number in range(3100)}
+        listener = Connection(self.client, "many", self.other.http_address)
+        for name in names:
+            listener.call("watch", dataId=name)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda name: self.publish(name, "1"), names))
+        wait_until(lambda: listener.configurations_heard() == names, "hears of all")
+        listener.call("close")
 
     def keeps(self, megabytes):
         name = self.named(f"large-{megabytes}")
@@ -296,17 +323,13 @@ class ClientWalk(Walk):
         self.publish(name, change)
         if "soon" not in self.lacks:
             within(5, lambda: port in (self.all.hosts_heard(name) or []), f"hears of {port}")
-        if "every change" in self.lacks:
-            # Go forgets a change while it reads the answer to its listening: the next one tells.
-            change = f"{change}-again"
-            self.publish(name, change)
         within(5, lambda: str(change) in self.all.contents_heard(name), f"hears {change}")
 
     def is_back(self):
         super().is_back()
         name = self.named("changing")
         self.register(name, 9000)
-        wait_until(lambda: 9000 in self.all.hosts_heard(name), "hears of 9000", BACK_S)
+        wait_until(lambda: 9000 in (self.all.hosts_heard(name) or []), "hears of 9000", BACK_S)
 
     end_claim = "killed: what it registered is gone within 2 s"
 

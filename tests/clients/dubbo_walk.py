@@ -5,16 +5,19 @@ import concurrent.futures
 from cluster import free_port
 from driven import Driven
 from waiting import wait_until
-from walk import Walk, same, step, within
+from walk import START_S, Walk, same, step, within
 
 INTERFACE = "shop.Greeter"
 WIDE = "java.sql.ResultSet"
 CALLS = 20
+MANY = 300
+PER_MODULE = 50
 
 
 class DubboWalk(Walk):
     def launch(self):
-        self.consumer, self.one, self.other = (self.start(Driven(self.command)) for _ in range(3))
+        self.consumer, self.one, self.other = (
+            self.start(Driven(self.command, START_S)) for _ in range(3))
         self.ports = {"one": [free_port(), free_port()], "other": [free_port(), free_port()]}
         self.kept = (self.named("one"), self.ports["one"][:1])
 
@@ -58,6 +61,24 @@ class DubboWalk(Walk):
         for host in self.listed(self.first, f"providers:{WIDE}::"):
             named = host["metadata"]["methods"].split(",")
             assert len(named) > 90 and named[-1] == "wasNull", named
+
+    @step("the metadata centre has an application under its revision")
+    def keeps_metadata(self):
+        name = self.named("one")
+        revision = self.listed(self.first, name)[0]["metadata"]["dubbo.metadata.revision"]
+        target = f"/nacos/v1/cs/configs?dataId={name}&group={revision}"
+        same(self.ask(self.first, "GET", target).json()["app"], name)
+
+    @step("300 more services are registered, and the consumer finds them all", alone=True)
+    def provides_many(self):
+        modules = [[f"v{first + number}" for number in range(PER_MODULE)]
+                   for first in range(0, MANY, PER_MODULE)]
+        for versions in modules:
+            self.other.call("provide_versions", versions=versions)
+            for version in versions:
+                self.shown(f"providers:java.lang.Runnable:{version}:", self.ports["other"][:1])
+        for versions in modules:
+            self.consumer.call("consume_versions", versions=versions)
 
     def goes_on(self, _):
         for _ in range(CALLS):

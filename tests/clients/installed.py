@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 
+import npm_client
 from programs import BUILD
 
 SOURCE = pathlib.Path(__file__).resolve().parent
@@ -22,10 +23,13 @@ TIMEOUT_S = 900
 JAVA_NEWEST = "3.1.1"
 # Instead of a name server, which knows nothing of loopback.
 HOSTS = WHERE / "hosts"
+# Clients keep caches there, which must not reach the next run.
+HOME = WHERE / "home"
 # Threads and compilers for minutes of work cost more than they bring.
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", f"-Duser.home={WHERE}",
-        f"-Djdk.net.hosts.file={HOSTS}"]
-GO_PLACES = {"GOMODCACHE": str(WHERE / "go" / "modules"), "GOFLAGS": "-modcacherw"}
+BRIEF = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+JAVA = ["java", *BRIEF, "-Xmx1g", f"-Duser.home={HOME}", f"-Djdk.net.hosts.file={HOSTS}"]
+GO_PLACES = {"GOMODCACHE": str(WHERE / "go" / "modules"), "GOFLAGS": "-modcacherw -buildvcs=false",
+             "CGO_ENABLED": "0"}
 _maven = threading.Lock()  # Maven does not share its repository with another run.
 
 
@@ -63,7 +67,8 @@ def jars(project, name, *settings):
         once(where, pom.read_text(encoding="utf-8"), lambda: run(
             ["mvn", "-B", "-q", "-f", pom, f"-Dmaven.repo.local={MAVEN}", *settings,
              "dependency:copy-dependencies", "-DincludeScope=runtime",
-             f"-DoutputDirectory={where}"]))
+             f"-DoutputDirectory={where}"],
+            env={**os.environ, "MAVEN_OPTS": " ".join([*BRIEF, os.environ.get("MAVEN_OPTS", "")])}))
     return where
 
 
@@ -72,13 +77,14 @@ def classes(project, libraries):
     """The directory with the compiled programs of `project`."""
     where = WHERE / f"{project}-classes"
     where.mkdir(parents=True, exist_ok=True)
-    run(["javac", "-nowarn", "-parameters", "-d", where, "-cp", f"{libraries}/*",
-         *sorted((SOURCE / project).glob("*.java"))])
+    run(["javac", *(f"-J{flag}" for flag in BRIEF), "-nowarn", "-parameters", "-d", where,
+         "-cp", f"{libraries}/*", *sorted((SOURCE / project).glob("*.java"))])
     return where
 
 
-def write_hosts():
-    WHERE.mkdir(parents=True, exist_ok=True)
+def prepare():
+    shutil.rmtree(HOME, ignore_errors=True)
+    HOME.mkdir(parents=True)
     HOSTS.write_text(f"127.0.0.1 localhost {socket.gethostname()}\n", encoding="utf-8")
 
 
@@ -101,8 +107,10 @@ def spring():
 
 
 def dubbo():
-    # It would look whether this host's own address answers.
-    return application("dubbo", "shop.DubboDriver", "-Ddubbo.network.interface.ignored=.*")
+    # It would look whether this host's own address answers, and logs a stack trace for each
+    # line of its log when it may not.
+    return application("dubbo", "shop.DubboDriver", "-Ddubbo.network.interface.ignored=.*",
+                       "-Dorg.slf4j.simpleLogger.log.org.apache.dubbo=error")
 
 
 def go():
@@ -113,6 +121,13 @@ def go():
     return [where / "driver"]
 
 
+def npm():
+    try:
+        return ["node", npm_client.installed() / "driver.js"]
+    except (OSError, subprocess.SubprocessError) as failure:
+        raise Unavailable(str(failure)) from None
+
+
 def python(version):
     """An interpreter that has the client, and nothing of what others installed."""
     where = WHERE / f"python-{version}"
@@ -120,7 +135,8 @@ def python(version):
 
     def install():
         run([sys.executable, "-m", "venv", where])
-        run([where / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check", client])
+        run([where / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
+             "--no-compile", client])
 
     once(where, client, install)
     return [where / "bin" / "python", SOURCE / "python" / "driver.py"]

@@ -51,7 +51,7 @@ def go(cluster):
 
 def python(cluster):
     told = output("carts.py", cluster, installed.WHERE / "python-3.2.0" / "bin" / "python",
-                  "carts.py", env={**os.environ, "HOME": str(installed.WHERE)})
+                  "carts.py", env={**os.environ, "HOME": str(installed.HOME)})
     assert "8080" in told, told
 
 

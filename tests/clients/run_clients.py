@@ -30,12 +30,14 @@ from client_walk import ClientWalk  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from dubbo_walk import DubboWalk  # noqa: E402
 from guarded import Guarded  # noqa: E402
+from npm_walk import NpmWalk  # noqa: E402
 from spring_walk import SpringWalk  # noqa: E402
 
 LOGS = installed.WHERE / "logs"
 LOOK_S = 0.2
-# An instance whose client does not come back is forgotten 60 s after its node went.
-FORGOTTEN_S = 70
+# Python looks every 30 s whether it is registered. With six nodes going in a row one look may find
+# it between two of them, so the two thirds of the grace that a stopping node leaves cover two.
+FLAGS = ("--ephemeral-grace-ms", "120000")
 
 
 class Client(NamedTuple):
@@ -46,19 +48,21 @@ class Client(NamedTuple):
 
 
 JAVA_LACKS = ("search",)
-OLD_JAVA_LACKS = ("since 3", *JAVA_LACKS)
+# One version is enough for the longest step.
+OLD_JAVA_LACKS = ("since 3", "3,100", *JAVA_LACKS)
 # Python promises to read 100 MB, and reads 4. It looks every 30 s whether it is subscribed.
-PYTHON_LACKS = ("one", "update", "search", "9 MB", "soon", "since 3")
+PYTHON_LACKS = ("one", "update", "search", "9 MB", "soon", "listens at once", "3,100", "since 3")
 CLIENTS = (
     Client("java 2.0.4", lambda: installed.java("2.0.4"), ClientWalk, ("batch", *OLD_JAVA_LACKS)),
     Client("java 2.5.1", lambda: installed.java("2.5.1"), ClientWalk, OLD_JAVA_LACKS),
     Client("java 3.1.1", lambda: installed.java("3.1.1"), ClientWalk, JAVA_LACKS),
     Client("go 2.3.5", installed.go, ClientWalk,
-           ("deregister_some", "update", "hears_removal", "every change", "since 3")),
+           ("deregister_some", "update", "hears_removal", "listens at once", "3,100", "since 3")),
     Client("python 2.0.11", lambda: installed.python("2.0.11"), ClientWalk, PYTHON_LACKS),
     Client("python 3.2.0", lambda: installed.python("3.2.0"), ClientWalk, PYTHON_LACKS),
     Client("spring", installed.spring, SpringWalk),
     Client("dubbo", installed.dubbo, DubboWalk),
+    Client("npm 2.6.3", installed.npm, NpmWalk),
 )
 
 
@@ -127,7 +131,7 @@ class Kept:
 def install(clients, report):
     """Those that are here, with the commands of their drivers."""
     there = []
-    installed.write_hosts()
+    installed.prepare()
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
         for client, command in [(c, pool.submit(c.install)) for c in clients]:
             try:
@@ -173,12 +177,11 @@ def disturb(cluster, walks, report):
 def see_kept(cluster, walks, report):
     with Kept(walks) as kept:
         disturb(cluster, walks, report)
-        time.sleep(FORGOTTEN_S)
+        side_by_side(walks, lambda w: report.check(
+            w.name, "is registered again, and hears of instances, within 45 s", w.is_back))
     for each in walks:
         report.check(each.name, "what it registered was on every node all the time",
                      lambda w=each: kept.is_whole(w.name))
-    side_by_side(walks, lambda w: report.check(
-        w.name, "is registered again, and hears of instances, within 45 s", w.is_back))
 
 
 def keep_logs(cluster, walks, report):
@@ -199,7 +202,7 @@ def run(clients, report):
     if not there:
         return
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(Cluster(3))
+        cluster = stack.enter_context(Cluster(3, FLAGS))
         cluster.start()
         switch_off_probes(cluster.nodes[0])
         guarded = stack.enter_context(Guarded())

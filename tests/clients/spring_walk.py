@@ -11,7 +11,7 @@ import threading
 from cluster import free_port
 from http_client import Client
 from waiting import wait_until
-from walk import Walk, same, step, within
+from walk import START_S, Walk, same, step, within
 
 GREETING = "greeting: {}\n"
 
@@ -75,7 +75,8 @@ class SpringWalk(Walk):
 
     @step("starts with a value from a configuration, and is registered on every node")
     def starts(self):
-        wait_until(lambda: self.application.get("/greeting") == "hello", "it greets")
+        wait_until(lambda: self.application.get("/greeting") == "hello", "it greets", START_S)
+        wait_until(self.is_somewhere, "it registers when it has started")
         self.shown(*self.kept)
         host, = self.listed(self.first, self.kept[0])
         same(host["metadata"]["preserved.register.source"], "SPRING_CLOUD")

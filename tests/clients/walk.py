@@ -14,6 +14,8 @@ from waiting import wait_until
 SLOWER = 5
 # The slowest clients look every 30 s whether they are still registered and subscribed.
 BACK_S = 45
+# Seven JVMs start side by side, which takes more than a minute of CPU.
+START_S = 240
 
 
 def step(claim, needs="", alone=False):
@@ -108,8 +110,16 @@ class Walk(contextlib.ExitStack):
         """Whether any node lists it."""
         return any(self.listed(node, self.kept[0]) for node in self.cluster.running())
 
+    def connections(self, node, service):
+        """The ids of the node's own connections that have an instance in the service."""
+        target = f"/nacos/v2/ns/client/service/publisher/list?serviceName={service}"
+        publishers = [each["clientId"] for each in self.ask(node, "GET", target).json()["data"]]
+        return [each for each in publishers if "#" not in each]
+
     def is_back(self):
-        wait_until(self.is_somewhere, "some node lists it", BACK_S)
+        """Lists alone would not tell: they show what it had left at its last node."""
+        wait_until(lambda: any(self.connections(node, self.kept[0]) for node in self.cluster.nodes),
+                   "a connection has registered it", BACK_S)
 
     def publish(self, name, content):
         """At a node that runs."""

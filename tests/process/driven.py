@@ -19,8 +19,9 @@ class Driven:
     The program gets a directory of its own as its last argument, and its log in a file there.
     """
 
-    def __init__(self, command):
+    def __init__(self, command, patience_s=PATIENCE_S):
         self.command = command
+        self.patience_s = patience_s
         self.answers = {}
         self.heard = []  # all events, the oldest first
         self.passed_over = 0
@@ -66,7 +67,7 @@ class Driven:
         self.process.stdin.write(json.dumps({"id": mine, "do": verb, **arguments}) + "\n")
         self.process.stdin.flush()
         with self.arrived:
-            assert self.arrived.wait_for(lambda: mine in self.answers, PATIENCE_S), \
+            assert self.arrived.wait_for(lambda: mine in self.answers, self.patience_s), \
                 f"{verb}: no answer"
             answer = self.answers.pop(mine)
         assert "error" not in answer, f"{verb}: {answer['error']}"

@@ -25,6 +25,7 @@ import org.apache.dubbo.config.bootstrap.DubboBootstrap;
  * {"id":1,"do":"provide","application":"a","registry":"nacos://…","ports":[1,2]}
  * {"id":1,"do":"consume","application":"b","registry":"nacos://…"}
  * {"id":2,"do":"call"}    the application that answered
+ * {"id":3,"do":"provide_versions","versions":["v1"]}    and "consume_versions"
  * </pre>
  */
 public final class DubboDriver {
@@ -67,6 +68,10 @@ public final class DubboDriver {
         application(command).reference(reference).start();
         greeter = reference.get();
         return null;
+      case "provide_versions":
+      case "consume_versions":
+        versions(command.get("versions"), command.get("do").asText().startsWith("provide"));
+        return null;
       default:
         return greeter.greet("you");
     }
@@ -75,6 +80,7 @@ public final class DubboDriver {
   private static DubboBootstrap application(JsonNode command) {
     ApplicationConfig application = new ApplicationConfig(command.get("application").asText());
     application.setQosEnable(false); // It would listen on all addresses.
+    application.setMetadataType("remote"); // In the metadata centre.
     RegistryConfig registry = new RegistryConfig(command.get("registry").asText());
     registry.setRegisterMode("all"); // By interface, as ever, and by application.
     return DubboBootstrap.getInstance().application(application).registry(registry);
@@ -96,6 +102,26 @@ public final class DubboDriver {
         DubboDriver.class.getClassLoader(), new Class<?>[] {ResultSet.class},
         (proxy, method, arguments) -> null)));
     bootstrap.start();
+  }
+
+  /** To the registry each version of an interface is a service, as another interface would be. */
+  private static void versions(JsonNode versions, boolean provides) {
+    DubboBootstrap.Module module = DubboBootstrap.getInstance().newModule();
+    for (JsonNode version : versions) {
+      if (provides) {
+        ServiceConfig<Runnable> service = service(Runnable.class, () -> { });
+        service.setVersion(version.asText());
+        service.setProtocolIds("dubbo");
+        module.service(service);
+      } else {
+        ReferenceConfig<Runnable> reference = new ReferenceConfig<>();
+        reference.setInterface(Runnable.class);
+        reference.setVersion(version.asText());
+        reference.setCheck(true); // The start fails when one has no provider.
+        module.reference(reference);
+      }
+    }
+    module.getModuleModel().getDeployer().start();
   }
 
   private static <T> ServiceConfig<T> service(Class<T> type, T offered) {

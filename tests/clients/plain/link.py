@@ -1,12 +1,14 @@
 """One connection of a client of Nacos that speaks gRPC, with nothing but a socket: HTTP/2 frames
 and protobuf by hand, as far as small messages need them."""
 
+import functools
 import json
 import socket
 import struct
 
-DATA, HEADERS, SETTINGS, PING = 0, 1, 4, 6
+DATA, HEADERS, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 4, 6, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
+WINDOW = 1 << 30  # opened once: no test or benchmark reads more over one connection
 
 
 def number(n):
@@ -49,39 +51,54 @@ def read(payload):
     return dict(fields(parts[2]))[3].decode(), json.loads(dict(fields(parts[3]))[2])
 
 
+def frame(kind, flags, call, payload):
+    return struct.pack(">IBI", len(payload) << 8 | kind, flags, call) + payload
+
+
+@functools.cache
+def header_block(path):
+    headers = ((":method", "POST"), (":scheme", "http"), (":path", path), (":authority", "nacos"),
+               ("content-type", "application/grpc"), ("te", "trailers"))
+    return b"".join(b"\0" + bytes([len(name)]) + name.encode() + bytes([len(value)])
+                    + value.encode() for name, value in headers)
+
+
 class Link:
     def __init__(self, host, port, patience_s=15):
         self.socket = socket.create_connection((host, port), patience_s)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
-        self.send(SETTINGS, 0, 0, b"")
+        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+                            + frame(SETTINGS, 0, 0, struct.pack(">HI", 4, WINDOW))
+                            + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW)))
         self.arrived = b""
         self.calls = {}
         self.last_call = -1
         self.stream = None
 
     def send(self, kind, flags, call, payload):
-        self.socket.sendall(len(payload).to_bytes(3, "big") + bytes([kind, flags])
-                            + struct.pack(">I", call) + payload)
+        self.socket.sendall(frame(kind, flags, call, payload))
 
-    def open(self, path):
+    def open(self, path, flags, message):
+        """A call with its first message."""
         self.last_call += 2
-        headers = ((":method", "POST"), (":scheme", "http"), (":path", path),
-                   (":authority", "nacos"), ("content-type", "application/grpc"),
-                   ("te", "trailers"))
-        block = b"".join(b"\0" + bytes([len(name)]) + name.encode() + bytes([len(value)])
-                         + value.encode() for name, value in headers)
-        self.send(HEADERS, END_HEADERS, self.last_call, block)
+        self.socket.sendall(frame(HEADERS, END_HEADERS, self.last_call, header_block(path))
+                            + frame(DATA, flags, self.last_call, message))
         self.calls[self.last_call] = b""
         return self.last_call
 
+    def fill(self):
+        more = self.socket.recv(65536)
+        if not more:
+            raise ConnectionError("the node has closed the connection")
+        self.arrived += more
+
+    def has_frame(self):
+        return len(self.arrived) >= 9 + self.frame_bytes()
+
     def receive(self):
         """One frame."""
-        while len(self.arrived) < 9 or len(self.arrived) < 9 + self.frame_bytes():
-            more = self.socket.recv(65536)
-            if not more:
-                raise ConnectionError("the node has closed the connection")
-            self.arrived += more
+        while not self.has_frame():
+            self.fill()
         end = 9 + self.frame_bytes()
         kind, flags = self.arrived[3], self.arrived[4]
         call, = struct.unpack(">I", self.arrived[5:9])
@@ -105,25 +122,27 @@ class Link:
             self.receive()
 
     def set_up(self, body):
-        self.stream = self.open("/BiRequestStream/requestBiStream")
-        self.send(DATA, 0, self.stream, written("ConnectionSetupRequest", body))
+        self.stream = self.open("/BiRequestStream/requestBiStream", 0,
+                                written("ConnectionSetupRequest", body))
+
+    def begin(self, kind, body):
+        """Sends a request; the call that will have its answer."""
+        return self.open("/Request/request", END_STREAM, written(kind, body))
 
     def ask(self, kind, body):
         """Type and body of the answer."""
-        call = self.open("/Request/request")
-        self.send(DATA, END_STREAM, call, written(kind, body))
-        return self.next(call)
+        return self.next(self.begin(kind, body))
 
     def hear(self):
         """Type and body of the next push, which is answered."""
         kind, body = self.next(self.stream)
         answer = {"resultCode": 200, "requestId": body["requestId"]}
-        self.send(DATA, 0, self.stream, written("AnyResponse", answer))
+        self.send(DATA, 0, self.stream, written(kind.replace("Request", "Response"), answer))
         return kind, body
 
-    def has_heard(self):
-        """Whether hear() would not wait."""
-        data = self.calls[self.stream]
+    def has_message(self, call):
+        """Whether next() would not wait."""
+        data = self.calls[call]
         return len(data) > 5 and len(data) >= 5 + int.from_bytes(data[1:5], "big")
 
     def close(self):
