@@ -76,7 +76,7 @@ class DubboWalk(Walk):
         for versions in modules:
             self.other.call("provide_versions", versions=versions)
             for version in versions:
-                self.shown(f"providers:java.lang.Runnable:{version}:", self.ports["other"][:1])
+                self.shown(f"providers:{INTERFACE}:{version}:", self.ports["other"][:1])
         for versions in modules:
             self.consumer.call("consume_versions", versions=versions)
 

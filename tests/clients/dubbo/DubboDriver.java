@@ -109,13 +109,13 @@ public final class DubboDriver {
     DubboBootstrap.Module module = DubboBootstrap.getInstance().newModule();
     for (JsonNode version : versions) {
       if (provides) {
-        ServiceConfig<Runnable> service = service(Runnable.class, () -> { });
+        ServiceConfig<Greeter> service = service(Greeter.class, name -> name);
         service.setVersion(version.asText());
         service.setProtocolIds("dubbo");
         module.service(service);
       } else {
-        ReferenceConfig<Runnable> reference = new ReferenceConfig<>();
-        reference.setInterface(Runnable.class);
+        ReferenceConfig<Greeter> reference = new ReferenceConfig<>();
+        reference.setInterface(Greeter.class);
         reference.setVersion(version.asText());
         reference.setCheck(true); // The start fails when one has no provider.
         module.reference(reference);
