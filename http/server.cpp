@@ -16,7 +16,7 @@
 #include "http/config/config_routes.hpp"
 #include "http/conflict_routes.hpp"
 #include "http/gate.hpp"
-#include "http/metrics_sources.hpp"
+#include "http/metrics/metrics_sources.hpp"
 #include "http/naming/naming_routes.hpp"
 #include "http/routes.hpp"
 #include "http/wire/open_port.hpp"

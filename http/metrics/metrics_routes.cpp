@@ -6,7 +6,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "http/config/config_table.hpp"
-#include "http/metrics_sources.hpp"
+#include "http/metrics/metrics_sources.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
 #include "processors/persistent_instances.hpp"
