@@ -26,6 +26,9 @@ struct group_status {
   std::chrono::nanoseconds apply_longest{};
   bool available = true;  ///< false while the group's actor is being restarted
   codec::group_level level = codec::group_level::first;  ///< what its members agreed on
+  std::uint64_t pending_proposals_max = 0;
+  std::chrono::nanoseconds leaderless{};  ///< for how long no leader has been known here
+  bool replicas_differ = false;           ///< another node holds other data at the same entry
 };
 
 /// What a replica has made of the entries that it applied: equal hashes at equal points.

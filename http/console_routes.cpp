@@ -1,12 +1,10 @@
 // The console: static files, and what its pages ask that Nacos's own interface does not tell.
-#include <unistd.h>
-
 #include <algorithm>
-#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "http/access/account_table.hpp"
 #include "http/console_files.hpp"
+#include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
@@ -52,14 +50,6 @@ void serve_file(const exchange_ptr& call, const std::string& path) {
 }
 
 // ---- the node ----------------------------------------------------------------------------------
-
-/// Of this process; 0 where the system does not say.
-std::uint64_t resident_bytes() {
-  std::ifstream statm("/proc/self/statm");
-  std::uint64_t all_pages = 0, resident_pages = 0;
-  statm >> all_pages >> resident_pages;
-  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
 
 void show_room(const exchange_ptr& call, const std::string& data_directory) {
   json out = json::object();

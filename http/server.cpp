@@ -86,10 +86,11 @@ class server::core {
                           const auto s = serving.lock();
                           return s ? s->count() : 0;
                         },
-                        shared_->options.client_memory});
+                        connections_max_, parts.requests, shared_->options});
     polls_ = add_config_routes(shared_->routes, view, shared_->options, io, parts.configs,
                                parts.naming.clients);
     add_v3_admin_routes(shared_->routes);
+    shared_->routes.count_in(parts.requests);
   }
 
   raft::expected<void, error> start() {

@@ -21,6 +21,7 @@
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/naming/naming_services.hpp"
+#include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
 #include "raft/expected.hpp"
 
@@ -42,6 +43,8 @@ struct server_parts {
   std::function<bool(const std::string& group)> takes_part_in;
   /// Which nodes are refused at present, and why, for people; empty: none.
   std::function<std::vector<std::string>()> conflicts = {};
+  /// Of HTTP and of gRPC; never null.
+  std::shared_ptr<request_counts> requests = std::make_shared<request_counts>();
 };
 
 class server {

@@ -46,3 +46,13 @@ install_packages() {
 install_packages_for() {
   command -v "$1" >/dev/null || install_packages "$2"
 }
+
+# unpack_package_for COMMAND PACKAGE: into build/tools, for a package that would start a service if
+# it were installed.
+unpack_package_for() {
+  local tools=$TROUPE_ROOT/build/tools
+  command -v "$1" >/dev/null || [ -x "$tools/usr/bin/$1" ] && return
+  mkdir -p "$tools"
+  as_root apt-get update -qq
+  (cd "$tools" && apt-get download -qq "$2" && dpkg-deb -x "$2"_*.deb . && rm "$2"_*.deb)
+}

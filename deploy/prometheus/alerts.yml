@@ -44,3 +44,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "clients of {{ $labels.instance }} send or read more than it has memory for"
+      - alert: TroupeReplicasDiffer
+        expr: troupe_group_replicas_differ == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another node hold different data in group {{ $labels.group }}"
+      - alert: TroupeDiskFilling
+        expr: troupe_disk_free_bytes / troupe_disk_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "less than a tenth of the disk of {{ $labels.instance }} is free"
+      - alert: TroupeConnectionsShort
+        expr: >
+          troupe_http_connections / troupe_http_connections_max > 0.8
+          or process_open_fds{job="troupe"} / process_max_fds > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is about to refuse connections"
+      - alert: TroupeRequestsFail
+        expr: >
+          sum by (instance) (rate(troupe_requests_total{outcome=~"overloaded|unavailable|failed"}[5m]))
+          / sum by (instance) (rate(troupe_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails more than one request in twenty"

@@ -33,6 +33,10 @@ class leadership_story {
   /// that led has ended its connection.
   std::optional<story_line> changed(const raft::soft_state& now_is, bool votes, bool is_gone,
                                     time_point now);
+  /// Zero while a leader is known.
+  [[nodiscard]] actors::clock::duration time_without(time_point now) const {
+    return now - without_since_.value_or(now);
+  }
   /// There has been no leader for longer than an election takes, and nobody has been told so.
   [[nodiscard]] bool is_long_without(time_point now) const {
     return !is_length_told_ && without_since_ && now - *without_since_ >= 2 * election_timeout_;

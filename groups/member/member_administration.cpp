@@ -283,7 +283,12 @@ group_status member::status(clock::time_point now) {
   s.level = level_.level();
   s.apply_longest = apply_times_.longest(now);
   s.leader_address = node_.facts->address_of(s.core.soft.leader);
-  if (const auto entry = node_.groups->find(spec_.id)) s.pending_proposals = entry->waiting();
+  s.leaderless = story_->time_without(now);
+  s.pending_proposals_max = node_.facts->requests_max;
+  if (const auto entry = node_.groups->find(spec_.id)) {
+    s.pending_proposals = entry->waiting();
+    s.replicas_differ = entry->differs().has_value();
+  }
   return s;
 }
 

@@ -81,6 +81,9 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
     add_name_requests(*kinds_, service_names_, config_names_);
     add_lock_requests(*kinds_, view, o.node, o.agreed_ms ? o.agreed_ms : now_ms_);
     (*kinds_)["ServerCheckRequest"].answer = "ServerCheckResponse";
+    for (auto& [type, kind] : *kinds_) {
+      kind.tally = {parts.requests, &parts.requests->add_route("grpc", type)};
+    }
   }
 
   void watch(const std::shared_ptr<http::config_table>& configs);
@@ -273,6 +276,7 @@ void nacos_clients::inside::requested(const client_link_ptr& from, message m, an
     }
   });
   if (!taken) {
+    kind->tally->add(http::request_outcome::overloaded, http::route_tally::clock::now());
     held->second(refused(kind->answer, nacos_error::too_much,
                          "too many long requests are being read; try again later",
                          kind->refusal(body_json::object())));

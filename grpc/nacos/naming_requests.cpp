@@ -164,7 +164,8 @@ void naming_api::publish(const call_ptr& call, const naming::service_key& servic
     while (services_.ephemeral->end(owner.name())) {
     }
     return call->answer_with(
-        error_response(nacos_error::unregistered, "Connection is unregistered."));
+        error_response(nacos_error::unregistered, "Connection is unregistered."),
+        http::request_outcome::refused);
   }
   call->succeed(type_alone(call->body()));
 }

@@ -13,6 +13,7 @@
 
 #include "grpc/nacos/answer_body.hpp"
 #include "grpc/nacos/request_body.hpp"
+#include "http/wire/request_counts.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::grpc {
@@ -35,6 +36,7 @@ struct request_kind {
   /// What its refusals have to say besides; clients cannot read them otherwise.
   json_members (*refusal)(const body_json& body) = nullptr;
   std::function<void(const call_ptr&)> handle;
+  std::shared_ptr<http::route_tally> tally{};  ///< where its answers are counted
 };
 
 using request_kind_ptr = std::shared_ptr<const request_kind>;

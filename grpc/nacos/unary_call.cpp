@@ -17,6 +17,13 @@ constexpr std::string_view starting_text = "Server is starting,please try later.
 constexpr std::string_view headers_heard[] = {"accessToken", "Authorization"};
 constexpr std::string_view parameters_heard[] = {"username", "password"};
 
+http::request_outcome outcome_of(nacos_error code) {
+  if (code == nacos_error::forbidden) return http::request_outcome::denied;
+  if (code == nacos_error::too_much) return http::request_outcome::overloaded;
+  return code == nacos_error::failed ? http::request_outcome::failed
+                                     : http::request_outcome::refused;
+}
+
 }  // namespace
 
 unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr who,
@@ -46,23 +53,29 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
   for (const auto& [name, value] : plain_.headers) request_.headers.emplace_back(name, value);
 }
 
-void unary_call::answer_with(message m) {
-  if (!answered_.exchange(true)) done_(std::move(m));
+void unary_call::answer_with(message m, http::request_outcome how) {
+  if (answered_.exchange(true)) return;
+  kind_->tally->add(how, begun_);
+  done_(std::move(m));
 }
 
 void unary_call::succeed(const json_members& more) {
-  answer_with(succeeded(kind_->answer, more));
+  answer_with(succeeded(kind_->answer, more), http::request_outcome::ok);
 }
 
 void unary_call::refuse(nacos_error code, std::string_view text) {
   answer_with(
-      refused(kind_->answer, code, text, kind_->refusal ? kind_->refusal(body_) : json_members{}));
+      refused(kind_->answer, code, text, kind_->refusal ? kind_->refusal(body_) : json_members{}),
+      outcome_of(code));
 }
 
 void unary_call::respond(http::response r) {
   if (r.status < 300) return succeed();
   // This node cannot say it, another one can, or this one a little later.
-  if (r.status == 503) return answer_with(error_response(nacos_error::starting, starting_text));
+  if (r.status == 503) {
+    return answer_with(error_response(nacos_error::starting, starting_text),
+                       http::request_outcome::unavailable);
+  }
   const auto code = r.status == 403   ? nacos_error::forbidden
                     : r.status == 429 ? nacos_error::too_much
                     : r.status < 500  ? nacos_error::invalid

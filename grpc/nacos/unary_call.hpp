@@ -39,7 +39,7 @@ class unary_call final : public http::exchange,
   // From any thread; the first answer counts.
   void succeed(const json_members& more = {});
   void refuse(nacos_error code, std::string_view text);
-  void answer_with(message m);
+  void answer_with(message m, http::request_outcome how);
 
   // exchange: what shared rules answer is a refusal, told as clients of gRPC understand it.
   [[nodiscard]] const http::request& request() const override { return request_; }
@@ -61,6 +61,7 @@ class unary_call final : public http::exchange,
   const call_threads threads_;
   std::atomic<bool> answered_{false};
   answer done_;
+  const http::route_tally::clock::time_point begun_ = http::route_tally::clock::now();
 };
 
 }  // namespace troupe::grpc

@@ -5,10 +5,13 @@
 #include <sstream>
 
 #include "actors/links/memory_budget.hpp"
+#include "actors/system_clock.hpp"
 #include "http/config/config_table.hpp"
 #include "http/metrics/metrics_sources.hpp"
+#include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
+#include "persistence/free_space.hpp"
 #include "processors/persistent_instances.hpp"
 
 namespace troupe::http {
@@ -32,6 +35,12 @@ MetricFamily gauges(std::string name, std::string help) {
   f.name = std::move(name);
   f.help = std::move(help);
   f.type = prometheus::MetricType::Gauge;
+  return f;
+}
+
+MetricFamily one_gauge(std::string name, std::string help, double value, labels with = {}) {
+  auto f = gauges(std::move(name), std::move(help));
+  add(f, std::move(with), value);
   return f;
 }
 
@@ -89,6 +98,10 @@ constexpr group_figure group_figures[] = {
      [](const group_status& g) { return g.core.soft.role == raft::role::leader ? 1.0 : 0.0; }},
     {"troupe_group_leader_known", "1 when the group's leader is known here",
      [](const group_status& g) { return g.core.soft.leader.is_none() ? 0.0 : 1.0; }},
+    {"troupe_group_leaderless_seconds", "For how long this node has known no leader of the group",
+     [](const group_status& g) { return std::chrono::duration<double>(g.leaderless).count(); }},
+    {"troupe_group_replicas_differ", "1 when another node holds other data at the same entry",
+     [](const group_status& g) { return g.replicas_differ ? 1.0 : 0.0; }},
     {"troupe_group_term", "Term of the group",
      [](const group_status& g) { return number(g.core.soft.term.value()); }},
     {"troupe_group_first_log_index", "First entry that the log holds",
@@ -103,6 +116,8 @@ constexpr group_figure group_figures[] = {
      [](const group_status& g) { return number(g.core.applied.value()); }},
     {"troupe_group_pending_proposals", "Proposals that wait for their answer",
      [](const group_status& g) { return number(g.pending_proposals); }},
+    {"troupe_group_pending_proposals_max", "Proposals that may wait; more are refused",
+     [](const group_status& g) { return number(g.pending_proposals_max); }},
     {"troupe_group_apply_longest_seconds",
      "Longest that a batch of entries was with the processor, of the last ten seconds",
      [](const group_status& g) { return std::chrono::duration<double>(g.apply_longest).count(); }},
@@ -231,27 +246,80 @@ void add_shared_instances(std::vector<MetricFamily>& all, const naming::shared_i
   all.push_back(std::move(lead));
 }
 
+// ---- the process and its clients ---------------------------------------------------------------
+
+/// Under the names that Prometheus's own clients give them.
+constexpr figure<process_figures> figures_of_process[] = {
+    {"process_cpu_seconds_total", "Time on a processor, in user and system mode", counter,
+     [](const auto& p) { return p.cpu_seconds; }},
+    {"process_resident_memory_bytes", "Memory that is resident", gauge,
+     [](const auto& p) { return number(p.resident_bytes); }},
+    {"process_open_fds", "Open files and sockets", gauge,
+     [](const auto& p) { return number(p.open_files); }},
+    {"process_max_fds", "Files and sockets that may be open", gauge,
+     [](const auto& p) { return number(p.open_files_max); }},
+    {"process_start_time_seconds", "When the process started, since the epoch", gauge,
+     [](const auto& p) { return number(p.started_ms) / 1'000; }},
+};
+
+void add_machine(std::vector<MetricFamily>& all, const server_options& options) {
+  add_figures(all, figures_of_process, read_process_figures());
+  all.push_back(one_gauge("troupe_build_info", "Always 1", 1, {{"version", TROUPE_VERSION}}));
+  all.push_back(one_gauge("troupe_time_seconds", "The clock of this node, since the epoch",
+                          number(system_now_ms()) / 1'000));
+  const auto disk = persistence::free_space_at(options.data_directory);
+  if (disk.all_bytes == persistence::free_space{}.all_bytes) return;
+  all.push_back(one_gauge("troupe_disk_bytes", "Size of the data's disk", number(disk.all_bytes)));
+  all.push_back(one_gauge("troupe_disk_free_bytes", "What is free there", number(disk.free_bytes)));
+}
+
+void add_clients(std::vector<MetricFamily>& all, const metrics_sources& from) {
+  const auto tell = [&all](const char* name, const char* help, std::uint64_t value) {
+    all.push_back(one_gauge(name, help, number(value)));
+  };
+  tell("troupe_http_connections", "Open HTTP connections", from.connections());
+  tell("troupe_http_connections_max", "HTTP connections that may be open", from.connections_max);
+  if (const auto& clients = from.naming.clients) {
+    tell("troupe_grpc_clients", "Clients of Nacos that keep a connection", clients->count());
+  }
+  if (const auto& memory = from.options.client_memory) {
+    tell("troupe_client_memory_bytes", "Requests and unread answers of clients",
+         memory->used_bytes());
+    tell("troupe_client_memory_bytes_max", "What they may take together", memory->bytes_max());
+  }
+}
+
+/// A route appears with its first answer, and then with every outcome: Prometheus sees no increase
+/// in a counter that begins above zero.
+void add_requests(std::vector<MetricFamily>& all, const request_counts& requests) {
+  MetricFamily answered{"troupe_requests_total", "Requests that were answered", counter, {}};
+  MetricFamily times{"troupe_request_seconds", "From a whole request to its answer",
+                     prometheus::MetricType::Histogram, {}};
+  for (const auto* tally : requests.routes()) {
+    ClientMetric took;
+    took.histogram = histogram_of(tally->took.read());
+    if (took.histogram.sample_count == 0) continue;
+    took.label = {{"protocol", tally->protocol}, {"route", tally->route}};
+    for (std::size_t i = 0; i < request_outcome_names.size(); ++i) {
+      auto& m = answered.metric.emplace_back();
+      m.label = took.label;
+      m.label.push_back({"outcome", request_outcome_names[i]});
+      m.counter.value = number(tally->outcomes[i]);
+    }
+    times.metric.push_back(std::move(took));
+  }
+  all.push_back(std::move(answered));
+  all.push_back(std::move(times));
+}
+
 std::string text_of(const node_status& node, const metrics_sources& from) {
   auto all = families_of_groups(node);
   if (!node.write_stages.empty()) all.push_back(write_stages_of(node));
   all.push_back(made_way_of(node));
   all.push_back(monitors(node, from));
-  auto connections = gauges("troupe_http_connections", "Open HTTP connections");
-  add(connections, {}, number(from.connections()));
-  all.push_back(std::move(connections));
-  if (from.naming.clients) {
-    auto clients = gauges("troupe_grpc_clients", "Clients of Nacos that keep a connection");
-    add(clients, {}, number(from.naming.clients->count()));
-    all.push_back(std::move(clients));
-  }
-  if (from.client_memory) {
-    auto used = gauges("troupe_client_memory_bytes", "Requests and unread answers of clients");
-    add(used, {}, number(from.client_memory->used_bytes()));
-    all.push_back(std::move(used));
-    auto most = gauges("troupe_client_memory_bytes_max", "What they may take together");
-    add(most, {}, number(from.client_memory->bytes_max()));
-    all.push_back(std::move(most));
-  }
+  add_machine(all, from.options);
+  add_clients(all, from);
+  add_requests(all, *from.requests);
   if (from.naming.health) add_figures(all, health_figures, from.naming.health());
   if (from.naming.subscriptions || from.naming.clients) {
     add_figures(all, push_figures, pushes_of(from.naming));
@@ -268,7 +336,7 @@ void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sour
   for (const auto* path : {"/metrics", "/nacos/actuator/prometheus"}) {
     routes.add("GET", path, [view, from](const exchange_ptr& call, const std::string&) {
       view->status([call, from](const node_status& node) {
-        post_telling(std::size(group_figures) * node.groups.size(), call, [call, from, node] {
+        post_aside(call, [call, from, node] {
           call->respond({200, text_of(node, from), "text/plain; version=0.0.4; charset=utf-8", {}});
         });
       });

@@ -7,10 +7,8 @@
 #include <memory>
 
 #include "http/naming/naming_services.hpp"
-
-namespace troupe::actors {
-class memory_budget;
-}
+#include "http/wire/request_counts.hpp"
+#include "http/wire/server_options.hpp"
 
 namespace troupe::http {
 
@@ -20,7 +18,9 @@ struct metrics_sources {
   naming_services naming;
   std::shared_ptr<const config_table> configs;
   std::function<std::size_t()> connections;
-  std::shared_ptr<const actors::memory_budget> client_memory;  ///< null: not counted
+  std::size_t connections_max = 0;
+  std::shared_ptr<const request_counts> requests;
+  server_options options;
 };
 
 }  // namespace troupe::http

@@ -14,6 +14,8 @@
 
 namespace troupe::http {
 
+struct route_tally;
+
 /// Views into the exchange that holds the request.
 struct request {
   std::string_view method;  ///< as sent, e.g. "GET"
@@ -63,6 +65,9 @@ class exchange {
   /// the connection is closed before the answer. To be asked for on the strand, as handlers run. A
   /// client that has sent its next request already is not watched. Without a connection: never.
   virtual void on_disconnect(std::function<void()> gone) { static_cast<void>(gone); }
+
+  /// Where the answer is to be counted; told before the handler runs.
+  virtual void count_in(route_tally& tally) { static_cast<void>(tally); }
 
   /// What read_form() says of the request. The guard and the handler share one reading, so that
   /// what was permitted is what is done. On the connection's strand.

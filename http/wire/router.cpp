@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "http/wire/error_answer.hpp"
+#include "http/wire/request_counts.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
@@ -54,6 +55,15 @@ void router::add(std::string method, std::string pattern, handler handle) {
   entries_.push_back(std::move(e));
 }
 
+void router::count_in(std::shared_ptr<request_counts> counts) {
+  counts_ = std::move(counts);
+  const auto named = patterns();
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    entries_[i].tally = &counts_->add_route("http", named[i].first + ' ' + named[i].second);
+  }
+  unknown_tally_ = &counts_->add_route("http", "unknown");
+}
+
 handler router::find(std::string_view method, std::string_view pattern) const {
   for (const auto& e : entries_) {
     if (!e.captures && e.method == method && e.before == pattern) return e.handle;
@@ -86,6 +96,7 @@ void router::route(const exchange_ptr& call) const {
     std::string_view captured;
     if (!e.matches(r.path, captured)) continue;
     if (e.method == r.method || (r.method == "HEAD" && e.method == "GET")) {
+      if (counts_) call->count_in(*e.tally);
       auto decoded = percent_decode(captured);
       if (!decoded) {
         call->respond(invalid_argument("path: a '%' is not followed by two hexadecimal digits"));
@@ -99,6 +110,7 @@ void router::route(const exchange_ptr& call) const {
     allowed.append(allowed.empty() ? "" : ", ").append(e.method);
     if (e.method == "GET") allowed.append(", HEAD");
   }
+  if (counts_) call->count_in(*unknown_tally_);
   call->respond(unknown(r, allowed));
 }
 

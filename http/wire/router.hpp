@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,6 +11,8 @@
 #include "http/wire/exchange.hpp"
 
 namespace troupe::http {
+
+class request_counts;
 
 /// `captured` holds what the pattern's braces matched, percent-decoded.
 using handler = std::function<void(const exchange_ptr&, std::string captured)>;
@@ -25,6 +28,9 @@ class router {
   /// Patterns: "/a/b" is that path; "/a/{x}/b" matches one segment; "/a/{x...}" matches all that
   /// follows, also nothing. At most one pair of braces. HEAD is answered by GET's handler.
   void add(std::string method, std::string pattern, handler handle);
+
+  /// Answers are counted there by route. After the last route was added, before any request comes.
+  void count_in(std::shared_ptr<request_counts> counts);
 
   /// The handler of a route that was added with exactly this pattern; empty: there is none.
   [[nodiscard]] handler find(std::string_view method, std::string_view pattern) const;
@@ -44,11 +50,14 @@ class router {
     bool captures = false;
     bool tail = false;
     handler handle;
+    route_tally* tally = nullptr;
 
     [[nodiscard]] bool matches(std::string_view path, std::string_view& captured) const;
   };
   std::vector<entry> entries_;
   gate gate_;
+  std::shared_ptr<request_counts> counts_;  ///< owns the tallies; null: nothing is counted
+  route_tally* unknown_tally_ = nullptr;
 };
 
 }  // namespace troupe::http

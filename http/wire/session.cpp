@@ -18,6 +18,7 @@
 #include "http/wire/header_rules.hpp"
 #include "http/wire/long_answer.hpp"
 #include "http/wire/moving_deadline.hpp"
+#include "http/wire/request_counts.hpp"
 #include "http/wire/request_reader.hpp"
 #include "http/wire/response_head.hpp"
 #include "http/wire/text_forms.hpp"
@@ -331,6 +332,8 @@ class session::call final : public exchange,
 
   void on_disconnect(std::function<void()> gone) override { session_->watch(std::move(gone)); }
 
+  void count_in(route_tally& tally) override { tally_ = &tally; }
+
   /// As the log tells it: what a client sent may hold any bytes.
   [[nodiscard]] std::string name() const {
     auto text = std::string(request().method) + ' ' + std::string(request().path.substr(0, 100));
@@ -351,6 +354,7 @@ class session::call final : public exchange,
 
  private:
   void send(response answer) {
+    if (tally_ != nullptr) tally_->add(outcome_of_status(answer.status), begun_);
     auto* s = session_.get();
     if (s->stream_.get_executor().running_in_this_thread()) return s->answer(std::move(answer));
     s->on_strand([s, answer = std::move(answer)]() mutable { s->answer(std::move(answer)); });
@@ -359,6 +363,8 @@ class session::call final : public exchange,
   std::shared_ptr<session> session_;
   std::unique_ptr<const request_reader> asked_;
   std::atomic<bool> answered_{false};
+  route_tally* tally_ = nullptr;  ///< of the router, which the session keeps
+  const route_tally::clock::time_point begun_ = route_tally::clock::now();
 };
 
 void session::refuse(error_code failure) {

@@ -31,3 +31,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: kv, instance: b}
             exp_annotations: {summary: "b is 49900 entries behind in group kv"}
+  - name: requests that the node fails count, and those that are wrong do not
+    interval: 1m
+    input_series:
+      - {series: 'troupe_requests_total{outcome="ok",instance="a"}', values: "0+90x12"}
+      - {series: 'troupe_requests_total{outcome="unavailable",instance="a"}', values: "0+10x12"}
+      - {series: 'troupe_requests_total{outcome="refused",instance="b"}', values: "0+100x12"}
+      - {series: 'troupe_requests_total{outcome="failed",instance="b"}', values: "0x12"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TroupeRequestsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a fails more than one request in twenty"}

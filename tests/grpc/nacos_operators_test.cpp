@@ -56,6 +56,15 @@ TEST_CASE("clients over gRPC are listed by their connection, and not by addresse
   CHECK(s.rig.web.get("/nacos/v2/ns/client?clientId=nobody").status == 404);
 }
 
+TEST_CASE("requests over gRPC are counted by their type and outcome") {
+  shop s;
+  s.provider.ask("InstanceRequest", {{"type", "registerInstance"}}, "InstanceResponse");
+  const auto told = s.rig.web.get("/metrics").body;
+  const std::string line = R"(troupe_requests_total{protocol="grpc",route="InstanceRequest",)";
+  CHECK_THAT(told, Catch::Contains(line + "outcome=\"ok\"} 1\n"));
+  CHECK_THAT(told, Catch::Contains(line + "outcome=\"refused\"} 1\n"));
+}
+
 TEST_CASE("who publishes and who subscribes is told with the connection") {
   const shop s;
   const json service{{"namespace", "public"}, {"group", "DEFAULT_GROUP"}, {"serviceName", "cart"}};

@@ -50,6 +50,22 @@ TEST_CASE("figures of groups, services and connections are told as Prometheus re
   }
 }
 
+TEST_CASE("requests are counted by route and outcome, and no client makes a new line", "[metrics]") {
+  const running_server s;
+  REQUIRE(s.get("/health/live").status == 200);
+  for (const auto* path : {"/admin/v1/groups/x1x", "/admin/v1/groups/x2x", "/x1x"}) {
+    REQUIRE(s.get(path).status == 404);
+  }
+  const auto told = s.get("/metrics").body;
+  const auto line = [](const std::string& route, const std::string& outcome, int count) {
+    return Contains(R"(troupe_requests_total{protocol="http",route=")" + route + R"(",outcome=")" +
+                    outcome + "\"} " + std::to_string(count) + "\n");
+  };
+  CHECK_THAT(told, line("GET /health/live", "ok", 1) && line("GET /health/live", "failed", 0));
+  CHECK_THAT(told, line("GET /admin/v1/groups/{}", "refused", 2) && line("unknown", "refused", 1));
+  CHECK_THAT(told, !Contains("x1x") && !Contains("/kv/v1"));
+}
+
 TEST_CASE("of a group that is being restarted only that is told", "[metrics]") {
   const running_server s;
   group_status g;

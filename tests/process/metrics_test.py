@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster
+from waiting import wait_until
 
 ROOT = pathlib.Path(__file__).parents[2]
 DEPLOY = ROOT / "deploy"
@@ -18,10 +19,23 @@ FAMILY = re.compile(r"^# TYPE (\S+) (\S+)$", re.M)
 HISTOGRAM = ("_bucket", "_sum", "_count")
 
 
-def served_by(node):
+def promtool():
+    return shutil.which("promtool") or ROOT / "build" / "tools" / "usr" / "bin" / "promtool"
+
+
+def scraped(node):
     client = node.client()
     text = client.request("GET", "/metrics").body.decode()
     client.close()
+    return text
+
+
+def figure(node, series):
+    return float(re.search(f"^{re.escape(series)} (.+)$", scraped(node), re.M)[1])
+
+
+def served_by(node):
+    text = scraped(node)
     names = set()
     for name, kind in FAMILY.findall(text):
         names.update([name + part for part in HISTOGRAM] if kind == "histogram" else [name])
@@ -45,16 +59,34 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(asked - names, set())
 
     def test_prometheus_takes_the_alerts_and_they_fire_when_they_should(self):
-        promtool = shutil.which("promtool")
-        if promtool is None:
-            self.skipTest("promtool is not installed (Debian: prometheus)")
         with tempfile.TemporaryDirectory() as directory:
             for file in (ALERTS, ROOT / "tests" / "deploy" / "alerts_test.yml"):
                 shutil.copy(file, directory)
             for what in (["check", "rules", "alerts.yml"], ["test", "rules", "alerts_test.yml"]):
-                done = subprocess.run([promtool, *what], cwd=directory, capture_output=True,
+                done = subprocess.run([promtool(), *what], cwd=directory, capture_output=True,
                                       check=False)
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_prometheus_takes_what_the_dashboard_asks(self):
+        rules = [{"record": f"panel_{i}", "expr": each}
+                 for i, each in enumerate(dashboard_expressions())]
+        with tempfile.NamedTemporaryFile("w") as file:
+            json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, file)
+            file.flush()
+            done = subprocess.run([promtool(), "check", "rules", file.name], capture_output=True,
+                                  check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_the_time_without_a_leader_grows_until_there_is_one(self):
+        series = 'troupe_group_leaderless_seconds{group="kv"}'
+        with Cluster(2) as cluster:
+            cluster.start()
+            leader = cluster.leader_of("kv")
+            left = cluster.nodes[leader.id % 2]
+            leader.kill()
+            wait_until(lambda: figure(left, series) > 0.5, "time without a leader")
+            leader.start()
+            wait_until(lambda: figure(left, series) == 0, "a leader")
 
 
 if __name__ == "__main__":
