@@ -5,7 +5,7 @@ function(troupe_app_part name)
   add_library(${name} STATIC ${arg_SOURCES})
   troupe_compile_together(${name} ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC ${arg_DEPENDS})
-  target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
+  target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
   target_compile_definitions(${name} PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
   target_compile_options(${name} PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
 endfunction()
@@ -46,15 +46,16 @@ troupe_precompile(command_line HEADERS <CLI/CLI.hpp> <nlohmann/json.hpp>
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-Og>)
 troupe_use_precompiled(command_line ${command_line_targets})
 
-file(GLOB trouped_sources CONFIGURE_DEPENDS trouped.cpp trouped_*.cpp)
-list(FILTER trouped_sources EXCLUDE REGEX "/trouped_options")
-if(trouped_sources)
-  add_executable(trouped ${trouped_sources})
-  target_link_libraries(trouped PRIVATE trouped_options troupe::grpc spdlog::spdlog
-                        troupe_allocator)
-  target_compile_definitions(trouped PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
-  target_compile_options(trouped PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
-endif()
+file(GLOB server_sources CONFIGURE_DEPENDS server.cpp trouped_*.cpp)
+list(FILTER server_sources EXCLUDE REGEX "/trouped_(options|main)[^/]*$")
+troupe_app_part(troupe_server
+  SOURCES ${server_sources}
+  DEPENDS trouped_options troupe::grpc spdlog::spdlog)
+set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
+add_library(troupe::server ALIAS troupe_server)
+
+add_executable(trouped trouped_main.cpp)
+target_link_libraries(trouped PRIVATE troupe::server troupe_allocator)
 
 if(TROUPE_BENCH)
   add_executable(troupe-bench troupe_bench_main.cpp)

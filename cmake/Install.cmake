@@ -32,6 +32,17 @@ file(RELATIVE_PATH troupe_prefix_from_pc
 configure_file(cmake/troupe.pc.in ${PROJECT_BINARY_DIR}/troupe.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
+# One header, and a component of its own: who uses the library alone needs fewer packages.
+if(TARGET troupe_server)
+  install(TARGETS troupe_naming troupe_http troupe_grpc troupe_typed_text trouped_options
+          troupe_server EXPORT troupeServerTargets)
+  install(EXPORT troupeServerTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir})
+  install(FILES cmake/ServerDependencies.cmake DESTINATION ${troupe_package_dir})
+  install(FILES apps/server.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/apps)
+  configure_file(cmake/troupe-server.pc.in ${PROJECT_BINARY_DIR}/troupe-server.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/troupe-server.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endif()
+
 foreach(program trouped troupectl)
   if(TARGET ${program})
     install(TARGETS ${program} COMPONENT programs)

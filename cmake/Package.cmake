@@ -46,6 +46,9 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME troupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
     "libboost-dev, libcaf-dev, libmsgpack-cxx-dev, librocksdb-dev, libspdlog-dev, libssl-dev, libxxhash-dev, pkg-config")
+# For troupe::server.
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
+    "libcli11-dev, libcrypt-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION
     "Headers and static libraries for programs with Raft groups of their own.")
 include(CPack)

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "http/query_string.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/text_forms.hpp"
@@ -16,16 +17,6 @@ namespace {
 namespace kv = processors::kv;
 using json = nlohmann::ordered_json;
 
-constexpr std::uint64_t timeout_ms_max = 60'000;
-
-/// A part of a request, or what to answer because it is malformed.
-template <class T>
-using parsed = raft::expected<T, response>;
-
-raft::unexpected<response> malformed(std::string message) {
-  return raft::unexpected(invalid_argument(std::move(message)));
-}
-
 std::string etag_of(raft::log_index version) {
   return '"' + to_string(version) + '"';
 }
@@ -34,37 +25,6 @@ std::optional<response> reject_key(const std::string& key) {
   if (!key.empty() && key.size() <= kv::key_bytes_max) return std::nullopt;
   return invalid_argument("key: has " + std::to_string(key.size()) + " bytes, not 1 to " +
                           std::to_string(kv::key_bytes_max));
-}
-
-struct query_string {
-  parameters values;
-  std::chrono::milliseconds timeout{};
-};
-
-parsed<query_string> read_query(const request& r, std::chrono::milliseconds timeout_default) {
-  query_string q;
-  q.timeout = timeout_default;
-  if (!q.values.add_form(r.query)) {
-    return malformed("query: a '%' is not followed by two hexadecimal digits");
-  }
-  if (const auto text = q.values.find("timeout_ms")) {
-    const auto ms = parse_number(*text, 1, timeout_ms_max);
-    if (!ms) return malformed("timeout_ms: is not a number from 1 to 60000");
-    q.timeout = std::chrono::milliseconds(static_cast<std::chrono::milliseconds::rep>(*ms));
-  }
-  return q;
-}
-
-parsed<query_options> read_options(const query_string& q) {
-  query_options o;
-  o.timeout = q.timeout;
-  const auto wanted = q.values.find("consistency").value_or("linearizable");
-  if (wanted == "local") {
-    o.consistency = consistency::local;
-  } else if (wanted != "linearizable") {
-    return malformed("consistency: is neither \"linearizable\" nor \"local\"");
-  }
-  return o;
 }
 
 /// What several lines of one name say is one list: RFC 7230 §3.2.2.
@@ -128,12 +88,12 @@ std::optional<tag_list> read_tags(std::string_view text) {
 }
 
 /// Those of one header, if it is there.
-parsed<std::optional<tag_list>> tags_in(const request& r, const char* header) {
+or_refusal<std::optional<tag_list>> tags_in(const request& r, const char* header) {
   const auto text = list_header(r, header);
   if (!text) return std::optional<tag_list>();
   auto tags = read_tags(*text);
   if (tags) return tags;
-  return malformed(std::string(header) + ": is neither * nor tags of the form \"17\", \"18\"");
+  return malformed_part(std::string(header) + ": is neither * nor tags of the form \"17\", \"18\"");
 }
 
 /// The versions at which a write may happen, the first of which `condition` names: a command knows
@@ -143,14 +103,14 @@ struct write_condition {
   std::vector<raft::log_index> others;
 };
 
-parsed<write_condition> read_condition(const request& r, bool may_require_absence) {
+or_refusal<write_condition> read_condition(const request& r, bool may_require_absence) {
   const auto match = tags_in(r, "If-Match");
   if (!match) return raft::unexpected(match.error());
   write_condition c;
   if (const auto none_match = list_header(r, "If-None-Match")) {
-    if (*match) return malformed("If-Match and If-None-Match exclude each other");
+    if (*match) return malformed_part("If-Match and If-None-Match exclude each other");
     if (!may_require_absence || trimmed(*none_match) != "*") {
-      return malformed("If-None-Match: only PUT takes it, and only as *");
+      return malformed_part("If-None-Match: only PUT takes it, and only as *");
     }
     c.condition.kind = kv::condition_kind::absent;
   } else if (*match && (*match)->any) {

@@ -10,6 +10,7 @@
 #include "http/access/foreign_page.hpp"
 #include "http/access/guard.hpp"
 #include "http/administration/admin_routes.hpp"
+#include "http/call_routes.hpp"
 #include "http/cluster/backup_routes.hpp"
 #include "http/cluster/member_routes.hpp"
 #include "http/config/config_polls.hpp"
@@ -59,6 +60,7 @@ class server::core {
     add_account_routes(shared_->routes, view, access_);
     add_key_value_routes(shared_->routes, view);
     add_admin_routes(shared_->routes, view);
+    add_call_routes(shared_->routes, view, parts.forms);
     add_conflict_routes(shared_->routes, parts.conflicts);
     add_health_routes(shared_->routes, view, parts.naming.catalogue);
     add_console_routes(shared_->routes, parts.naming.catalogue, access_.accounts,

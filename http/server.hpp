@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,6 +19,7 @@
 
 #include "codec/error.hpp"
 #include "groups/cluster_view.hpp"
+#include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/naming/naming_services.hpp"
@@ -45,6 +47,7 @@ struct server_parts {
   std::function<std::vector<std::string>()> conflicts = {};
   /// Of HTTP and of gRPC; never null.
   std::shared_ptr<request_counts> requests = std::make_shared<request_counts>();
+  std::map<std::string, text_form> forms{};  ///< of the groups that can be called with text
 };
 
 class server {

@@ -109,6 +109,7 @@ test_mutation() {
 test_install() {
   local line
   install_packages packages-deb.txt
+  install_packages_for chromedriver packages-console.txt
   try_build release || return
   while read -r line; do
     say "$line"

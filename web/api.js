@@ -146,6 +146,8 @@ const instance = (s, host) => ({
 });
 /** @param {string} key each byte of it is an escape already, or a character that needs none */
 const keyPath = (key) => `/kv/v1/${key.replace(/\//g, "%2F")}`;
+/** @param {string} group */
+const groupPath = (group) => `/admin/v1/groups/${encodeURIComponent(group)}`;
 
 export const accounts = {
   /**
@@ -208,6 +210,20 @@ export const cluster = {
   /** @returns {Promise<string>} */
   metrics: async () => (await request("GET", "/metrics", {}, {})).text(),
   groups: () => json("GET", "/admin/v1/groups"),
+  /** @returns {Promise<{name: string, help: string, state_query: string | null}[]>} */
+  calls: async () => (await json("GET", "/admin/v1/calls")).groups,
+  /**
+   * @param {string} group
+   * @param {string} text
+   */
+  query: async (group, text) =>
+    (await request("GET", `${groupPath(group)}/query`, { text }, {})).text(),
+  /**
+   * @param {string} group
+   * @param {string} text
+   */
+  command: async (group, text) =>
+    (await request("POST", `${groupPath(group)}/command`, {}, { body: text })).text(),
   /**
    * @param {string} group
    * @param {number} to
@@ -215,7 +231,7 @@ export const cluster = {
   transfer: (group, to) =>
     json(
       "POST",
-      `/admin/v1/groups/${encodeURIComponent(group)}/transfer`,
+      `${groupPath(group)}/transfer`,
       {},
       { body: JSON.stringify({ to: String(to) }), headers: { "Content-Type": "application/json" } },
     ),

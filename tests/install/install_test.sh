@@ -9,7 +9,7 @@ ROOT=$PWD
 BUILD=$(realpath "${1:-build/release}")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-install.XXXXXX")
 PREFIX=$WORK/prefix
-EXAMPLES="counter three_types actor_processor kv_failover"
+EXAMPLES="counter three_types actor_processor kv_failover own_cluster"
 JOBS=${JOBS:-2}
 FAILED=0
 trap 'rm -rf "$WORK"' EXIT
@@ -44,6 +44,14 @@ build_with_pkg_config() {
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe)
 }
 
+link_server_with_pkg_config() {
+  local pc
+  pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
+  # shellcheck disable=SC2046
+  g++ -std=c++20 "$ROOT/apps/trouped_main.cpp" -o "$WORK/server_pc" \
+    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe-server) && "$WORK/server_pc" --version
+}
+
 # Each under the path that it had when it was first installed.
 include_first_headers() {
   local pc
@@ -65,6 +73,7 @@ for example in $EXAMPLES; do
   check "build $example with find_package" build_with_cmake "$example"
 done
 check "build counter with pkg-config" build_with_pkg_config
+check "build a server with pkg-config" link_server_with_pkg_config
 check "include every header of the first version" include_first_headers
 check "include headers with add_subdirectory" embed
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
@@ -74,4 +83,7 @@ check "counter of pkg-config" timeout 60 "$WORK/counter_pc"
 check "three_types" timeout 60 "$WORK/three_types/build/three_types"
 check "actor_processor" timeout 60 "$WORK/actor_processor/build/actor_processor"
 check "kv_failover" timeout 120 "$WORK/kv_failover/build/kv_failover"
+check "own_cluster, through troupectl and the console" \
+  env TROUPED="$WORK/own_cluster/build/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
+  timeout 300 python3 tests/install/own_cluster_test.py
 [ "$FAILED" -eq 0 ]

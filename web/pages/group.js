@@ -4,6 +4,7 @@ import { cluster } from "../api.js";
 import { confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, card, h, long, notice, number, table, tag } from "../page.js";
+import { callsOf } from "./group_calls.js";
 import { graphsOf, record } from "./group_graphs.js";
 
 /**
@@ -63,15 +64,19 @@ function memberRow(group, member, refresh) {
  * @returns {import("../page.js").Page}
  */
 export function groupPage([name], { refresh }) {
+  const calls = callsOf(name);
   return {
     title: name,
     frame: () => [
       h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups"))),
       h("h1", {}, name),
+      calls.element,
     ],
     load: async () => {
       const { groups } = await cluster.groups();
       record(groups);
+      // Not awaited: without a leader a query waits, and that is when the rest matters most.
+      calls.refresh();
       return groups.find((/** @type {any} */ group) => group.name === name) ?? null;
     },
     show: (group) => {

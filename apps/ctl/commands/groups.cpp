@@ -102,6 +102,7 @@ void add_group_commands(CLI::App& app, command& selected) {
   const auto [show, shown] =
       add_command(*group, "show", "one group and its members", selected, group_show);
   show->add_option("group", shown->group, "name of the group")->required();
+  add_call_commands(*group, selected);
 
   auto* leader = app.add_subcommand("leader", "leaders of groups")->require_subcommand(1);
   const auto [transfer, wanted] = add_command(

@@ -1,4 +1,5 @@
-// trouped: the server: one node with the built-in processors, its HTTP interface, and a clean end.
+#include "apps/server.hpp"
+
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 #include "apps/trouped_options.hpp"
 #include "apps/trouped_shared_instances.hpp"
 #include "apps/trouped_signals.hpp"
+#include "apps/trouped_supervisor.hpp"
 #include "apps/trouped_tls.hpp"
 #include "codec/address.hpp"
 #include "groups/node.hpp"
@@ -36,11 +38,10 @@
 #include "processors/locks/locks.hpp"
 #include "processors/namespaces.hpp"
 #include "processors/server_list.hpp"
-#include "processors/string_list.hpp"
+
+namespace troupe {
 
 namespace {
-
-using namespace troupe;
 
 /// Twice, with two seconds for the leaderships, stays below what docker stop waits: 10 s.
 constexpr std::chrono::milliseconds answers_patience{3'000};
@@ -143,10 +144,19 @@ std::shared_ptr<processor> configuration_of_node(
 void add_processors(node& n, const http::naming_services& naming,
                     const std::shared_ptr<processor>& configuration) {
   n.add(std::make_shared<processors::key_value>());
-  n.add(std::make_shared<processors::string_list>());
   apps::add_naming_processors(n, naming);
   n.add(configuration);
   n.add(std::make_shared<processors::lock_table>(), false);
+}
+
+using own_groups = std::vector<std::pair<std::string, server::group_maker>>;
+
+raft::expected<void, error> add_own_groups(node& n, const own_groups& groups) {
+  for (const auto& [name, make] : groups) {
+    auto failed = make(n, name);
+    if (failed.code != error_code::ok) return raft::unexpected(std::move(failed));
+  }
+  return {};
 }
 
 /// What was taken is answered before the connections are closed.
@@ -163,7 +173,8 @@ void finish(node& running, http::server& web, apps::grpc_interface& grpc) {
 }
 
 int serve(const apps::trouped_options& options, const apps::trouped_access& access,
-          const apps::signals& signals) {
+          const apps::signals& signals, const own_groups& groups,
+          const std::map<std::string, text_form>& forms) {
   const auto tls = apps::start_tls(options.tls);
   if (!tls) {
     std::fprintf(stderr, "trouped: %s\n", tls.error().c_str());
@@ -194,6 +205,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
       {servers, options.http_advertise, system_now_ms, {}, tls->context},
       [running](const std::string& group) { return running->takes_part_in(group); },
       [running] { return running->inside().refusals->current(); }};
+  parts.forms = forms;
   apps::grpc_interface grpc(running, parts, client_memory, options);
   parts.naming.clients = parts.cluster.clients = grpc.clients();
   add_processors(*running, naming, configuration_of_node(access, configs, servers));
@@ -202,7 +214,8 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   of_http.tls = tls->context;
   of_http.client_memory = client_memory;
   http::server web(running->io(), std::move(of_http), running, parts);
-  auto started = web.start();
+  auto started = add_own_groups(*running, groups);
+  if (started) started = web.start();
   if (started) started = grpc.start();
   if (!started) {
     std::fprintf(stderr, "trouped: %s\n", started.error().message.c_str());
@@ -219,7 +232,10 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   actors::log_info("node {} of cluster {}: peers and clients at {}, HTTP at {}, {}, data in {}",
                    to_string(options.node_id), options.cluster, options.listen, options.http,
                    grpc.where(), options.data_dir);
+  // Not when groups have leaders: the first node of three would wait for the others to be started.
+  apps::tell_supervisor("READY=1");
   const int signal = signals.wait_for_end();
+  apps::tell_supervisor("STOPPING=1");
   actors::log_info("signal {}: handing leadership over and stopping", signal);
   naming.shared->leave();
   finish(*running, web, grpc);
@@ -235,7 +251,19 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
 
 }  // namespace
 
-int main(int argc, char** argv) {
+server& server::add(std::shared_ptr<processor> p, std::optional<text_form> form) {
+  auto name = p->group();
+  auto make = [p = std::move(p)](node& on, const std::string&) { return on.add(p); };
+  return add(std::move(name), std::move(make), std::move(form));
+}
+
+server& server::add(std::string name, group_maker make, std::optional<text_form> form) {
+  if (form) forms_.emplace(name, std::move(*form));
+  groups_.emplace_back(std::move(name), std::move(make));
+  return *this;
+}
+
+int server::run(int argc, const char* const* argv) const {
   const auto options = apps::parse(argc, argv);
   if (!options) {
     const auto& early = options.error();
@@ -255,7 +283,9 @@ int main(int argc, char** argv) {
   }
   apps::warn_about_access(*options);
   apps::raise_descriptor_limit(*options);
-  const int code = serve(*options, *access, signals);
+  const int code = serve(*options, *access, signals, groups_, forms_);
   spdlog::shutdown();
   return code;
 }
+
+}  // namespace troupe

@@ -1,0 +1,82 @@
+// troupectl group call, group query: commands and queries as text, for processors of one's own.
+#include <unistd.h>
+
+#include <iostream>
+#include <sstream>
+
+#include "apps/ctl/commands.hpp"
+#include "apps/ctl/shown_text.hpp"
+#include "apps/ctl/table.hpp"
+#include "apps/ctl/text.hpp"
+
+namespace troupe::apps {
+namespace {
+
+struct call_arguments {
+  std::string group;
+  std::vector<std::string> words;
+  bool local = false;
+
+  [[nodiscard]] std::string text() const {
+    std::string all;
+    for (const auto& word : words) all.append(&word == words.data() ? "" : " ").append(word);
+    return all;
+  }
+};
+
+outcome list_callable(session& s) {
+  const auto answer = send_for_json(s, {"GET", "/admin/v1/calls", {}, {}});
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  if (s.output == output_format::json) return report(s, *answer, {});
+  table lines({"GROUP", "TAKES"});
+  for (const auto& g : answer->at("groups")) lines.add({cell(g.at("name")), cell(g.at("help"))});
+  lines.print(std::cout);
+  return {};
+}
+
+outcome print_answer_to(session& s, http_request request) {
+  request.tells_patience = true;
+  const auto answer = s.client.send(request);
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  if (s.output == output_format::json) {
+    const nlohmann::json told{{"answer", answer->body}};
+    std::cout << told.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+    return {};
+  }
+  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  std::istringstream lines(answer->body);
+  for (std::string line; std::getline(lines, line);) {
+    std::cout << (is_terminal ? printable(line) : line) << '\n';
+  }
+  return {};
+}
+
+outcome call_group(session& s, const call_arguments& given) {
+  if (given.group.empty()) return list_callable(s);
+  if (given.words.empty()) {
+    return raft::unexpected<failure>(
+        {exit_usage, "the command is missing; \"troupectl group call\" lists what groups take"});
+  }
+  return print_answer_to(s, {"POST", group_target(given.group) + "/command", given.text(), {}});
+}
+
+outcome query_group(session& s, const call_arguments& given) {
+  const auto target = group_target(given.group) + "/query?text=" + percent_encode(given.text());
+  return print_answer_to(s, {"GET", target + (given.local ? "&consistency=local" : ""), {}, {}});
+}
+
+}  // namespace
+
+void add_call_commands(CLI::App& group, command& selected) {
+  const auto [call, called] =
+      add_command(group, "call", "sends a command to a processor of your own", selected, call_group);
+  call->add_option("group", called->group, "name of the group; without it: what each takes");
+  call->add_option("text", called->words, "the command");
+  const auto [query, asked] =
+      add_command(group, "query", "asks a processor of your own", selected, query_group);
+  query->add_option("group", asked->group, "name of the group")->required();
+  query->add_option("text", asked->words, "the query");
+  query->add_flag("--local", asked->local, "from the asked node's own state, which may be stale");
+}
+
+}  // namespace troupe::apps

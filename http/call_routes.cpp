@@ -1,0 +1,86 @@
+#include "http/call_routes.hpp"
+
+#include "http/query_string.hpp"
+#include "http/wire/json_answer.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+/// A text is read on a thread that serves sockets.
+constexpr std::size_t typed_bytes_max = 1U << 20U;
+
+or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
+                                       const decltype(text_form::read_command)& read) {
+  if (text.size() > typed_bytes_max) {
+    const auto why = "the text has more than " + std::to_string(typed_bytes_max) + " bytes";
+    return raft::unexpected(answer_of({error_code::too_large, why, {}}));
+  }
+  auto bytes = read ? read(text) : text_form::typed(std::string(text));
+  if (!bytes) return malformed_part(bytes.error());
+  return raft::bytes(std::move(*bytes));
+}
+
+completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show) {
+  return on_strand(
+      call,
+      [call, show = std::move(show)](const troupe::response& r) {
+        call->respond({200,
+                       show ? show(r.data.view()) : std::string(r.data.view()),
+                       "text/plain; charset=utf-8",
+                       {{"X-Content-Type-Options", "nosniff"}}});
+      },
+      [](const error& why) { return answer_of(why); });
+}
+
+void call_command(const exchange_ptr& call, const group& to, const text_form& form) {
+  propose_options options;
+  const auto query = read_query(call->request(), options.timeout);
+  if (!query) return call->respond(query.error());
+  options.timeout = query->timeout;
+  auto bytes = bytes_of_typed(call->request().body, form.read_command);
+  if (!bytes) return call->respond(bytes.error());
+  to.propose(std::move(*bytes), options, answer_as_text(call, form.show_command_answer));
+}
+
+void call_query(const exchange_ptr& call, const group& to, const text_form& form) {
+  const auto query = read_query(call->request(), query_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  const auto options = read_options(*query);
+  if (!options) return call->respond(options.error());
+  auto bytes = bytes_of_typed(query->values.find("text").value_or(""), form.read_query);
+  if (!bytes) return call->respond(bytes.error());
+  to.query(std::move(*bytes), *options, answer_as_text(call, form.show_query_answer));
+}
+
+response describe_forms(const std::map<std::string, text_form>& forms) {
+  auto all = nlohmann::ordered_json::array();
+  for (const auto& [name, form] : forms) {
+    all.push_back({{"name", name}, {"help", form.help}, {"state_query", nullptr}});
+    if (form.state_query) all.back()["state_query"] = *form.state_query;
+  }
+  return json_answer({{"groups", all}});
+}
+
+}  // namespace
+
+void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms) {
+  routes.add("GET", "/admin/v1/calls",
+             [told = describe_forms(forms)](const exchange_ptr& call, const std::string&) {
+               call->respond(told);
+             });
+  const auto known = std::make_shared<const decltype(forms)>(std::move(forms));
+  const auto with_form = [view, known](decltype(&call_query) go) {
+    return [view, known, go](const exchange_ptr& call, const std::string& name) {
+      const auto found = known->find(name);
+      if (found != known->end()) return go(call, view->group(name), found->second);
+      call->respond(answer_of({error_code::unknown_group,
+                               "there is no group " + name + " that takes commands as text",
+                               {}}));
+    };
+  };
+  routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));
+  routes.add("GET", "/admin/v1/groups/{group}/query", with_form(call_query));
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,28 @@
+// query_string: `timeout_ms` and `consistency`, as every route that asks a group takes them.
+// docs/http/key-value.md. Knows nothing of what is asked.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "groups/group.hpp"
+#include "http/wire/exchange.hpp"
+#include "raft/expected.hpp"
+
+namespace troupe::http {
+
+/// A part of a request, or what to answer because it is malformed.
+template <class T>
+using or_refusal = raft::expected<T, response>;
+
+raft::unexpected<response> malformed_part(std::string message);
+
+struct query_string {
+  parameters values;
+  std::chrono::milliseconds timeout{};
+};
+
+or_refusal<query_string> read_query(const request& r, std::chrono::milliseconds timeout_default);
+or_refusal<query_options> read_options(const query_string& q);
+
+}  // namespace troupe::http

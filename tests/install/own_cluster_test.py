@@ -1,0 +1,58 @@
+"""examples/own_cluster, which TROUPED names, as three nodes: troupectl and the console call it."""
+
+import unittest
+
+from console_case import PHONE, ConsoleCase
+from ctl import ctl
+
+
+class OwnClusterTest(ConsoleCase):
+    nodes = 3
+
+    def group(self, *arguments, code=0):
+        done = ctl(self.cluster.endpoints(), "group", *arguments)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return (done.stderr if code else done.stdout).decode()
+
+    def test_what_was_called_outlasts_its_leader(self):
+        before = int(self.group("query", "counter"))
+        self.assertEqual(int(self.group("call", "counter", "-5")), before - 5)
+        self.assertEqual(self.group("call", "words", "the", "fox", "a+b&c", "the"), "2\n")
+        self.assertEqual(self.group("call", "strings", "颜色", "dark red"), "length 1\n")
+        leader = self.cluster.leader_of("counter")
+        leader.kill()
+        self.assertEqual(int(self.group("query", "counter")), before - 5)
+        self.assertEqual(int(self.group("call", "counter", "7")), before + 2)
+        self.assertEqual(self.group("query", "words", "a+b&c"), "1\n")
+        self.assertEqual(self.group("query", "strings", "颜色"), "dark red\n")
+        leader.start()
+        self.cluster.wait_ready()
+
+    def test_what_cannot_be_called_says_why(self):
+        self.assertIn("a number to add", self.group("call"))
+        self.assertIn("command is missing", self.group("call", "counter", code=2))
+        self.assertIn("'five' is not a number", self.group("call", "counter", "five", code=1))
+        self.assertIn("expected LIST ELEMENT", self.group("call", "strings", "red", code=1))
+        self.assertIn("no group nacos_config", self.group("call", "nacos_config", "x", code=1))
+        self.ask("POST", "/admin/v1/groups/words/command", "x" * (2**20 + 1), status=413)
+
+    def test_the_console_shows_the_state_and_answers_as_text(self):
+        self.go("groups/counter")
+        after = str(int(self.group("query", "counter")) + 1000)
+        self.browser.wait_text(".calls", "a number to add")
+        self.browser.type("#call", "1000")
+        self.browser.click("button", "Send as command")
+        self.browser.wait_text("#state", after)
+        self.keep("own-group")
+        self.group("call", "strings", "tags", "<b>" + "wide" * 100)
+        self.browser.resize(*PHONE)
+        self.go("groups/strings")
+        self.browser.wait_text(".calls", "LIST ELEMENT")
+        self.browser.type("#call", "tags")
+        self.browser.click("button", "Ask as query")
+        self.browser.wait_text("#answer", "<b>wide")
+        self.assertLessEqual(self.sideways(), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
