@@ -73,6 +73,7 @@ troupe::raft::expected<session, std::string> open_session(const arguments& given
 void add_commands(CLI::App& app, command& selected) {
   add_status_command(app, selected);
   add_top_command(app, selected);
+  add_doctor_command(app, selected);
   add_group_commands(app, selected);
   add_member_commands(app, selected);
   add_kv_commands(app, selected);

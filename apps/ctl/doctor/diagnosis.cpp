@@ -1,0 +1,217 @@
+#include "apps/ctl/doctor/diagnosis.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace troupe::apps {
+namespace {
+
+using findings = std::vector<finding>;
+
+constexpr double clocks_apart_s_max = 1;
+constexpr double disk_free_share_min = 0.1;
+constexpr double disk_ample_bytes = 10ULL << 30U;  ///< of however large a disk
+constexpr double sync_s_max = 0.05;
+constexpr double syncs_min = 100;  ///< the first ones create files, and say little
+constexpr double open_files_min = 4'096;
+constexpr double used_share_max = 0.8;
+constexpr double certificate_days_min = 30;
+constexpr std::uint64_t entries_behind_max = 10'000;
+
+std::string rounded(double value) {
+  return std::to_string(std::llround(value));
+}
+
+std::string node_name(std::uint64_t id) {
+  return "node " + std::to_string(id);
+}
+
+/// A node may have thousands of groups.
+std::string first_few(const std::vector<std::string>& names) {
+  constexpr std::size_t shown_max = 3;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) {
+    text.append(i == 0 ? "" : ", ").append(names[i]);
+  }
+  if (names.size() > shown_max) text += " and " + std::to_string(names.size() - shown_max) + " more";
+  return text;
+}
+
+// ---- one node ----------------------------------------------------------------------------------
+
+void check_disk(const examined_node& n, findings& out) {
+  const auto free = n.metric("troupe_disk_free_bytes");
+  const auto all = n.metric("troupe_disk_bytes");
+  if (free && all && *free < std::min(*all * disk_free_share_min, disk_ample_bytes)) {
+    out.push_back({"disk", node_name(n.id) + " has " + rounded(*free / (1U << 20U)) + " MiB left",
+                   "make room beside its data directory; to see what takes it: du -xh -d 2 /"});
+  }
+  const auto syncs = n.metric(R"(troupe_write_stage_seconds_count{stage="sync"})").value_or(0);
+  const auto took = n.metric(R"(troupe_write_stage_seconds_sum{stage="sync"})").value_or(0);
+  if (syncs >= syncs_min && took / syncs > sync_s_max) {
+    out.push_back({"disk",
+                   node_name(n.id) + " takes " + rounded(1'000 * took / syncs) + " ms for a sync",
+                   "give it a faster disk, or one of its own; to see who uses it: pidstat -d 1"});
+  }
+}
+
+void check_descriptors(const examined_node& n, findings& out) {
+  const auto open = n.metric("process_open_fds");
+  const auto most = n.metric("process_max_fds");
+  if (open && most && (*most < open_files_min || *open > *most * used_share_max)) {
+    out.push_back({"descriptors",
+                   node_name(n.id) + " has " + rounded(*open) + " of " + rounded(*most) + " open",
+                   "raise LimitNOFILE with systemctl edit troupe, then systemctl restart troupe"});
+  }
+  const auto clients = n.metric("troupe_http_connections");
+  const auto places = n.metric("troupe_http_connections_max");
+  if (clients && places && *clients > *places * used_share_max) {
+    out.push_back({"connections",
+                   node_name(n.id) + " serves " + rounded(*clients) + " of " + rounded(*places),
+                   "raise --http-connections-max and LimitNOFILE, then systemctl restart troupe"});
+  }
+}
+
+void check_certificate(const examined_node& n, findings& out) {
+  const auto end_s = n.metric("troupe_certificate_expiry_timestamp_seconds");
+  if (!end_s) return;
+  const auto days = (*end_s - n.answered_s) / (24 * 60 * 60);
+  if (days >= certificate_days_min) return;
+  const auto when = days < 0 ? " has expired" : " expires in " + rounded(days) + " days";
+  out.push_back({"certificate", "that of " + node_name(n.id) + when,
+                 "make a new one with troupectl certificates, and put it in place of the old"});
+}
+
+void check_readiness(const examined_node& n, findings& out) {
+  if (n.not_ready.empty()) return;
+  const auto says = [&n](std::string_view reason) {
+    return std::any_of(n.not_ready.begin(), n.not_ready.end(),
+                       [reason](const std::string& r) { return r.ends_with(reason); });
+  };
+  std::string remedy = "if it stays so, read its log: journalctl -u troupe";
+  if (says("no leader")) {
+    remedy = "start most of the nodes, and let them reach each other: systemctl start troupe";
+  } else if (says("removed") || says("waits to be added")) {
+    remedy = "stop it, or: troupectl member add " + std::to_string(n.id) + " HOST:PORT --promote";
+  }
+  out.push_back({"not ready", node_name(n.id) + ": " + first_few(n.not_ready), remedy});
+}
+
+// ---- nodes beside each other -------------------------------------------------------------------
+
+/// Our own clock cancels out, and the time that an answer took counts in favour of the nodes.
+void check_clocks(const std::vector<examined_node>& nodes, findings& out) {
+  double widest_s = clocks_apart_s_max;
+  std::string fault;
+  for (const auto& a : nodes) {
+    for (const auto& b : nodes) {
+      const auto of_a = a.metric("troupe_time_seconds");
+      const auto of_b = b.metric("troupe_time_seconds");
+      if (!of_a || !of_b) continue;
+      const auto ahead_s = (*of_a - a.answered_s) - (*of_b - b.asked_s);
+      if (ahead_s <= widest_s) continue;
+      widest_s = ahead_s;
+      fault = node_name(a.id) + " is " + rounded(ahead_s) + " s ahead of " + node_name(b.id);
+    }
+  }
+  if (!fault.empty()) out.push_back({"clock", fault, "on each machine: timedatectl set-ntp true"});
+}
+
+void check_versions(const std::vector<examined_node>& nodes, findings& out) {
+  std::set<std::string> versions;
+  std::vector<std::string> examples;
+  for (const auto& n : nodes) {
+    if (versions.insert(n.version).second) examples.push_back(node_name(n.id) + " runs " + n.version);
+  }
+  if (versions.size() < 2) return;
+  out.push_back({"version", first_few(examples),
+                 "install the newer one node by node, each time: systemctl restart troupe"});
+}
+
+/// Groups by what their leaders say of one member.
+struct member_record {
+  std::string address;
+  std::set<std::string> in;
+  std::vector<std::string> away, lags, learns;
+};
+
+void note_member(member_record& r, const nlohmann::json& group, const nlohmann::json& member) {
+  const auto name = group.at("name").get<std::string>();
+  r.address = member.at("address").get<std::string>();
+  r.in.insert(name);
+  if (member.at("active") == false) {
+    r.away.push_back(name);
+  } else if (member.at("match").is_number() &&
+             member.at("match").get<std::uint64_t>() + entries_behind_max < group.at("commit")) {
+    r.lags.push_back(name);
+  } else if (member.at("voter") == false) {
+    r.learns.push_back(name);
+  }
+}
+
+void check_member(std::uint64_t id, const member_record& r, const std::set<std::string>& groups,
+                  findings& out) {
+  const auto tell = [&](const char* what, const auto& where, std::string remedy) {
+    if (where.empty()) return;
+    out.push_back({"member", node_name(id) + " at " + r.address + what + first_few(where),
+                   std::move(remedy)});
+  };
+  std::vector<std::string> missing;
+  std::set_difference(groups.begin(), groups.end(), r.in.begin(), r.in.end(),
+                      std::back_inserter(missing));
+  const auto remove = "troupectl member remove " + std::to_string(id);
+  const auto add = "troupectl member add " + std::to_string(id) + " " + r.address + " --promote";
+  tell(" does not answer the leader of ", r.away, "start it; if it is gone for good: " + remove);
+  tell(" lags in ", r.lags, "look at its disk and network if this does not shrink: troupectl top");
+  tell(" does not vote in ", r.learns, "if it is meant to: " + add);
+  tell(" is no member of ", missing, add + "; or, if it was to leave: " + remove);
+}
+
+void check_members(const std::vector<examined_node>& nodes, findings& out) {
+  std::set<std::string> groups;
+  std::map<std::uint64_t, member_record> members;
+  for (const auto& n : nodes) {
+    for (const auto& g : n.groups) {
+      if (g.at("role") != "leader") continue;
+      groups.insert(g.at("name").get<std::string>());
+      for (const auto& m : g.at("members")) {
+        note_member(members[m.at("id").get<std::uint64_t>()], g, m);
+      }
+    }
+  }
+  for (const auto& [id, record] : members) check_member(id, record, groups, out);
+}
+
+}  // namespace
+
+std::optional<double> examined_node::metric(const std::string& series) const {
+  const auto found = metrics.find(series);
+  return found == metrics.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<finding> diagnose(const examination& seen) {
+  findings out;
+  for (const auto& why : seen.unanswered) {
+    out.push_back({"endpoint", why, "correct --endpoints, or there: systemctl start troupe"});
+  }
+  for (const auto& [host, why] : seen.unresolved) {
+    out.push_back({"name", std::string(host).append(" is not found from here: ").append(why),
+                   "see whether the nodes find it with getent hosts; correct DNS or --members"});
+  }
+  for (const auto& conflict : seen.conflicts) {
+    out.push_back({"refused", conflict,
+                   "stop that node; if it lost its data: troupectl member replace ID"});
+  }
+  check_members(seen.nodes, out);
+  for (const auto& n : seen.nodes) {
+    check_readiness(n, out);
+    check_disk(n, out);
+    check_descriptors(n, out);
+    check_certificate(n, out);
+  }
+  check_clocks(seen.nodes, out);
+  check_versions(seen.nodes, out);
+  return out;
+}
+
+}  // namespace troupe::apps

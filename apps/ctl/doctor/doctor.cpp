@@ -1,0 +1,124 @@
+// troupectl doctor: asks every endpoint how it is, and prints what diagnosis.hpp makes of it.
+#include <cstdlib>
+#include <iostream>
+#include <sstream>
+#include <thread>
+
+#include "actors/links/name_lookup.hpp"
+#include "actors/system_clock.hpp"
+#include "apps/ctl/commands.hpp"
+#include "apps/ctl/doctor/diagnosis.hpp"
+#include "apps/ctl/shown_text.hpp"
+#include "apps/ctl/terminal.hpp"
+#include "codec/address.hpp"
+#include "codec/bounded_json.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using nlohmann::json;
+
+void scrape(const session& s, const std::string& endpoint, examined_node& into) {
+  const auto now_s = [] { return static_cast<double>(system_now_ms()) / 1'000; };
+  into.asked_s = now_s();
+  const auto answer = s.client.ask(endpoint, {"GET", "/metrics", {}, {}});
+  into.answered_s = now_s();
+  if (!answer || answer->status != 200) return;
+  std::istringstream lines(answer->body);
+  for (std::string line; std::getline(lines, line);) {
+    const auto space = line.rfind(' ');
+    if (space == std::string::npos || line.front() == '#') continue;
+    into.metrics[line.substr(0, space)] = std::strtod(&line[space], nullptr);
+  }
+}
+
+/// A leader forgets who answered at each check of its quorum, until the next heartbeat: a member is
+/// away only when it is so at every look.
+json groups_at_several_looks(const std::function<json()>& look) {
+  constexpr int looks_max = 4;
+  constexpr std::chrono::milliseconds pause{130};
+  std::set<std::pair<std::string, std::string>> heard;
+  for (int looks = 1;; ++looks) {
+    auto groups = look();
+    bool is_one_away = false;
+    for (auto& g : groups) {
+      for (auto& m : g.at("members")) {
+        const std::pair who(cell(g.at("name")), cell(m.at("id")));
+        if (m.at("active") == true) heard.insert(who);
+        if (heard.contains(who)) m["active"] = true;
+        is_one_away = is_one_away || m.at("active") == false;
+      }
+    }
+    if (!is_one_away || looks == looks_max) return groups;
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+outcome examine(const session& s, const std::string& endpoint, examination& seen) {
+  const http_request request{"GET", "/admin/v1/node", {}, {}};
+  const auto answer = s.client.ask(endpoint, request);
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  if (answer->status != 200) return raft::unexpected<failure>(failure_of(request, *answer));
+  const auto list_at = [&](const char* target, const char* field) {
+    const auto told = ask_for_json(s, endpoint, target);
+    return told.contains(field) ? told.at(field) : json::array();
+  };
+  const auto node = read_json<json>(answer->body).value;
+  auto& n = seen.nodes.emplace_back();
+  node.at("id").get_to(n.id);
+  node.at("version").get_to(n.version);
+  n.groups = groups_at_several_looks([&] { return list_at("/admin/v1/groups", "groups"); });
+  list_at("/health/ready", "reasons").get_to(n.not_ready);
+  for (const auto& c : list_at("/admin/v1/conflicts", "conflicts")) seen.conflicts.insert(cell(c));
+  scrape(s, endpoint, n);
+  return {};
+}
+
+/// Only of members that did not answer us: the cluster's own names need not be known outside it.
+void look_up_members(examination& seen) {
+  std::map<json, std::string> addresses;
+  for (const auto& n : seen.nodes) {
+    for (const auto& g : n.groups) {
+      for (const auto& m : g.at("members")) addresses[m.at("id")] = cell(m.at("address"));
+    }
+  }
+  for (const auto& n : seen.nodes) addresses.erase(json(n.id));
+  for (const auto& [id, address] : addresses) {
+    const auto at = codec::split_address(address);
+    if (!at) continue;
+    const auto host = actors::look_up(at->host);
+    if (host.found.empty()) seen.unresolved[at->host] = host.why;
+  }
+}
+
+outcome run_doctor(session& s) {
+  examination seen;
+  outcome last;
+  for (const auto& endpoint : s.client.endpoints()) {
+    last = examine(s, endpoint, seen);
+    if (!last) seen.unanswered.push_back(last.error().message);
+  }
+  if (seen.nodes.empty()) return last;
+  look_up_members(seen);
+  auto found = json::array();
+  std::string text;
+  for (const auto& f : diagnose(seen)) {
+    found.push_back({{"topic", f.topic}, {"fault", f.fault}, {"remedy", f.remedy}});
+    text.append(painted(f.topic, tone::bad)).append(": ").append(printable(f.fault));
+    text.append("\n    ").append(printable(f.remedy)).append("\n");
+  }
+  text += "nodes examined: " + std::to_string(seen.nodes.size()) +
+          ", faults found: " + std::to_string(found.size());
+  static_cast<void>(report(s, {{"examined", seen.nodes.size()}, {"findings", found}}, text));
+  if (found.empty()) return {};
+  return raft::unexpected<failure>({exit_refused, "the cluster needs attention"});
+}
+
+}  // namespace
+
+void add_doctor_command(CLI::App& app, command& selected) {
+  app.add_subcommand("doctor", "looks for common faults, and says what mends each")
+      ->callback([&selected] { selected = run_doctor; });
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,48 @@
+"""troupectl doctor against real nodes: its findings, and that its advice mends them."""
+
+import json
+import unittest
+
+from cluster import Cluster
+from ctl import ctl
+from waiting import wait_until
+
+
+def findings(nodes, topic):
+    """By topic: the disk of the machine that runs the tests may well be full or slow."""
+    done = ctl(",".join(node.http_address for node in nodes), "--output", "json", "doctor")
+    found = json.loads(done.stdout)["findings"]
+    assert done.returncode == (1 if found else 0), done.stderr
+    return [each for each in found if each["topic"] == topic]
+
+
+class DoctorTest(unittest.TestCase):
+    def test_a_member_that_is_gone_is_found_and_removed_as_advised(self):
+        with Cluster(3) as cluster:
+            cluster.start()
+            *left, gone = cluster.nodes
+            for i in range(60):
+                left[0].client().request("PUT", "/kv/v1/busy", str(i))
+                self.assertEqual(findings(cluster.nodes, "member"), [])
+            self.assertEqual(findings(cluster.nodes, "clock"), [])
+            gone.kill()
+            self.assertIn(gone.http_address, findings(cluster.nodes, "endpoint")[0]["fault"])
+            found, = wait_until(lambda: findings(left, "member"), "a member that is away")
+            self.assertIn(f"node 3 at {gone.peer_address} does not answer", found["fault"])
+            done = ctl(cluster.endpoints(), *found["remedy"].split("troupectl ")[1].split())
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(findings(left, "member"), [])
+
+    def test_few_descriptors_and_no_majority_are_found(self):
+        with Cluster(3) as cluster:
+            self.assertEqual(ctl(cluster.endpoints(), "doctor").returncode, 3)
+            node = cluster.nodes[0]
+            node.prefix = ["prlimit", "--nofile=1024:1024"]
+            node.start()
+            wait_until(lambda: node.get_json("/health/live"), "the node")
+            self.assertIn("of 1024 open", findings([node], "descriptors")[0]["fault"])
+            self.assertIn(b"not ready: node 1: ", ctl(node.http_address, "doctor").stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
