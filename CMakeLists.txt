@@ -17,6 +17,8 @@ set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for every target, as -fsanitize 
 
 # Line numbers for stacks and profiles; full debugging data would double the time to compile.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+# GCC collects its garbage from 128 MiB on, again and again in units that need a gigabyte anyway.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 
 include(Sanitize)
 include(Ccache)

@@ -36,8 +36,9 @@ add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
-# What reads a command line and waits for answers gains nothing by more.
-set(command_line_targets trouped_options troupectl_commands troupectl)
+# What reads a command line and waits for answers gains nothing by more. Not so any part of the
+# server: the linker might take its slow copy of a template for everybody.
+set(command_line_targets troupectl_commands troupectl)
 foreach(target IN LISTS command_line_targets)
   target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
 endforeach()
@@ -51,6 +52,7 @@ list(FILTER server_sources EXCLUDE REGEX "/trouped_(options|main)[^/]*$")
 troupe_app_part(troupe_server
   SOURCES ${server_sources}
   DEPENDS trouped_options troupe::grpc spdlog::spdlog)
+troupe_use_precompiled(actors troupe_server)
 set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
 add_library(troupe::server ALIAS troupe_server)
 

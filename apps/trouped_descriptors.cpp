@@ -42,8 +42,7 @@ void raise_descriptor_limit(const trouped_options& options) {
   if (over_grpc >= grpc::server_options().connections_max) return;
   actors::log_warning(
       "at most {} files may be open: {} gRPC connections are served at a time; raise the hard "
-      "limit, "
-      "or lower --http-connections-max and --client-connections-max",
+      "limit, or lower --http-connections-max and --client-connections-max",
       files.rlim_cur, over_grpc);
 }
 

@@ -141,7 +141,7 @@ std::string local_cluster::open(raft::node_id id) {
   nodes_[id] = std::move(*opened);
   for (const auto& name : groups_) {
     const auto refused = nodes_[id]->add(std::make_shared<named_key_value>(name));
-    if (refused.code != error_code::ok) return name + ": " + refused.message;
+    if (refused.code != troupe::error_code::ok) return name + ": " + refused.message;
   }
   return {};
 }

@@ -1,5 +1,6 @@
 option(TROUPE_TOGETHER "Compile the sources of a folder together: builds take a third of the time" ON)
-set(TROUPE_TOGETHER_MAX 8)  # more sources that lie beside each other become several units
+set(TROUPE_TOGETHER_MAX 24)  # more sources that lie beside each other become several units
+set(TROUPE_SMALL_SOURCE_BYTES 3000)
 
 # troupe_compile_together(TARGET sources...): the sources of a folder become units that include them,
 # so the compiler reads the headers once for all. Names without linkage have to differ within a
@@ -30,11 +31,11 @@ function(troupe_compile_together target)
   endforeach()
 endfunction()
 
-# troupe_folder(NAME [DEPENDS targets...] [PRECOMPILE headers...] [WITHOUT sources...])
-# One static library for one folder of the design, from every .cpp in it. Where a header is
-# precompiled, sources stay units of their own: a change of one takes seconds.
+# troupe_folder(NAME [APART] [DEPENDS targets...] [PRIVATE_DEPENDS targets...] [WITHOUT sources...])
+# One static library for one folder of the design, from every .cpp in it. With APART only small
+# sources without an actor are compiled together, so that a change takes seconds.
 function(troupe_folder name)
-  cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE_DEPENDS;PRECOMPILE;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "APART" "" "DEPENDS;PRIVATE_DEPENDS;WITHOUT" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")
   list(REMOVE_ITEM sources ${arg_WITHOUT})
   if(sources)
@@ -42,11 +43,15 @@ function(troupe_folder name)
     add_library(troupe_${name} STATIC ${sources})
     target_compile_options(troupe_${name} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
                            -Wno-sign-conversion)
-    if(arg_PRECOMPILE)
-      target_precompile_headers(troupe_${name} PRIVATE ${arg_PRECOMPILE})
-    else()
-      troupe_compile_together(troupe_${name} ${sources})
-    endif()
+    set(together "")
+    foreach(source IN LISTS sources)
+      file(SIZE "${source}" bytes)
+      file(STRINGS "${source}" defines_actors REGEX "stateful_pointer|TROUPE_DEFINE_MESSAGE")
+      if(NOT arg_APART OR (bytes LESS TROUPE_SMALL_SOURCE_BYTES AND NOT defines_actors))
+        list(APPEND together "${source}")
+      endif()
+    endforeach()
+    troupe_compile_together(troupe_${name} ${together})
     target_link_libraries(troupe_${name} PRIVATE ${arg_PRIVATE_DEPENDS})
   else()
     set(scope INTERFACE)

@@ -1,5 +1,5 @@
 # The headers of libraries, read once for all targets that use them: that is a third of what a unit
-# takes. None of the project's own are among them, so no change of ours makes them again.
+# takes.
 set(troupe_standard_headers <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem>
     <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <thread> <unordered_map>
     <variant> <vector>)
@@ -7,8 +7,8 @@ set(troupe_socket_headers <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <b
     <boost/asio/steady_timer.hpp> <boost/asio/strand.hpp>)
 
 # troupe_precompile(NAME [HEADERS headers...] [DEPENDS targets...] [OPTIONS flags...])
-# The compiler takes them for a target that has the definitions of DEPENDS, and is optimized if and
-# only if they are; otherwise it warns and reads the headers themselves.
+# For targets that have the definitions of DEPENDS and the same optimization: GCC 12 ignores them
+# for other definitions, and may crash at another level.
 function(troupe_precompile name)
   cmake_parse_arguments(arg "" "" "HEADERS;DEPENDS;OPTIONS" ${ARGN})
   set(target troupe_headers_${name})
@@ -16,7 +16,7 @@ function(troupe_precompile name)
   file(CONFIGURE OUTPUT "${source}" CONTENT "")
   add_library(${target} OBJECT EXCLUDE_FROM_ALL "${source}")
   target_link_libraries(${target} PRIVATE ${arg_DEPENDS})
-  target_compile_options(${target} PRIVATE ${arg_OPTIONS})
+  target_compile_options(${target} PRIVATE -Wpedantic ${arg_OPTIONS})
   target_precompile_headers(${target} PRIVATE ${troupe_standard_headers} ${arg_HEADERS})
 endfunction()
 
@@ -24,5 +24,6 @@ endfunction()
 function(troupe_use_precompiled name)
   foreach(target IN LISTS ARGN)
     target_precompile_headers(${target} REUSE_FROM troupe_headers_${name})
+    target_compile_options(${target} PRIVATE -Wpedantic)  # it changes a macro, so both have it
   endforeach()
 endfunction()

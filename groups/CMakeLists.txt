@@ -1,1 +1,2 @@
-troupe_folder(groups DEPENDS troupe::actors PRECOMPILE "\"groups/tables/services.hpp\"")
+troupe_folder(groups APART DEPENDS troupe::actors)
+troupe_use_precompiled(actors troupe_groups)

@@ -1,3 +1,4 @@
 troupe_folder(naming DEPENDS troupe::processors
               PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
                               ZLIB::ZLIB PkgConfig::MARIADB)
+troupe_use_precompiled(actors troupe_naming)

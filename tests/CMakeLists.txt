@@ -1,6 +1,8 @@
 # What programs should no longer call still has to do its work.
 add_compile_options(-Wno-deprecated-declarations)
 
+set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
+
 find_package(Catch2 2.13 REQUIRED)
 include(Catch)
 
@@ -59,6 +61,7 @@ troupe_use_precompiled(actor_tests actors_tests groups_tests)
 if(TROUPE_SANITIZE MATCHES "undefined")
   # CAF binds a null reference where an actor is spawned without arguments, as only these tests do.
   # A report that a program cannot go on after cannot be suppressed (sanitizers/undefined.txt).
+  target_compile_options(troupe_headers_actor_tests PRIVATE -fsanitize-recover=null)
   target_compile_options(actors_tests PRIVATE -fsanitize-recover=null)
   target_compile_options(groups_tests PRIVATE -fsanitize-recover=null)
 endif()

@@ -21,7 +21,6 @@ namespace {
 namespace told = processors::naming;
 using json = nlohmann::ordered_json;
 
-constexpr std::string_view settings_group = processors::service_metadata::group_name;
 constexpr std::string_view set_by_hand = "set by request";
 
 class cluster_api : public std::enable_shared_from_this<cluster_api> {

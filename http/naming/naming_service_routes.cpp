@@ -23,8 +23,6 @@ namespace {
 namespace told = processors::naming;
 using json = nlohmann::ordered_json;
 
-constexpr std::string_view settings_group = processors::service_metadata::group_name;
-
 nacos_code code_of(settings_refusal::about what) {
   return what == settings_refusal::about::selector   ? nacos_code::selector_error
          : what == settings_refusal::about::metadata ? nacos_code::service_metadata_error

@@ -15,11 +15,14 @@
 #include "naming/push/subscriptions.hpp"
 #include "naming/switch_board.hpp"
 #include "processors/persistent_instances.hpp"
+#include "processors/service_metadata.hpp"
 
 namespace troupe::http {
 
 /// The Raft group of persistent instances, which decides about services, too.
 inline constexpr std::string_view instances_group = processors::persistent_instances::group_name;
+/// That of the settings of services and their clusters.
+inline constexpr std::string_view settings_group = processors::service_metadata::group_name;
 
 struct naming_services {
   /// What every read is answered from; never null.
