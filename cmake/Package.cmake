@@ -6,6 +6,10 @@ if(TARGET trouped)
           DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
   install(DIRECTORY deploy/grafana deploy/prometheus
           DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
+  install(CODE "
+    set(troupectl \"$<TARGET_FILE:troupectl>\")
+    set(share \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}\")
+    include(\"${PROJECT_SOURCE_DIR}/cmake/InstallPages.cmake\")" COMPONENT programs)
   # Only below a DESTDIR, as packages are made: `cmake --install --prefix` writes nowhere else.
   install(CODE "
     if(NOT \"\$ENV{DESTDIR}\" STREQUAL \"\")

@@ -98,7 +98,9 @@ check "they can be unpacked" unpack || exit 1
 check "the programs are a service with settings, logs that are rotated, and pages" \
   has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
   etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/operating.md \
-  usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json
+  usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json \
+  usr/share/man/man1/troupectl.1 usr/share/man/man1/trouped.1 \
+  usr/share/bash-completion/completions/troupectl
 # Relative to the root: lib, or what the distribution calls it.
 LIBRARIES=$(cd "$ROOT" && dirname "$(find usr -name pkgconfig)")
 check "developers get headers, libraries and what finds them" \
@@ -110,4 +112,6 @@ check "the libraries that the programs need are named" names_libraries
 check "what runs at installation is sound" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
 check "a node runs with the settings that come with it, and stops on SIGTERM" run_node
+check "the command of the StatefulSet forms a cluster" \
+  env TROUPED="$ROOT/usr/bin/trouped" PYTHONPATH=tests/process python3 tests/install/stateful_set_test.py
 [ "$FAILED" -eq 0 ]

@@ -1,0 +1,82 @@
+# Three nodes: kubectl apply -f troupe.yml, with the image of ../Containerfile in your registry.
+# Clients use troupe:8101. Every pod may read and change everything until you set TLS and --auth.
+# Do not scale it: members change by troupectl (docs/operating.md).
+apiVersion: v1
+kind: Service
+metadata: {name: troupe}
+spec:
+  selector: {app: troupe}
+  ports:
+    - {name: http, port: 8101}
+    - {name: grpc, port: 9101}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: troupe-nodes}
+spec:
+  clusterIP: None
+  # No node is ready before it has found the others.
+  publishNotReadyAddresses: true
+  selector: {app: troupe}
+  ports:
+    - {name: peers, port: 7101}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: troupe}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: troupe}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: troupe}
+spec:
+  serviceName: troupe-nodes
+  replicas: 3
+  # The second pod must not wait for the first to be ready.
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: troupe}}
+  template:
+    metadata: {labels: {app: troupe}}
+    spec:
+      # They would be variables such as TROUPE_PORT, which look like misspelt settings.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext: {runAsNonRoot: true, fsGroup: 10001}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {app: troupe}}
+      containers:
+        - name: troupe
+          image: registry.example.com/troupe:0.1.0
+          command:
+            - sh
+            - -c
+            - >-
+              exec trouped --node-id $((${POD##*-} + 1))
+              --members 1=troupe-0.troupe-nodes:7101,2=troupe-1.troupe-nodes:7101,3=troupe-2.troupe-nodes:7101
+              --listen 0.0.0.0:7101 --http 0.0.0.0:8101 --insecure-listen
+              --http-advertise $POD.troupe-nodes.$NAMESPACE.svc:8101
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+          startupProbe: {httpGet: {path: /health/live, port: 8101}, periodSeconds: 2, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /health/live, port: 8101}, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /health/ready, port: 8101}, periodSeconds: 2}
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/troupe}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 10Gi}}
