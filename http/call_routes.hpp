@@ -1,5 +1,5 @@
-// call_routes: commands and queries as text, for the groups whose processors say how they are typed.
-// docs/http/cluster.md. Knows nothing of what the texts mean.
+// call_routes: commands and queries as text, for the groups whose processors say how they are
+// typed. docs/http/cluster.md. Knows nothing of what the texts mean.
 #pragma once
 
 #include <map>

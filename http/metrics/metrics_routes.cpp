@@ -293,8 +293,10 @@ void add_clients(std::vector<MetricFamily>& all, const metrics_sources& from) {
 /// in a counter that begins above zero.
 void add_requests(std::vector<MetricFamily>& all, const request_counts& requests) {
   MetricFamily answered{"troupe_requests_total", "Requests that were answered", counter, {}};
-  MetricFamily times{"troupe_request_seconds", "From a whole request to its answer",
-                     prometheus::MetricType::Histogram, {}};
+  MetricFamily times{"troupe_request_seconds",
+                     "From a whole request to its answer",
+                     prometheus::MetricType::Histogram,
+                     {}};
   for (const auto* tally : requests.routes()) {
     ClientMetric took;
     took.histogram = histogram_of(tally->took.read());

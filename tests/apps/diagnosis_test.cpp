@@ -53,7 +53,8 @@ std::string with_metric(const std::string& series, double value) {
 
 }  // namespace
 
-TEST_CASE("the doctor finds nothing in a healthy cluster, nor in what an older node does not tell") {
+TEST_CASE(
+    "the doctor finds nothing in a healthy cluster, nor in what an older node does not tell") {
   auto seen = healthy();
   CHECK(diagnose(seen).empty());
   seen.nodes[1].metrics.clear();

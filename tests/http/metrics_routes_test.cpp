@@ -50,7 +50,8 @@ TEST_CASE("figures of groups, services and connections are told as Prometheus re
   }
 }
 
-TEST_CASE("requests are counted by route and outcome, and no client makes a new line", "[metrics]") {
+TEST_CASE("requests are counted by route and outcome, and no client makes a new line",
+          "[metrics]") {
   const running_server s;
   REQUIRE(s.get("/health/live").status == 200);
   for (const auto* path : {"/admin/v1/groups/x1x", "/admin/v1/groups/x2x", "/x1x"}) {

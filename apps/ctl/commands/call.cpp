@@ -68,8 +68,8 @@ outcome query_group(session& s, const call_arguments& given) {
 }  // namespace
 
 void add_call_commands(CLI::App& group, command& selected) {
-  const auto [call, called] =
-      add_command(group, "call", "sends a command to a processor of your own", selected, call_group);
+  const auto [call, called] = add_command(
+      group, "call", "sends a command to a processor of your own", selected, call_group);
   call->add_option("group", called->group, "name of the group; without it: what each takes");
   call->add_option("text", called->words, "the command");
   const auto [query, asked] =

@@ -33,7 +33,8 @@ std::string first_few(const std::vector<std::string>& names) {
   for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) {
     text.append(i == 0 ? "" : ", ").append(names[i]);
   }
-  if (names.size() > shown_max) text += " and " + std::to_string(names.size() - shown_max) + " more";
+  if (names.size() > shown_max)
+    text += " and " + std::to_string(names.size() - shown_max) + " more";
   return text;
 }
 
@@ -121,7 +122,8 @@ void check_versions(const std::vector<examined_node>& nodes, findings& out) {
   std::set<std::string> versions;
   std::vector<std::string> examples;
   for (const auto& n : nodes) {
-    if (versions.insert(n.version).second) examples.push_back(node_name(n.id) + " runs " + n.version);
+    if (versions.insert(n.version).second)
+      examples.push_back(node_name(n.id) + " runs " + n.version);
   }
   if (versions.size() < 2) return;
   out.push_back({"version", first_few(examples),
@@ -199,8 +201,8 @@ std::vector<finding> diagnose(const examination& seen) {
                    "see whether the nodes find it with getent hosts; correct DNS or --members"});
   }
   for (const auto& conflict : seen.conflicts) {
-    out.push_back({"refused", conflict,
-                   "stop that node; if it lost its data: troupectl member replace ID"});
+    out.push_back(
+        {"refused", conflict, "stop that node; if it lost its data: troupectl member replace ID"});
   }
   check_members(seen.nodes, out);
   for (const auto& n : seen.nodes) {
