@@ -21,12 +21,22 @@ or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
   return raft::bytes(std::move(*bytes));
 }
 
+/// A command has been applied by now: an error would make its sender repeat it.
+std::string text_of_answer(std::string_view answer,
+                           const decltype(text_form::show_query_answer)& show) {
+  try {
+    return show ? show(answer) : std::string(answer);
+  } catch (const std::exception& failed) {
+    return std::string("done, but the answer cannot be shown: ") + failed.what();
+  }
+}
+
 completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show) {
   return on_strand(
       call,
       [call, show = std::move(show)](const troupe::response& r) {
         call->respond({200,
-                       show ? show(r.data.view()) : std::string(r.data.view()),
+                       text_of_answer(r.data.view(), show),
                        "text/plain; charset=utf-8",
                        {{"X-Content-Type-Options", "nosniff"}}});
       },

@@ -262,6 +262,7 @@ void nacos_clients::inside::requested(const client_link_ptr& from, message m, an
   }
   if (!who) {
     warn_about_calls_without_stream(from);
+    kind->tally->add(http::request_outcome::refused, http::route_tally::clock::now());
     return done(error_response(nacos_error::unregistered, "Connection is unregistered."));
   }
   if (m.body.size() <= read_here_bytes_max) {
@@ -287,6 +288,7 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
                                     const session_ptr& who, const message& m, answer done) {
   auto body = read_body(m.body);
   if (!body) {
+    kind->tally->add(http::request_outcome::refused, http::route_tally::clock::now());
     return done(error_response(nacos_error::unreadable, "the request's body cannot be read"));
   }
   const auto call = std::make_shared<unary_call>(kind, from, who, m, std::move(*body), threads(),

@@ -6,6 +6,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "actors/system_clock.hpp"
+#include "actors/tls/context.hpp"
 #include "http/config/config_table.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
@@ -267,6 +268,11 @@ void add_machine(std::vector<MetricFamily>& all, const server_options& options) 
   all.push_back(one_gauge("troupe_build_info", "Always 1", 1, {{"version", TROUPE_VERSION}}));
   all.push_back(one_gauge("troupe_time_seconds", "The clock of this node, since the epoch",
                           number(system_now_ms()) / 1'000));
+  if (options.tls) {
+    all.push_back(one_gauge("troupe_certificate_expiry_timestamp_seconds",
+                            "When this node's certificate expires, since the epoch",
+                            static_cast<double>(options.tls->expires_at_s())));
+  }
   const auto disk = persistence::free_space_at(options.data_directory);
   if (disk.all_bytes == persistence::free_space{}.all_bytes) return;
   all.push_back(one_gauge("troupe_disk_bytes", "Size of the data's disk", number(disk.all_bytes)));

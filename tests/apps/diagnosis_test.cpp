@@ -95,6 +95,10 @@ TEST_CASE("the doctor finds what was left half done") {
     members.erase(1);
     CHECK_THAT(only_finding(seen), Contains("no member of b;") && Contains("member remove 2"));
   }
+  SECTION("its own look, at a leader that is no endpoint") {
+    seen.nodes[1].groups.push_back({{"name", "c"}, {"role", "follower"}, {"leader", {{"id", 3}}}});
+    CHECK_THAT(only_finding(seen), Contains("not examined: node 3"));
+  }
   SECTION("an upgrade") {
     seen.nodes[1].version = "1.1";
     CHECK_THAT(only_finding(seen), Contains("node 1 runs 1.0, node 2 runs 1.1"));

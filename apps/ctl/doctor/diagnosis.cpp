@@ -33,8 +33,9 @@ std::string first_few(const std::vector<std::string>& names) {
   for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) {
     text.append(i == 0 ? "" : ", ").append(names[i]);
   }
-  if (names.size() > shown_max)
+  if (names.size() > shown_max) {
     text += " and " + std::to_string(names.size() - shown_max) + " more";
+  }
   return text;
 }
 
@@ -122,12 +123,29 @@ void check_versions(const std::vector<examined_node>& nodes, findings& out) {
   std::set<std::string> versions;
   std::vector<std::string> examples;
   for (const auto& n : nodes) {
-    if (versions.insert(n.version).second)
+    if (versions.insert(n.version).second) {
       examples.push_back(node_name(n.id) + " runs " + n.version);
+    }
   }
   if (versions.size() < 2) return;
   out.push_back({"version", first_few(examples),
                  "install the newer one node by node, each time: systemctl restart troupe"});
+}
+
+/// Only a leader knows how its members are.
+void check_leaders_were_asked(const std::vector<examined_node>& nodes, findings& out) {
+  std::set<std::uint64_t> leaders;
+  for (const auto& n : nodes) {
+    for (const auto& g : n.groups) {
+      const auto leader = g.value("leader", nlohmann::json());
+      if (leader.is_object()) leaders.insert(leader.at("id").get<std::uint64_t>());
+    }
+  }
+  for (const auto& n : nodes) leaders.erase(n.id);
+  for (const auto id : leaders) {
+    out.push_back({"not examined", node_name(id) + " and the groups that it leads",
+                   "name every node: troupectl --endpoints HOST:PORT,HOST:PORT,… doctor"});
+  }
 }
 
 /// Groups by what their leaders say of one member.
@@ -200,12 +218,17 @@ std::vector<finding> diagnose(const examination& seen) {
     out.push_back({"name", std::string(host).append(" is not found from here: ").append(why),
                    "see whether the nodes find it with getent hosts; correct DNS or --members"});
   }
-  for (const auto& conflict : seen.conflicts) {
-    out.push_back(
-        {"refused", conflict, "stop that node; if it lost its data: troupectl member replace ID"});
+  for (const auto& why : seen.unexamined) {
+    out.push_back({"not examined", why, "once the node is less busy: troupectl doctor"});
   }
+  check_leaders_were_asked(seen.nodes, out);
   check_members(seen.nodes, out);
   for (const auto& n : seen.nodes) {
+    for (const auto& conflict : n.conflicts) {
+      out.push_back({"refused", node_name(n.id) + " says: " + conflict,
+                     "read the log of the node that is refused; if that one lost its data: "
+                     "troupectl member replace ID"});
+    }
     check_readiness(n, out);
     check_disk(n, out);
     check_descriptors(n, out);

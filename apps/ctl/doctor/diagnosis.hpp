@@ -17,6 +17,7 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
   std::string version;
   nlohmann::json groups = nlohmann::json::array();  ///< of GET /admin/v1/groups
   std::vector<std::string> not_ready;               ///< the reasons
+  std::vector<std::string> conflicts;               ///< of GET /admin/v1/conflicts
   std::map<std::string, double> metrics;            ///< by series, labels included
   /// By our own clock, in seconds since the epoch: the node read its clock between the two.
   double asked_s = 0;
@@ -28,7 +29,7 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
 struct examination {
   std::vector<examined_node> nodes;
   std::vector<std::string> unanswered;            ///< why, for each endpoint
-  std::set<std::string> conflicts;                ///< of GET /admin/v1/conflicts
+  std::vector<std::string> unexamined;            ///< questions that a node failed, and why
   std::map<std::string, std::string> unresolved;  ///< hosts of members, and why
 };
 

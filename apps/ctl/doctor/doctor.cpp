@@ -18,13 +18,25 @@ namespace {
 
 using nlohmann::json;
 
-void scrape(const session& s, const std::string& endpoint, examined_node& into) {
+/// What is not answered is noted, lest it pass for health; but an older node lacks some routes.
+std::string body_at(const session& s, const std::string& endpoint, const std::string& target,
+                    examination& seen) {
+  const http_request request{"GET", target, {}, {}};
+  const auto answer = s.client.ask(endpoint, request);
+  const auto status = answer ? answer->status : 0;
+  if (status == 200 || (status == 503 && target == "/health/ready")) return answer->body;
+  if (status != 404) {
+    const auto why = answer ? failure_of(request, *answer) : answer.error();
+    seen.unexamined.push_back(endpoint + target + ": " + why.message);
+  }
+  return {};
+}
+
+void scrape(const std::function<std::string()>& ask, examined_node& into) {
   const auto now_s = [] { return static_cast<double>(system_now_ms()) / 1'000; };
   into.asked_s = now_s();
-  const auto answer = s.client.ask(endpoint, {"GET", "/metrics", {}, {}});
+  std::istringstream lines(ask());
   into.answered_s = now_s();
-  if (!answer || answer->status != 200) return;
-  std::istringstream lines(answer->body);
   for (std::string line; std::getline(lines, line);) {
     const auto space = line.rfind(' ');
     if (space == std::string::npos || line.front() == '#') continue;
@@ -60,7 +72,7 @@ outcome examine(const session& s, const std::string& endpoint, examination& seen
   if (!answer) return raft::unexpected<failure>(answer.error());
   if (answer->status != 200) return raft::unexpected<failure>(failure_of(request, *answer));
   const auto list_at = [&](const char* target, const char* field) {
-    const auto told = ask_for_json(s, endpoint, target);
+    const auto told = read_json<json>(body_at(s, endpoint, target, seen)).value;
     return told.contains(field) ? told.at(field) : json::array();
   };
   const auto node = read_json<json>(answer->body).value;
@@ -69,8 +81,8 @@ outcome examine(const session& s, const std::string& endpoint, examination& seen
   node.at("version").get_to(n.version);
   n.groups = groups_at_several_looks([&] { return list_at("/admin/v1/groups", "groups"); });
   list_at("/health/ready", "reasons").get_to(n.not_ready);
-  for (const auto& c : list_at("/admin/v1/conflicts", "conflicts")) seen.conflicts.insert(cell(c));
-  scrape(s, endpoint, n);
+  list_at("/admin/v1/conflicts", "conflicts").get_to(n.conflicts);
+  scrape([&] { return body_at(s, endpoint, "/metrics", seen); }, n);
   return {};
 }
 
