@@ -2,7 +2,8 @@
 # troupe-dev_….deb, what find_package and pkg-config need. deploy/ has the files that only a machine
 # of its own needs.
 if(TARGET trouped)
-  install(FILES README.md LICENSE docs/backup.md docs/configuration.md docs/operating.md
+  install(FILES README.md LICENSE docs/backup.md docs/configuration.md docs/doctor.md docs/operating.md
+          docs/rescue.md docs/tls.md
           DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
   install(DIRECTORY deploy/grafana deploy/prometheus
           DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)

@@ -71,3 +71,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails more than one request in twenty"
+      - alert: TroupeCertificateExpires
+        expr: troupe_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} expires within two weeks"

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster
+from tls_files import secure
 from waiting import wait_until
 
 ROOT = pathlib.Path(__file__).parents[2]
@@ -50,6 +51,7 @@ def dashboard_expressions():
 class MetricsTest(unittest.TestCase):
     def test_alerts_and_dashboard_ask_for_what_there_is(self):
         with Cluster(1) as cluster:
+            secure(cluster)
             cluster.start()
             names = served_by(cluster.nodes[0])
         expressions = [line for line in ALERTS.read_text().splitlines()
