@@ -280,11 +280,15 @@ std::optional<start_failure> node::internals::listen() {
   l.connections_max = options.clients_max + actors::listener_options::members_room_max;
   l.clients_max = options.clients_max;
   l.tls = options.tls;
-  l.hosts_of = [nodes = nodes_, last_met_at = last_met_at_](raft::node_id n) {
+  l.hosts_of = [nodes = nodes_, last_met_at = last_met_at_,
+                at_start = nodes_->remembered()](raft::node_id n) {
     std::vector<std::string> hosts;
     if (!nodes->contains(n)) return hosts;
     if (const auto at = split_address(nodes->address_of(n))) hosts.push_back(at->host);
-    if (last_met_at.contains(n)) hosts.push_back(last_met_at.at(n).host);
+    // Not once the node has been replaced: its former host is no longer trusted.
+    if (last_met_at.contains(n) && nodes->remembered()[n].added == at_start.at(n).added) {
+      hosts.push_back(last_met_at.at(n).host);
+    }
     return hosts;
   };
   l.check_client = options.check_client;

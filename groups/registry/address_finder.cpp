@@ -25,6 +25,7 @@ void take_addresses(const codec::known_nodes& told, const node_facts& facts,
     if (at == told.end() || id == facts.self || levels.is_connected(id)) continue;
     const auto& theirs = at->second;
     if (theirs.address == ours.address || !split_address(theirs.address)) continue;
+    if (theirs.removed || theirs.added < ours.added) continue;  // it lags, and tells of the past
     if (ours.birth != 0 && ours.birth != theirs.birth) continue;
     if (facts.nodes->meet(id, ours.birth, theirs.address) == acquaintance::welcome) {
       actors::log_info("node {} has moved to {}", to_string(id), theirs.address);

@@ -84,6 +84,7 @@ void stop_link(self_pointer self, raft::node_id node) {
   const auto link = links.find(node);
   links.remove(node);
   if (link) actors::kill(*link);
+  self->state.options.levels->disconnected(node);  // a link that ends does not say so
 }
 
 /// Whether a node that is no longer in the roster has had its time.
@@ -336,6 +337,7 @@ bool replace_link(self_pointer self, const caf::actor_addr& who) {
   for (const auto& [node, known] : std::map(self->state.linked)) {
     const auto link = s.links->find(node);
     if (!link || link->address() != who) continue;
+    self->state.options.levels->disconnected(node);
     start_link(self, node, known);
     return true;
   }

@@ -117,6 +117,13 @@ class RescueTest(unittest.TestCase):
         self.assert_has("late", behind, ahead)
         self.assert_voters(behind, ahead)
 
+    def test_a_node_whose_link_was_stopped_while_it_ran_is_not_reached(self):
+        left, _, gone = self.begin()
+        self.ask("member", "remove", "3")
+        self.ask("member", "add", "3", f"{LOOPBACK}:{free_port()}", "--group", KV)
+        gone.kill()
+        wait_until(lambda: left.get_json(RESCUE)["lost"] == [3], "node 3 out of reach")
+
     def test_a_learner_survives_beside_the_former_leader(self):
         left, *lost, learner = self.begin(4)
         self.ask("member", "demote", "4")
