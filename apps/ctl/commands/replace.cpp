@@ -111,6 +111,7 @@ class replacement {
       found[group] = presence_of(*view, given_.id, index);
       for (const auto& member : view->at("members")) {
         const bool is_it = member.at("id") == given_.id;
+        if (is_it && former_address_.empty()) former_address_ = member.at("address");
         if (is_it && given_.address.empty()) given_.address = member.at("address");
       }
     }
@@ -135,13 +136,14 @@ class replacement {
   }
 
   /// Once one group has let the node in it says itself where it is, and a leader that has heard
-  /// that refuses the address that it had before.
+  /// that refuses the address that it had before. Never back to that one, which a node that lags
+  /// may still tell.
   outcome add_to(const std::string& group) {
     auto done = change(group, {member_op::add, given_.id, given_.address, true});
     for (const auto& endpoint : session_.client.endpoints()) {
       if (done || done.error().exit_code != exit_refused) break;
       const auto known = address_known_at(endpoint);
-      if (known.empty() || known == given_.address) continue;
+      if (known.empty() || known == given_.address || known == former_address_) continue;
       given_.address = known;
       done = change(group, {member_op::add, given_.id, known, true});
     }
@@ -227,6 +229,7 @@ class replacement {
   session& session_;
   replace_arguments given_;
   std::string who_;
+  std::string former_address_;
 };
 
 }  // namespace
