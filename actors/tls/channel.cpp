@@ -108,7 +108,10 @@ tls_channel::tls_channel(const tls_context& context, int descriptor, tls_port po
   // Never destroyed: a node may end after the statics of its program.
   static auto* const of_ports = new std::array<handshakes, 3>();
   counted_in_ = &of_ports->at(static_cast<std::size_t>(port));
-  if (!counted_in_->begin(descriptor, handshakes::clock::now())) {
+  // Strangers that keep all places fresh must not keep a member out.
+  const auto patience =
+      port == tls_port::peers ? std::chrono::seconds{0} : handshakes::stalled_after;
+  if (!counted_in_->begin(descriptor, handshakes::clock::now(), patience)) {
     final_ = tls_category::of(tls_category::crowded);
     return;
   }

@@ -21,10 +21,12 @@ class handshakes {
   static constexpr std::size_t count_max = 1'024;
   static constexpr std::chrono::seconds stalled_after{2};
 
-  [[nodiscard]] bool begin(int descriptor, clock::time_point now) {
+  /// Without `patience` the oldest always makes room.
+  [[nodiscard]] bool begin(int descriptor, clock::time_point now,
+                           clock::duration patience = stalled_after) {
     const std::lock_guard lock(guard_);
     if (all_.size() == count_max) {
-      if (now - all_.front().since < stalled_after) return false;
+      if (now - all_.front().since < patience && patience != clock::duration::zero()) return false;
       ::shutdown(all_.front().descriptor, SHUT_RDWR);  // its owner wakes, and closes it
       all_.pop_front();
     }

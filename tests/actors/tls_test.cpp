@@ -91,6 +91,7 @@ TEST_CASE("beyond the limit a TLS handshake takes the place of a stalled one, or
   CHECK(recv(oldest.ends[1], &none, 1, 0) == 0);
   all.end(-2);
   CHECK(all.begin(-3, now));
+  CHECK(all.begin(-4, now, {}));
 }
 
 /// The server sends each frame back. Nothing runs unless the test says so.
