@@ -113,5 +113,6 @@ check "what runs at installation is sound" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
 check "a node runs with the settings that come with it, and stops on SIGTERM" run_node
 check "the command of the StatefulSet forms a cluster" \
-  env TROUPED="$ROOT/usr/bin/trouped" PYTHONPATH=tests/process python3 tests/install/stateful_set_test.py
+  env TROUPED="$ROOT/usr/bin/trouped" PYTHONPATH=tests/process \
+  python3 tests/install/stateful_set_test.py
 [ "$FAILED" -eq 0 ]
