@@ -70,7 +70,7 @@ class MetricsTest(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_prometheus_takes_what_the_dashboard_asks(self):
-        rules = [{"record": f"panel_{i}", "expr": each}
+        rules = [{"record": f"panel_{i}", "expr": each.replace("$__rate_interval", "5m")}
                  for i, each in enumerate(dashboard_expressions())]
         with tempfile.NamedTemporaryFile("w") as file:
             json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, file)

@@ -22,7 +22,7 @@ vote_result result_of(const configuration& peers, const std::map<std::uint64_t, 
   return v.result(peers);
 }
 
-configuration joint(std::vector<std::uint64_t> incoming, std::vector<std::uint64_t> outgoing) {
+configuration joint_of(std::vector<std::uint64_t> incoming, std::vector<std::uint64_t> outgoing) {
   auto peers = make_configuration(ids(incoming));
   peers.outgoing = ids(outgoing);
   return peers;
@@ -63,7 +63,7 @@ TEST_CASE("the agreed index counts members as a plain count does, for any number
 }
 
 TEST_CASE("in the joint phase both majorities must have reached an index") {
-  const auto peers = joint({1, 2, 3}, {3, 4, 5});
+  const auto peers = joint_of({1, 2, 3}, {3, 4, 5});
   CHECK(agreed_of(peers, {{1, 9}, {2, 9}, {3, 9}}) == log_index{0});
   CHECK(agreed_of(peers, {{1, 9}, {2, 9}, {3, 0}, {4, 4}, {5, 3}}) == log_index{3});
   CHECK(agreed_of(peers, {{1, 2}, {2, 9}, {3, 0}, {4, 4}, {5, 4}}) == log_index{2});
@@ -83,7 +83,7 @@ TEST_CASE("a vote is won, lost or pending by the majority") {
 }
 
 TEST_CASE("in the joint phase a vote needs both halves, and either half loses it") {
-  const auto peers = joint({1, 2, 3}, {3, 4, 5});
+  const auto peers = joint_of({1, 2, 3}, {3, 4, 5});
   CHECK(result_of(peers, {{1, true}, {2, true}, {3, true}}) == vote_result::pending);
   CHECK(result_of(peers, {{1, true}, {3, true}, {4, true}}) == vote_result::won);
   CHECK(result_of(peers, {{1, true}, {2, true}, {4, false}, {5, false}}) == vote_result::lost);
