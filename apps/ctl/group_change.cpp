@@ -63,4 +63,23 @@ raft::expected<group_outcome, failure> change_group(session& s, const std::strin
   }
 }
 
+std::string address_known_at(const session& s, const std::string& endpoint, std::uint64_t id) {
+  const auto node = ask_for_json(s, endpoint, "/admin/v1/node");
+  if (!node.contains("members") || node.at("id") == id) return {};
+  for (const auto& member : node.at("members")) {
+    if (member.at("id") == id) return member.at("address").get<std::string>();
+  }
+  return {};
+}
+
+void await_removal(const session& s, std::uint64_t id) {
+  // An endpoint that is cut off, or was removed itself, never learns of it.
+  const auto end = clock::now() + std::chrono::seconds{3};
+  for (const auto& endpoint : s.client.endpoints()) {
+    while (clock::now() < end && !address_known_at(s, endpoint, id).empty()) {
+      std::this_thread::sleep_for(pause_between_tries);
+    }
+  }
+}
+
 }  // namespace troupe::apps

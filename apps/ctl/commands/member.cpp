@@ -52,7 +52,12 @@ outcome change_members(session& s, const wanted_members& wanted) {
     if (!done) std::cout << "failed: " << done.error().message << std::endl;
   }
   if (s.output == output_format::json) std::cout << json{{"groups", report}} << '\n';
-  if (!first_failure) return {};
+  if (!first_failure) {
+    for (const auto& change : wanted.steps.back()) {
+      if (change.op == member_op::remove && wanted.group.empty()) await_removal(s, change.id);
+    }
+    return {};
+  }
   first_failure->message = "not done in every group: " + first_failure->message;
   return raft::unexpected<failure>(*first_failure);
 }

@@ -42,6 +42,7 @@ class replacement {
     // Out of all groups first: until then its old data directory is the one that counts.
     if (!is_let_in(*found)) {
       if (auto done = remove_from_each(*found); !done) return done;
+      await_removal(session_, given_.id);
     }
     if (auto done = add_to_each(*found); !done) return done;
     return wait(*groups);
@@ -111,7 +112,6 @@ class replacement {
       found[group] = presence_of(*view, given_.id, index);
       for (const auto& member : view->at("members")) {
         const bool is_it = member.at("id") == given_.id;
-        if (is_it && former_address_.empty()) former_address_ = member.at("address");
         if (is_it && given_.address.empty()) given_.address = member.at("address");
       }
     }
@@ -128,35 +128,34 @@ class replacement {
   }
 
   outcome add_to_each(const presences& found) {
+    bool is_somewhere = is_let_in(found);
     for (const auto& [group, has] : found) {
       if (has != presence::none) continue;
-      if (auto done = add_to(group); !done) return done;
+      auto done = add_at(group, given_.address);
+      if (is_somewhere && is_refused(done)) done = add_where_known(group, done);
+      if (!done) return done;
+      is_somewhere = true;
     }
     return {};
   }
 
+  static bool is_refused(const outcome& done) {
+    return !done && done.error().exit_code == exit_refused;
+  }
+
   /// Once one group has let the node in it says itself where it is, and a leader that has heard
-  /// that refuses the address that it had before. Never back to that one, which a node that lags
-  /// may still tell.
-  outcome add_to(const std::string& group) {
-    auto done = change(group, {member_op::add, given_.id, given_.address, true});
+  /// that refuses the address that it was added with.
+  outcome add_where_known(const std::string& group, outcome done) {
     for (const auto& endpoint : session_.client.endpoints()) {
-      if (done || done.error().exit_code != exit_refused) break;
-      const auto known = address_known_at(endpoint);
-      if (known.empty() || known == given_.address || known == former_address_) continue;
-      given_.address = known;
-      done = change(group, {member_op::add, given_.id, known, true});
+      const auto known = address_known_at(session_, endpoint, given_.id);
+      if (!known.empty()) done = add_at(group, known);
+      if (!is_refused(done)) break;
     }
     return done;
   }
 
-  [[nodiscard]] std::string address_known_at(const std::string& endpoint) const {
-    const auto node = ask_for_json(session_, endpoint, "/admin/v1/node");
-    if (!node.contains("members")) return {};
-    for (const auto& member : node.at("members")) {
-      if (member.at("id") == given_.id) return member.at("address").get<std::string>();
-    }
-    return {};
+  outcome add_at(const std::string& group, const std::string& address) {
+    return change(group, {member_op::add, given_.id, address, true});
   }
 
   outcome change(const std::string& group, const member_change& wanted) {
@@ -229,7 +228,6 @@ class replacement {
   session& session_;
   replace_arguments given_;
   std::string who_;
-  std::string former_address_;
 };
 
 }  // namespace
