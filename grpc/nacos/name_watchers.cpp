@@ -48,6 +48,7 @@ name_watchers::outcome name_watchers::watch(const session_ptr& who, const std::s
     w.told.clear();
     for (const auto& name : known) learn(w.told, name, true);
     w.pending.clear();
+    w.is_listing = true;
   }
   // What comes or goes from here on finds the watch.
   std::vector<std::string> there;
@@ -67,6 +68,7 @@ name_watchers::outcome name_watchers::watch(const session_ptr& who, const std::s
   for (const auto& name : known) {
     if (!std::binary_search(there.begin(), there.end(), name)) note(w, name, false);
   }
+  w.is_listing = false;
   w.is_first = w.is_first || is_first;
   const auto added = std::count_if(w.pending.begin(), w.pending.end(),
                                    [](const auto& each) { return each.second; });
@@ -164,6 +166,7 @@ void name_watchers::work(std::uint64_t time_ms) {
 }
 
 std::optional<name_watchers::push> name_watchers::next_push(watch_of& w) const {
+  if (w.is_listing) return std::nullopt;
   if (w.portion < w.portions) return several(w);
   const bool was_first = std::exchange(w.is_first, false);
   if (was_first) {

@@ -103,7 +103,8 @@ class name_watchers {
     std::map<std::string, bool> pending;  ///< names, and whether they are there
     std::size_t portions = 0;             ///< of the first names; 0: those are told
     std::size_t portion = 0;              ///< the last of them that was pushed
-    bool is_first = false;                ///< clients wait for the mark behind them
+    bool is_listing = false;  ///< its names are being looked up: no change goes before them
+    bool is_first = false;    ///< clients wait for the mark behind them
     std::optional<push> unanswered;
     std::uint64_t pushed_ms = 0;
   };
