@@ -59,10 +59,15 @@ TEST_CASE("clients over gRPC are listed by their connection, and not by addresse
 TEST_CASE("requests over gRPC are counted by their type and outcome") {
   shop s;
   s.provider.ask("InstanceRequest", {{"type", "registerInstance"}}, "InstanceResponse");
-  const auto told = s.rig.web.get("/metrics").body;
-  const std::string line = R"(troupe_requests_total{protocol="grpc",route="InstanceRequest",)";
-  CHECK_THAT(told, Catch::Contains(line + "outcome=\"ok\"} 1\n"));
-  CHECK_THAT(told, Catch::Contains(line + "outcome=\"refused\"} 1\n"));
+  json counted;
+  for (const auto* tally : s.rig.requests->routes()) {
+    for (std::size_t i = 0; i < tally->outcomes.size(); ++i) {
+      const auto count = tally->outcomes[i].load();
+      if (count != 0) counted[tally->route][http::request_outcome_names[i]] = count;
+    }
+  }
+  CHECK(counted == json{{"InstanceRequest", {{"ok", 1}, {"refused", 1}}},
+                        {"SubscribeServiceRequest", {{"ok", 1}}}});
 }
 
 TEST_CASE("who publishes and who subscribes is told with the connection") {

@@ -111,6 +111,7 @@ class nacos_rig {
         {web.cluster->servers, "127.0.0.7:8848", now_ms, {}},
         {}};
     who_ = parts.access.who;
+    requests = parts.requests;
     grpc::nacos_options options;
     options.node = raft::node_id{7};
     options.now_ms = now_ms;
@@ -171,6 +172,7 @@ class nacos_rig {
  public:
   running_server web;
   std::unique_ptr<grpc::nacos_clients> clients;
+  std::shared_ptr<const http::request_counts> requests;
 
  private:
   std::shared_ptr<http::authenticator> who_;
