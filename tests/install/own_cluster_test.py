@@ -37,7 +37,7 @@ class OwnClusterTest(ConsoleCase):
         self.ask("POST", "/admin/v1/groups/words/command", "x" * (2**20 + 1), status=413)
 
     def test_the_console_shows_the_state_and_answers_as_text(self):
-        self.go("groups/counter")
+        self.go("group/counter")
         after = str(int(self.group("query", "counter")) + 1000)
         self.browser.wait_text(".calls", "a number to add")
         self.browser.type("#call", "1000")
@@ -46,7 +46,7 @@ class OwnClusterTest(ConsoleCase):
         self.keep("own-group")
         self.group("call", "strings", "tags", "<b>" + "wide" * 100)
         self.browser.resize(*PHONE)
-        self.go("groups/strings")
+        self.go("group/strings")
         self.browser.wait_text(".calls", "LIST ELEMENT")
         self.browser.type("#call", "tags")
         self.browser.click("button", "Ask as query")
