@@ -117,7 +117,8 @@ class SpringWalk(Walk):
     def goes_on(self, change):
         service, port = self.named("changing"), 8000 + change
         self.register(service, port)
-        within(5, lambda: port in json.loads(self.application.get(f"/instances/{service}")),
+        # The client fails a call that is under way when it abandons its connection.
+        within(5, lambda: port in json.loads(self.application.get(f"/instances/{service}") or "[]"),
                f"knows {port}")
         self.greets(f"hello {change}", 5)
 
