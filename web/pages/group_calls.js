@@ -11,7 +11,7 @@ import { button, h, wordsOf } from "../page.js";
 export function callsOf(name) {
   const help = h("p", { class: "dim" });
   const state = h("pre", { id: "state", tabindex: "0", "aria-label": t("state") });
-  const answer = h("pre", { id: "answer", tabindex: "0", role: "status" });
+  const answer = h("pre", { id: "answer", role: "status", "aria-label": t("call.answer") });
   const text = h("input", { id: "call", autocomplete: "off", spellcheck: "false" });
   /** @type {{help: string, state_query: string | null} | null | undefined} */
   let form;

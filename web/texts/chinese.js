@@ -266,6 +266,7 @@ export const chinese = {
   "call.text": "命令或查询",
   "call.query": "查询",
   "call.command": "发送命令",
+  "call.answer": "返回",
   "call.empty": "（返回为空）",
   "group.askLeader": "各成员的进度只有 Leader 知道：请打开节点 {id} 的控制台。",
   "graph.writes": "写入",

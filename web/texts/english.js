@@ -265,6 +265,7 @@ export const english = {
   "call.text": "Command or query",
   "call.query": "Ask as query",
   "call.command": "Send as command",
+  "call.answer": "Answer",
   "call.empty": "(the answer is empty)",
   "group.askLeader": "How far each member has got is known to the leader: ask the console of node {id}.",
   "graph.writes": "Writes",
