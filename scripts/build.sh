@@ -44,7 +44,7 @@ show_progress() {
   local log=$1 begin=$SECONDS pause=60 step text
   [ ! -t 1 ] || pause=1
   while sleep "$pause" >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
-    step=$(grep -o '^\[[0-9]*/[0-9]*\]' "$log" | tail -n 1 | tr -d '[]')
+    step=$(grep -o '^\[[1-9][0-9]*/[0-9]*\]' "$log" | tail -n 1 | tr -d '[]')
     [ -n "$step" ] || continue
     text="  ${step%/*} of ${step#*/} steps, about"
     text+=" $(time_left $((SECONDS - begin)) "${step%/*}" "${step#*/}") left"
