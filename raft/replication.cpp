@@ -99,6 +99,16 @@ void core::spare_what_all_hold(const leader_state& l) {
 }
 
 void core::rejected(progress& p, const append_response& r) {
+  // A probe right after the match is refused: the follower was put back to an older state, from
+  // which it could not ask what is committed. If the answer is only late, forgetting the match
+  // costs a probe, as it does for every new leader.
+  const bool has_lost_entries = p.state() == progress_state::probe && !p.match().is_none() &&
+                                r.rejected_index == p.match() && p.next_index() == next(p.match());
+  if (has_lost_entries) {
+    p.begin_anew(next(log_.last()));
+    send_append(p, true);
+    return;
+  }
   log_index hint = r.hint_index;
   if (!r.hint_term.is_none()) {
     // In our log nothing behind this can agree with a follower that has that term there.
