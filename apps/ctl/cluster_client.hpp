@@ -67,6 +67,7 @@ class cluster_client {
                                            const http_request& request) const;
   [[nodiscard]] const std::vector<std::string>& endpoints() const { return endpoints_; }
   [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
+  void use_token(std::string token) { token_ = std::move(token); }
 
  private:
   raft::expected<http_answer, failure> try_each(const http_request& request,

@@ -70,6 +70,9 @@ outcome report(const session& s, const nlohmann::json& as_json, const std::strin
 
 /// What a command that needs a password answers without one.
 outcome no_password();
+/// Later requests of the session carry the token. Returns the node's answer.
+raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string& user,
+                                                  const std::string& password);
 
 /// The body of a successful answer as JSON.
 raft::expected<nlohmann::json, failure> send_for_json(session& s, const http_request& request);

@@ -14,13 +14,21 @@ outcome log_in(session& s, const login_arguments& arguments) {
   const auto& user = arguments.user;
   const auto password = read_password(user);
   if (!password) return no_password();
-  const auto answer = send_for_json(
-      s, form("POST", "/nacos/v1/auth/login", {{"username", user}, {"password", *password}}));
+  const auto answer = log_in_as(s, user, *password);
   if (!answer) return raft::unexpected<failure>(answer.error());
   return report(s, *answer, answer->at("accessToken").get<std::string>());
 }
 
 }  // namespace
+
+raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string& user,
+                                                  const std::string& password) {
+  s.client.use_token({});
+  auto answer = send_for_json(
+      s, form("POST", "/nacos/v1/auth/login", {{"username", user}, {"password", password}}));
+  if (answer) s.client.use_token(answer->at("accessToken").get<std::string>());
+  return answer;
+}
 
 void add_login_command(CLI::App& app, command& selected) {
   const auto [login, arguments] = add_command(
