@@ -14,6 +14,7 @@
 #include "codec/address.hpp"
 #include "grpc/nacos/config_requests.hpp"
 #include "grpc/nacos/connected.hpp"
+#include "grpc/nacos/held_listens.hpp"
 #include "grpc/nacos/lock_requests.hpp"
 #include "grpc/nacos/name_requests.hpp"
 #include "grpc/nacos/naming_requests.hpp"
@@ -111,6 +112,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   void ask_to_go(const send_off::client& c);
   void warn_about_calls_without_stream(const client_link_ptr& from);
   void see_off(std::uint64_t now);
+  void resume(held_listens::request held);
   void push();
   /// Null when nobody answers it.
   [[nodiscard]] request_kind_ptr kind_of(const std::string& type) const {
@@ -136,6 +138,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   std::atomic<bool> push_asked_{false};
   std::atomic<std::uint64_t> looked_ms_{0};
   seldom warnings_;
+  held_listens held_;
   std::atomic<bool> is_leaving_{false};
   std::mutex left_mutex_;
   std::multimap<std::uint64_t, session_ptr> left_;  ///< by when what they registered goes
@@ -222,6 +225,7 @@ void nacos_clients::inside::ended(const client_link_ptr& from) {
 /// needs a while to register elsewhere.
 void nacos_clients::inside::withdraw(const session_ptr& who) {
   who->end();
+  held_.forget(who);
   subscribers_->forget(who);
   watchers_->forget(who);
   service_names_->forget(who);
@@ -252,10 +256,12 @@ void nacos_clients::inside::requested(const client_link_ptr& from, message m, an
   const auto who = sessions_->heard(from);
   if (m.type == "HealthCheckRequest") {
     // Not 301: some clients take that for health, and stay where nobody knows them.
-    const bool may_stay = who && !who->is_sent_away() && !is_leaving_;
+    // Java moves on ConnectResetRequest: a failed check beside it would make it move twice.
+    const bool may_stay = who && (who->is_java() || (!who->is_sent_away() && !is_leaving_));
     return done(may_stay ? succeeded("HealthCheckResponse")
                          : error_response(nacos_error::failed, "Connection is unregistered."));
   }
+  if (who && held_.hold(who, m, done, steady_ms_())) return;
   const auto kind = kind_of(m.type);
   if (!kind) {
     return done(error_response(nacos_error::unknown_type, "RequestHandler Not Found"));
@@ -327,10 +333,22 @@ void nacos_clients::inside::tick() {
     for (const auto& who : sessions_->silent()) give_up(who);
   }
   see_off(now);
+  for (auto& each : held_.due(now)) resume(std::move(each));
   if (subscribers_->has_work(now) || watchers_->has_work(now) || service_names_->has_work(now) ||
       config_names_->has_work(now)) {
     push();
   }
+}
+
+void nacos_clients::inside::resume(held_listens::request held) {
+  boost::asio::post(io_, [self = shared_from_this(), r = std::move(held)]() mutable {
+    try {
+      if (r.who->has_ended()) return r.refuse();
+      self->requested(r.who->link(), std::move(r.asked), std::move(r.done));
+    } catch (const std::exception& e) {
+      actors::log_error("a request over gRPC failed: {}", e.what());
+    }
+  });
 }
 
 void nacos_clients::inside::leave() {

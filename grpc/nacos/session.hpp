@@ -35,6 +35,10 @@ class session {
   /// Whose ephemeral instances.
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const client& said() const { return said_; }
+  [[nodiscard]] bool is_java() const { return said_.version.starts_with("Nacos-Java-Client"); }
+
+  /// It asks to listen to configurations; true the first time.
+  bool note_listen() { return !has_listened_.exchange(true); }
 
   /// The number of the next push; clients name it in their answer.
   std::uint64_t next_request() { return ++requests_; }
@@ -58,6 +62,7 @@ class session {
   std::atomic<std::uint64_t> requests_{0};
   std::atomic<bool> ended_{false};
   std::atomic<bool> sent_away_{false};
+  std::atomic<bool> has_listened_{false};
 };
 
 using session_ptr = std::shared_ptr<session>;

@@ -2,6 +2,7 @@
 // so.
 #include <set>
 
+#include "grpc/nacos/held_listens.hpp"
 #include "grpc/nacos/send_off.hpp"
 #include "tests/grpc/nacos_rig.hpp"
 
@@ -32,6 +33,22 @@ std::size_t hosts(nacos_client& c) {
 
 bool is_healthy(nacos_client& c) {
   return c.send("HealthCheckRequest", "{}").type == "HealthCheckResponse";
+}
+
+constexpr auto java = "Nacos-Java-Client:v2.5.1";
+constexpr auto listen_request = "ConfigBatchListenRequest";
+
+/// The type of the answer. It listens to nothing, which is answered within the call unless held.
+std::future<std::string> begin_listen(nacos_rig& rig, const nacos_client& c) {
+  const auto answered = std::make_shared<std::promise<std::string>>();
+  auto type = answered->get_future();
+  rig.clients->requested(c.link, {listen_request, "{}", {}, {}},
+                         [answered](const grpc::message& m) { answered->set_value(m.type); });
+  return type;
+}
+
+bool is_answered(const std::future<std::string>& type) {
+  return type.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }
 
 }  // namespace
@@ -84,6 +101,42 @@ TEST_CASE(
   CHECK(stays.link->has_ended());
   stays.leave();
   CHECK(rig.clients->have_left());
+}
+
+TEST_CASE("a Java client gets no answer to a listen request while it may close the connection") {
+  nacos_rig rig;
+  rig.have_others({other_node});
+  nacos_client c(rig, "one", {{"clientVersion", java}});
+  auto first = begin_listen(rig, c);
+  rig.pass(400);
+  CHECK_FALSE(is_answered(first));
+  rig.pass_until([&] { return is_answered(first); });
+  CHECK(first.get() == "ConfigChangeBatchListenResponse");
+  CHECK(is_answered(begin_listen(rig, c)));
+
+  rig.clients->leave();
+  c.late("ConnectResetRequest");
+  CHECK(is_healthy(c));  // else it would move twice
+  auto last = begin_listen(rig, c);
+  rig.pass_until([&] { return c.link->has_ended(); });
+  c.leave();
+  rig.pass_until([&] { return is_answered(last); });
+  CHECK(last.get() == "ErrorResponse");
+}
+
+TEST_CASE("listen requests are not held beyond a limit of bytes") {
+  grpc::held_listens held;
+  const auto holds = [&held] {
+    grpc::session::client said;
+    said.version = java;
+    grpc::message m{listen_request, std::string(grpc::held_listens::bytes_max / 2, ' '), {}, {}};
+    grpc::answer done;
+    return held.hold(std::make_shared<grpc::session>(nullptr, "one", said), m, done, 0);
+  };
+  CHECK(holds());
+  CHECK_FALSE(holds());
+  CHECK(held.due(grpc::held_listens::hold_ms).size() == 1);
+  CHECK(holds());
 }
 
 TEST_CASE("who has nowhere to go is not asked to, his connection is ended at once") {
