@@ -128,7 +128,6 @@ std::vector<change> change_log::range(std::string_view start, std::string_view e
 }
 
 std::vector<change> change_log::newest() const {
-  const std::lock_guard guard(mutex_);
   std::unordered_set<std::string_view> known;
   known.reserve(changes_.size());
   std::vector<change> last;

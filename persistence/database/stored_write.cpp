@@ -93,8 +93,8 @@ void batch_keys::scan(std::string_view prefix, std::string_view from,
   }
   // The visitor may well write to this batch (erase what it sees), which an open cursor over the
   // batch would not survive. So pairs are copied out in growing portions, each by a fresh cursor.
-  constexpr std::size_t portion_max = 256;
-  for (std::size_t portion = 8;; portion = std::min(portion * 4, portion_max)) {
+  constexpr std::size_t pairs_max = 256;
+  for (std::size_t portion = 8;; portion = std::min(portion * 4, pairs_max)) {
     const auto found = next_pairs(*range, portion);
     for (const auto& [key, value] : found) {
       if (!visit(std::string_view(key).substr(state_prefix_bytes), value)) {
