@@ -19,6 +19,10 @@ error unreadable(const persistence::status& why) {
   return {error_code::storage_failed, why.message(), {}};
 }
 
+error no_such_copy() {
+  return {error_code::invalid_argument, "there is no such copy, or no longer", {}};
+}
+
 std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t second) {
   std::string part(1, static_cast<char>(kind));
   append_big_endian(part, first);
@@ -38,6 +42,13 @@ class offered_copies::offered {
     made_ = std::move(made);
     used_ = std::chrono::steady_clock::now();
     is_made_ = true;
+  }
+
+  /// Deletes the files, which takes long.
+  void discard() {
+    const std::lock_guard lock(guard_);
+    records_.reset();
+    made_.emplace(raft::unexpected(no_such_copy()));
   }
 
   part_result part(std::uint64_t number) {
@@ -148,8 +159,7 @@ raft::expected<std::string, error> offered_copies::part(const std::string& name,
     forget_old();
     const auto found = copies_.find(name);
     if (found == copies_.end()) {
-      return raft::unexpected(
-          error{error_code::invalid_argument, "there is no such copy, or no longer", {}});
+      return raft::unexpected(no_such_copy());
     }
     copy = found->second;
   }
@@ -158,7 +168,12 @@ raft::expected<std::string, error> offered_copies::part(const std::string& name,
 
 void offered_copies::withdraw(const std::string& name) {
   const std::lock_guard lock(guard_);
-  copies_.erase(name);
+  const auto found = copies_.find(name);
+  if (found != copies_.end() && discard_later(found->second)) copies_.erase(found);
+}
+
+bool offered_copies::discard_later(const std::shared_ptr<offered>& copy) {
+  return making_.post([copy] { copy->discard(); });
 }
 
 bool offered_copies::tidy_up() {
@@ -169,7 +184,9 @@ bool offered_copies::tidy_up() {
 
 void offered_copies::forget_old() {
   const auto now = std::chrono::steady_clock::now();
-  std::erase_if(copies_, [&](const auto& each) { return each.second->used() + patience_ < now; });
+  std::erase_if(copies_, [&](const auto& each) {
+    return each.second->used() + patience_ < now && discard_later(each.second);
+  });
 }
 
 }  // namespace troupe::http

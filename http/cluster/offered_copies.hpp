@@ -2,7 +2,7 @@
 // HTTP, nor of how a backup is written.
 //
 // Any thread. Bound: so many copies at a time, each gone when nobody has asked for a part for
-// `patience`; copies are made one after the other.
+// `patience`; copies are made and deleted one after the other, on a thread of their own.
 #pragma once
 
 #include <chrono>
@@ -45,13 +45,15 @@ class offered_copies {
  private:
   class offered;
   void forget_old();  ///< the lock is held
+  /// False when too much work waits: the copy then stays until a later tidy_up().
+  bool discard_later(const std::shared_ptr<offered>& copy);
 
   std::shared_ptr<state_copies> states_;
   std::chrono::steady_clock::duration patience_;
   std::mutex guard_;
   std::uint64_t last_name_ = 0;
   std::map<std::string, std::shared_ptr<offered>> copies_;
-  naming::blocking_work making_{1, copies_max};  ///< ends first
+  naming::blocking_work making_{1, 2 * copies_max};  ///< ends first
 };
 
 }  // namespace troupe::http

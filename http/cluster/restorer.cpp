@@ -237,7 +237,11 @@ node_status restorer::status_now() {
 // ---- taking the backup in ----------------------------------------------------------------------
 
 error restorer::objection_to(const wanted_restore& wanted) {
+  const auto known = status_now().groups;
   for (const auto& group : wanted.groups) {
+    // Copying a large state takes longer than the caller waits.
+    const auto is_it = [&](const group_status& g) { return g.name == group; };
+    if (wanted.replace && std::any_of(known.begin(), known.end(), is_it)) continue;
     const auto copy = states_->copy(group);
     if (!copy) {
       const bool is_strange = copy.error().code == error_code::unknown_group;
@@ -302,21 +306,22 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
   if (auto why = objection_to(wanted); why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }
-  const std::lock_guard lock(guard_);
-  if (is_busy(progress_)) {
+  const std::lock_guard turn(receiving_);
+  if (is_busy(progress())) {
     return raft::unexpected(busy);
   }
   if (const auto ready = make_ready(); !ready.ok()) {
     return raft::unexpected(not_stored(ready));
   }
+  const std::lock_guard lock(guard_);
   wanted_ = wanted.groups;
   progress_ = {restore_state::receiving, wanted.backup, wanted.groups.size(), 0, {}};
   return progress_;
 }
 
 error restorer::take(std::uint64_t offset, std::string_view bytes) {
-  const std::lock_guard lock(guard_);
-  if (progress_.state != restore_state::receiving || offset != arrived_) {
+  const std::lock_guard turn(receiving_);
+  if (progress().state != restore_state::receiving || offset != arrived_) {
     return {error_code::invalid_argument,
             "offset: is not what comes next of the backup; begin again",
             {}};
@@ -329,6 +334,7 @@ error restorer::take(std::uint64_t offset, std::string_view bytes) {
 }
 
 error restorer::commit() {
+  const std::lock_guard turn(receiving_);
   const std::lock_guard lock(guard_);
   if (stopping_) {
     return {error_code::shutting_down, "the node is stopping", {}};
@@ -336,10 +342,6 @@ error restorer::commit() {
   if (progress_.state != restore_state::receiving) {
     return {error_code::invalid_argument, "no backup is arriving: begin again", {}};
   }
-  if (::fsync(file_.number()) != 0) {
-    return not_stored(persistence::system_failure("sync", file_in(incoming())));
-  }
-  file_ = {};
   progress_.state = restore_state::checking;
   start_worker([this] {
     if (auto why = accept(); !why.empty()) {
@@ -385,6 +387,10 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
 }
 
 std::string restorer::accept() {
+  // Not in commit(): a large file takes longer than its sender waits for an answer.
+  if (const auto file = std::move(file_); ::fsync(file.number()) != 0) {
+    return persistence::system_failure("sync", file_in(incoming())).message();
+  }
   const auto plan = make_plan();
   if (!plan) {
     return plan.error();
@@ -431,7 +437,9 @@ void restorer::finish(const restore_plan& plan) {
     actors::log_warning("{}", noted.message());
   }
   std::error_code ignored;
-  std::filesystem::remove_all(accepted(), ignored);
+  // In one step: a node that found a part of it at its start could neither go on nor begin anew.
+  std::filesystem::rename(accepted(), incoming(), ignored);
+  std::filesystem::remove_all(incoming(), ignored);
   actors::log_info("the backup is restored");
   const std::lock_guard lock(guard_);
   progress_.restored = progress_.groups;

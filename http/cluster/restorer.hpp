@@ -95,7 +95,8 @@ class restorer {
   std::shared_ptr<state_copies> states_;
   std::string directory_;
 
-  mutable std::mutex guard_;
+  std::mutex receiving_;      ///< of the file that arrives; taken before guard_
+  mutable std::mutex guard_;  ///< never held while the disk works: I/O threads ask for progress()
   std::condition_variable woken_;
   restore_progress progress_;
   std::vector<std::string> wanted_;  ///< of the groups in the backup that is arriving
