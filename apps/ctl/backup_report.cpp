@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <iostream>
 
+#include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 
 namespace troupe::apps {
@@ -21,7 +22,11 @@ constexpr std::chrono::milliseconds line_pause{200};
 progress_line::progress_line() : is_seen_(::isatty(STDERR_FILENO) == 1) {}
 
 progress_line::~progress_line() {
-  if (is_dirty_) {
+  clear();
+}
+
+void progress_line::clear() {
+  if (std::exchange(is_dirty_, false)) {
     std::cerr << "\r\033[K" << std::flush;
   }
 }
@@ -34,6 +39,18 @@ void progress_line::show(const std::string& text) {
   next_ = now + line_pause;
   is_dirty_ = true;
   std::cerr << "\r\033[K" << text << std::flush;
+}
+
+std::string progress_bar(std::uint64_t done, std::uint64_t all) {
+  constexpr std::uint64_t width = 20;
+  if (all == 0) return {};
+  const auto filled = std::min(done, all) * width / all;
+  return "[" + std::string(filled, '#') + std::string(width - filled, '.') + "] ";
+}
+
+void print_warning(const std::string& text) {
+  if (::isatty(STDERR_FILENO) == 1) std::cerr << "\r\033[K";
+  std::cerr << "troupectl: " << printable(text) << '\n';
 }
 
 std::string bytes_text(std::uint64_t bytes) {
@@ -64,6 +81,7 @@ void report_groups(const session& s, std::ostream& out, const std::vector<saved_
                        {"index", g.group.index.value()},
                        {"records", g.records},
                        {"hash", hash_text(g.hash)}});
+      if (g.is_unchanged) shown.back()["unchanged"] = true;
     }
     out << json{{"groups", std::move(shown)}, {"bytes", bytes}} << '\n';
     return;

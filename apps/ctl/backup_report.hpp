@@ -22,6 +22,7 @@ class progress_line {
 
   /// Shown a few times a second at most.
   void show(const std::string& text);
+  void clear();
 
  private:
   bool is_seen_;
@@ -33,8 +34,13 @@ struct saved_group {
   codec::backup_group group;
   std::uint64_t records = 0;
   std::uint64_t hash = 0;
+  bool is_unchanged = false;  ///< copied from an earlier backup
 };
 
+/// "[#####...............] "; empty when `all` is 0.
+std::string progress_bar(std::uint64_t done, std::uint64_t all);
+/// A line on stderr, in place of the progress.
+void print_warning(const std::string& text);
 /// "1.5 MiB"
 std::string bytes_text(std::uint64_t bytes);
 /// Sixteen hexadecimal digits, as GET …/content shows it.

@@ -32,8 +32,11 @@ def fill(cluster):
     answer = client.request("POST", "/nacos/v1/cs/configs",
                             "dataId=app.yaml&group=DEFAULT_GROUP&content=a%3A+1", FORM)
     assert answer.body == b"true", answer.body
+    # A health check would change the instance, and the hash with it, after some seconds.
+    answer = client.request("PUT", naming_target("operator/switches", entry="check", value="false"))
+    assert answer.body == b"ok", answer.body
     answer = client.request("POST", naming_target("instance", serviceName="orders", ip="127.0.0.9",
-                                                  port=80, ephemeral="false"))
+                                                  port=node.http_port, ephemeral="false"))
     assert answer.body == b"ok", answer.body
     client.close()
 
@@ -134,6 +137,7 @@ class BackupTest(unittest.TestCase):
         self.assert_same(new, wanted)
         done = ctl(new.endpoints(), "restore", str(self.file))
         self.assertIn(b"nothing to do", done.stdout)
+        self.assertIn(b"every endpoint has these hashes", done.stdout)
 
     def test_damaged_and_cut_files_are_refused_and_change_nothing(self):
         self.save()
@@ -153,6 +157,9 @@ class BackupTest(unittest.TestCase):
             self.assertEqual(done.returncode, 1, cause)
             self.assertIn(cause, done.stderr)
             self.assertIn(str(self.file).encode(), done.stderr)
+        done = ctl(new.endpoints(), "restore", str(self.old.nodes[0].data))
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"data directory is not a backup", done.stderr)
         self.assert_empty(new)
 
     def test_data_are_replaced_only_when_told_to(self):
@@ -185,6 +192,20 @@ class BackupTest(unittest.TestCase):
         failed = ctl(self.old.endpoints(), "backup", str(self.file) + "-2", timeout="1")
         self.assertEqual(failed.returncode, 3)
         self.assertEqual([path.name for path in self.file.parent.glob("backup-*")], [])
+
+    def test_without_a_leader_a_backup_warns_and_a_scheduled_one_fails(self):
+        left = next(node for node in self.old.nodes if node is not self.old.leader_of(KV))
+        for node in self.old.nodes:
+            if node is not left:
+                node.kill()
+        wait_until(lambda: left.group(KV)["role"] != "leader", "no leader")
+        done = ctl(left.http_address, "backup", "--group", KV, str(self.file))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(b"recent writes may be missing", done.stderr)
+        done = ctl(left.http_address, "backup", "--group", KV, f"{self.file}s", "--keep", "1",
+                   timeout="1")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertEqual(os.listdir(f"{self.file}s"), ["FAILED"])
 
     def test_one_group_alone(self):
         saved = ctl(self.old.endpoints(), "--output", "json", "backup", "--group", KV, "-")

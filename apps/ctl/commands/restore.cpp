@@ -1,16 +1,18 @@
 // troupectl restore: a backup into a new cluster. The node that takes it carries it out by itself
 // once it has all of it (http/cluster/restorer.hpp). docs/backup.md.
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <iostream>
 #include <optional>
-#include <system_error>
 #include <thread>
 
-#include "apps/ctl/backup_report.hpp"
+#include "apps/ctl/backup/file.hpp"
+#include "apps/ctl/terminal.hpp"
 #include "codec/checksum.hpp"
 
 namespace troupe::apps {
@@ -28,11 +30,8 @@ struct restore_arguments {
   std::string file;
   std::vector<std::string> groups;
   bool replace = false;
+  std::string user;
 };
-
-raft::unexpected<failure> restore_fails(int exit_code, std::string why) {
-  return raft::unexpected<failure>({exit_code, std::move(why), false});
-}
 
 class restore_run {
  public:
@@ -47,14 +46,21 @@ class restore_run {
 
   outcome carry_out() {
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
-    if (input_ < 0) {
-      return restore_fails(
-          exit_refused, given_.file + " cannot be read: " + std::system_category().message(errno));
+    struct stat found {};
+    if (input_ < 0 || ::fstat(input_, &found) != 0)
+      return file_fails(given_.file, "cannot be read");
+    if (S_ISDIR(found.st_mode)) {
+      return backup_fails(exit_refused,
+                          given_.file +
+                              " is a directory: name one file that troupectl backup has made. A "
+                              "copy of a node's data directory is not a backup");
     }
+    size_ = static_cast<std::uint64_t>(found.st_size);
     const auto head = reader_.begin();
     if (!head) {
-      return restore_fails(exit_refused, given_.file + ": " + head.error());
+      return backup_fails(exit_refused, given_.file + ": " + head.error());
     }
+    if (auto known = introduce(); !known) return known;
     auto state = begin(*head);
     if (!state) {
       return raft::unexpected<failure>(state.error());
@@ -75,11 +81,23 @@ class restore_run {
     if (auto done = *state == "done" ? outcome() : wait(); !done) {
       return done;
     }
+    line_.clear();
     report(*state == "done" ? "nothing to do: this backup is restored already" : "restored");
     return {};
   }
 
  private:
+  outcome introduce() {
+    if (given_.user.empty()) return {};
+    if (given_.file == "-" && std::getenv("TROUPE_PASSWORD") == nullptr) {
+      return backup_fails(exit_usage, "the backup is on stdin, so --user needs TROUPE_PASSWORD");
+    }
+    password_ = read_password(given_.user);
+    if (!password_) return no_password();
+    const auto token = log_in_as(session_, given_.user, *password_);
+    return token ? outcome() : raft::unexpected(token.error());
+  }
+
   [[nodiscard]] bool is_meant(const std::string& group) const {
     return given_.groups.empty() ||
            std::find(given_.groups.begin(), given_.groups.end(), group) != given_.groups.end();
@@ -118,7 +136,7 @@ class restore_run {
       }
     }
     if (groups.empty() || groups.size() < given_.groups.size()) {
-      return restore_fails(exit_refused, given_.file + " does not have every group that is named");
+      return backup_fails(exit_refused, given_.file + " does not have every group that is named");
     }
     // Two backups differ in when they were made.
     const auto name =
@@ -162,8 +180,8 @@ class restore_run {
     for (;;) {
       const auto group = reader_.next_group();
       if (!group) {
-        return restore_fails(exit_refused,
-                             given_.file + ": " + group.error() + ". Nothing was changed");
+        return backup_fails(exit_refused,
+                            given_.file + ": " + group.error() + ". Nothing was changed");
       }
       if (!*group) {
         return is_wanted ? upload(0) : outcome();
@@ -171,14 +189,14 @@ class restore_run {
       for (bool has_more = true; has_more;) {
         const auto more = reader_.next_records([](const auto&) {});
         if (!more) {
-          return restore_fails(exit_refused,
-                               given_.file + ": " + more.error() + ". Nothing was changed");
+          return backup_fails(exit_refused,
+                              given_.file + ": " + more.error() + ". Nothing was changed");
         }
         has_more = *more;
         if (auto sent = is_wanted ? upload(upload_bytes) : outcome(); !sent) {
           return sent;
         }
-        line_.show((*group)->name + ": " + bytes_text(sent_));
+        line_.show(progress_bar(sent_, size_) + (*group)->name + ": " + bytes_text(sent_));
       }
       if (is_meant((*group)->name)) {
         saved_.push_back({**group, reader_.sum().records(), reader_.sum().hash()});
@@ -217,55 +235,68 @@ class restore_run {
           return {};
         }
         if (state == "none") {
-          return restore_fails(exit_unreachable, endpoint_ +
-                                                     " was restarted before it had accepted the "
-                                                     "backup. Nothing was changed; run the command "
-                                                     "again");
+          return backup_fails(exit_unreachable, endpoint_ +
+                                                    " was restarted before it had accepted the "
+                                                    "backup. Nothing was changed; run the command "
+                                                    "again");
         }
         if (state != "checking" && state != "restoring") {
-          return restore_fails(exit_refused, "not restored: " + cell(shown.at("message")));
+          return backup_fails(exit_refused, "not restored: " + cell(shown.at("message")));
         }
         line_.show(state + ": " + cell(shown.at("restored")) + " of " + cell(shown.at("groups")) +
                    " groups are on all nodes");
       } else if (now - heard > session_.client.timeout()) {
-        return restore_fails(exit_unreachable,
-                             endpoint_ +
-                                 " does not answer any more. It goes on with the backup as soon as "
-                                 "it runs again; the same command then waits for it");
+        return backup_fails(exit_unreachable,
+                            endpoint_ +
+                                " does not answer any more. It goes on with the backup as soon as "
+                                "it runs again; the same command then waits for it");
       }
       std::this_thread::sleep_for(progress_pause);
     }
   }
 
-  /// Groups that some node shows with another hash. One that does not say may not know us any more:
-  /// its accounts are those of the backup.
-  [[nodiscard]] std::vector<std::string> different_groups() const {
-    std::vector<std::string> found;
+  raft::expected<std::string, failure> hash_at(const std::string& endpoint,
+                                               const std::string& group) const {
+    const http_request request{"GET", group_target(group) + "/content", {}, {}};
+    const auto answer = session_.client.ask(endpoint, request);
+    if (!answer) return raft::unexpected(answer.error());
+    if (answer->status != 200) return raft::unexpected(failure_of(request, *answer));
+    return cell(json::parse(answer->body).at("hash"));
+  }
+
+  /// Whether the endpoint shows the hashes of the backup; prints why not.
+  bool verify(const std::string& endpoint, cluster_client::clock::time_point end) {
+    bool is_same = true;
     for (const auto& each : saved_) {
-      for (const auto& endpoint : session_.client.endpoints()) {
-        const auto shown =
-            ask_for_json(session_, endpoint, group_target(each.group.name) + "/content");
-        const bool says = shown.is_object() && shown.contains("hash");
-        if (says && shown.at("hash") != hash_text(each.hash)) {
-          found.push_back(each.group.name);
-          break;
-        }
+      const auto wanted = hash_text(each.hash);
+      auto found = hash_at(endpoint, each.group.name);
+      while ((!found || *found != wanted) && cluster_client::clock::now() < end) {
+        std::this_thread::sleep_for(progress_pause);
+        // The accounts are now those of the backup. A wrong password is not repeated.
+        if (!found && password_ && !log_in_as(session_, given_.user, *password_)) password_.reset();
+        found = hash_at(endpoint, each.group.name);
       }
+      if (!found) {
+        print_warning(endpoint + " was not compared: " + found.error().message +
+                      ". To compare, repeat the command without --replace");
+        return false;
+      }
+      if (*found == wanted) continue;
+      is_same = false;
+      print_warning("group " + each.group.name + " has the hash " + *found + " at " + endpoint +
+                    ", which is right only if it has been written to since");
     }
-    return found;
+    return is_same;
   }
 
-  void report(std::string said) const {
-    const auto begun = cluster_client::clock::now();
-    auto different = different_groups();
-    while (!different.empty() && cluster_client::clock::now() - begun < compare_patience) {
-      std::this_thread::sleep_for(progress_pause);
-      different = different_groups();
+  void report(const std::string& said) {
+    const auto end = cluster_client::clock::now() + compare_patience;
+    bool is_verified = true;
+    for (const auto& endpoint : session_.client.endpoints()) {
+      is_verified = verify(endpoint, end) && is_verified;
     }
-    for (const auto& group : different) {
-      said.append("\ngroup ").append(group).append(" has been written to since");
-    }
-    report_groups(session_, std::cout, saved_, sent_, said);
+    report_groups(session_, std::cout, saved_, sent_,
+                  said + (is_verified ? "; every endpoint has these hashes" : "; not verified"));
   }
 
   std::string read_some(std::size_t bytes) {
@@ -283,10 +314,12 @@ class restore_run {
 
   session& session_;
   restore_arguments given_;
+  std::optional<std::string> password_;
   int input_ = -1;
   codec::backup_reader reader_{[this](std::size_t bytes) { return read_some(bytes); }};
   std::string endpoint_;                               ///< of the node that takes the backup
   std::optional<std::string> unsent_ = std::string();  ///< none: the node has the backup already
+  std::uint64_t size_ = 0;                             ///< 0 for a pipe
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
   progress_line line_;
@@ -302,6 +335,8 @@ void add_restore_command(CLI::App& app, command& selected) {
       ->allow_extra_args(false);
   restore->add_flag("--replace", given->replace,
                     "also where the groups have data already: these are lost");
+  restore->add_option("--user", given->user,
+                      "logs in, and again once the accounts are those of the backup");
   restore->callback([&selected, given] {
     selected = [given](session& s) { return restore_run(s, *given).carry_out(); };
   });

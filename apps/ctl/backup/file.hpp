@@ -1,0 +1,61 @@
+// file: a backup on the disk of whoever runs troupectl, written or read. Knows nothing of clusters.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "apps/ctl/backup_report.hpp"
+
+namespace troupe::apps {
+
+constexpr std::string_view unfinished_ending = ".unfinished";
+
+raft::unexpected<failure> backup_fails(int exit_code, std::string why);
+/// "NAME WHAT: " and the text of errno.
+raft::unexpected<failure> file_fails(const std::string& name, const char* what);
+
+/// An open file or directory that no second troupectl works on.
+class claimed_path {
+ public:
+  claimed_path() = default;
+  ~claimed_path();
+  claimed_path(const claimed_path&) = delete;
+  claimed_path& operator=(const claimed_path&) = delete;
+
+  /// Once, with the flags of open(2).
+  outcome open(const std::string& path, int flags);
+  [[nodiscard]] int number() const { return number_; }
+
+ private:
+  int number_ = -1;
+};
+
+/// A file that appears under its name when it is complete, or the standard output ("-").
+class backup_file {
+ public:
+  explicit backup_file(std::string name);
+  ~backup_file();
+  backup_file(const backup_file&) = delete;
+  backup_file& operator=(const backup_file&) = delete;
+
+  outcome open();
+  outcome write(std::string_view bytes);
+  /// Reads the file back, and makes it and its name durable.
+  outcome keep();
+
+  [[nodiscard]] bool is_output() const { return name_ == "-"; }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  std::string name_;
+  std::string temporary_;
+  claimed_path file_;
+  bool is_unfinished_ = false;
+  std::uint64_t bytes_ = 0;
+};
+
+codec::backup_reader read_backup(const std::string& path);
+/// Reads and checks the whole file.
+raft::expected<std::vector<saved_group>, std::string> groups_in(const std::string& path);
+
+}  // namespace troupe::apps

@@ -1,0 +1,281 @@
+#include "apps/ctl/backup/saving.hpp"
+
+#include <algorithm>
+#include <iostream>
+#include <thread>
+
+#include "apps/ctl/backup/file.hpp"
+#include "apps/ctl/text.hpp"
+#include "codec/big_endian.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using nlohmann::json;
+using std::chrono::milliseconds;
+using bytes_result = raft::expected<std::string, failure>;
+
+constexpr milliseconds look_pause{100};
+/// How long a follower may be behind the leader before that is asked instead.
+constexpr milliseconds follower_patience{2'000};
+/// A part can be had again when its answer is lost.
+constexpr int part_tries = 5;
+/// Elections add entries and change no data. After more than these, comparing is not worth it.
+constexpr std::uint64_t idle_entries_max = 100;
+
+class backup_run {
+ public:
+  backup_run(session& s, const wanted_backup& wanted)
+      : session_(s), wanted_(wanted), file_(wanted.file), earlier_(read_backup(wanted.earlier)) {}
+
+  raft::expected<std::vector<saved_group>, failure> carry_out() {
+    auto done = file_.open();
+    if (done) done = file_.write(writer_.begin(wanted_.head));
+    if (done && !wanted_.earlier.empty()) check_earlier();
+    for (const auto& group : wanted_.head.groups) {
+      if (done) done = save(group);
+    }
+    if (done) done = file_.write(writer_.end());
+    if (done) done = file_.keep();
+    if (!done) return raft::unexpected(done.error());
+    line_.clear();
+    report();
+    return saved_;
+  }
+
+ private:
+  void check_earlier() {
+    auto found = groups_in(wanted_.earlier);
+    if (!found) return print_warning(wanted_.earlier + ": " + found.error());
+    if (earlier_.begin()) earlier_groups_ = *std::move(found);
+  }
+
+  /// The group as it stands at the endpoint, if its hash is that of the earlier backup.
+  std::optional<saved_group> unchanged(const std::string& endpoint, std::uint64_t committed) {
+    if (saved_.size() >= earlier_groups_.size()) return std::nullopt;
+    auto same = earlier_groups_[saved_.size()];
+    if (committed > same.group.index.value() + idle_entries_max) return std::nullopt;
+    const auto now = ask_for_json(session_, endpoint, group_target(same.group.name) + "/content");
+    if (!now.is_object() || now.value("hash", "") != hash_text(same.hash)) return std::nullopt;
+    same.group.index = raft::log_index{now.at("index").get<std::uint64_t>()};
+    same.group.term = raft::term{now.at("term").get<std::uint64_t>()};
+    same.is_unchanged = true;
+    return same;
+  }
+
+  outcome copy_from_earlier(const saved_group& same) {
+    const auto changed = backup_fails(exit_refused, wanted_.earlier + " changed while it was read");
+    for (;;) {
+      const auto next = earlier_.next_group();
+      if (!next || !*next) return changed;
+      if ((*next)->name == same.group.name) break;
+    }
+    saved_.push_back(same);
+    auto done = file_.write(writer_.begin_group(same.group));
+    while (done) {
+      std::string records;
+      const auto more =
+          earlier_.next_records([&](const auto& r) { codec::append_record(records, r); });
+      if (!more) return changed;
+      if (!*more) return file_.write(writer_.end_group(same.records, same.hash));
+      done = file_.write(writer_.records(records));
+      show_progress();
+    }
+    return done;
+  }
+
+  /// The size of a group is not known before its end, so the bar counts groups.
+  void show_progress() {
+    line_.show(progress_bar(saved_.size() - 1, wanted_.head.groups.size()) +
+               saved_.back().group.name + ": " + bytes_text(file_.bytes()));
+  }
+
+  /// Only the leader knows what is committed; one that is being elected is waited for.
+  raft::expected<std::uint64_t, failure> committed_in(const std::string& group) {
+    const auto end = cluster_client::clock::now() + session_.client.timeout();
+    for (;;) {
+      const auto view = best_view(session_, group_target(group));
+      if (!view) return raft::unexpected(view.error());
+      const bool leads = view->at("role") == "leader";
+      if (leads || !wanted_.needs_leaders) {
+        if (!leads) print_warning(group + ": no endpoint leads it; recent writes may be missing");
+        return view->at("commit").get<std::uint64_t>();
+      }
+      if (cluster_client::clock::now() > end) {
+        return backup_fails(
+            exit_unreachable,
+            group +
+                ": no endpoint leads it; name all nodes in --endpoints, and see troupectl status");
+      }
+      std::this_thread::sleep_for(look_pause);
+    }
+  }
+
+  /// Who has everything that was committed when we began; a follower, if one has.
+  raft::expected<std::string, failure> source_of(const std::string& group,
+                                                 std::uint64_t committed) {
+    const auto begun = cluster_client::clock::now();
+    for (;;) {
+      std::string leader;
+      for (const auto& endpoint : session_.client.endpoints()) {
+        const auto view = ask_for_json(session_, endpoint, group_target(group));
+        const bool has_all = view.is_object() && view.value("available", false) &&
+                             view.value("applied", std::uint64_t{0}) >= committed;
+        if (has_all && view.value("role", "") != "leader") {
+          return endpoint;
+        }
+        if (has_all) {
+          leader = endpoint;
+        }
+      }
+      const auto waited = cluster_client::clock::now() - begun;
+      if (!leader.empty() &&
+          (waited > follower_patience || session_.client.endpoints().size() == 1)) {
+        return leader;
+      }
+      if (waited > session_.client.timeout()) {
+        return backup_fails(
+            exit_unreachable,
+            group + ": no endpoint has all that is committed; see troupectl status");
+      }
+      std::this_thread::sleep_for(look_pause);
+    }
+  }
+
+  outcome save(const std::string& group) {
+    const auto committed = committed_in(group);
+    if (!committed) return raft::unexpected(committed.error());
+    const auto endpoint = source_of(group, *committed);
+    if (!endpoint) {
+      return raft::unexpected<failure>(endpoint.error());
+    }
+    if (const auto same = unchanged(*endpoint, *committed)) return copy_from_earlier(*same);
+    const auto copy = begin_copy(*endpoint, group);
+    if (!copy) {
+      return raft::unexpected<failure>(copy.error());
+    }
+    const auto target = "/admin/v1/copies/" + percent_encode(*copy);
+    saved_.push_back({{group, {}, {}}});
+    show_progress();
+    bool is_over = false;
+    outcome done;
+    for (std::uint64_t number = 0; done && !is_over; ++number) {
+      const auto part = fetch(*endpoint, target + "?part=" + std::to_string(number));
+      done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
+      show_progress();
+    }
+    // One that stays is forgotten there, in time.
+    static_cast<void>(session_.client.ask(*endpoint, {"DELETE", target, {}, {}}));
+    return done;
+  }
+
+  bytes_result begin_copy(const std::string& endpoint, const std::string& group) {
+    const http_request request{"POST", group_target(group) + "/copies", {}, {}};
+    const auto answer = session_.client.ask(endpoint, request);
+    if (!answer) {
+      return raft::unexpected<failure>(answer.error());
+    }
+    const auto body = json::parse(answer->body, nullptr, false);
+    if (answer->status != 200 || !body.is_object()) {
+      return raft::unexpected<failure>(failure_of(request, *answer));
+    }
+    return body.at("copy").get<std::string>();
+  }
+
+  bytes_result fetch(const std::string& endpoint, const std::string& target) {
+    const http_request request{"GET", target, {}, {}};
+    for (int tries = 1;;) {
+      auto answer = session_.client.ask(endpoint, request);
+      if (answer && answer->status == 200) {
+        return std::move(answer->body);
+      }
+      const auto why = answer ? failure_of(request, *answer) : answer.error();
+      // Who answers that it is not ready yet is at work, however long that takes.
+      if (!why.may_pass && (answer || ++tries > part_tries)) {
+        return raft::unexpected<failure>(why);
+      }
+      std::this_thread::sleep_for(look_pause);
+    }
+  }
+
+  outcome write(const std::string& group, std::string_view part, bool& is_over) {
+    constexpr std::size_t numbers = 1 + 2 * sizeof(std::uint64_t);
+    const char kind = part.empty() ? '\0' : part.front();
+    if (kind == 'r' && part.size() > 1) {
+      return file_.write(writer_.records(part.substr(1)));
+    }
+    if (part.size() != numbers || (kind != 'g' && kind != 'e')) {
+      return backup_fails(exit_refused, group + ": an answer has another form than expected");
+    }
+    const auto first = codec::load_big_endian<std::uint64_t>(part.data() + 1);
+    const auto second =
+        codec::load_big_endian<std::uint64_t>(part.data() + 1 + sizeof(std::uint64_t));
+    if (kind == 'g') {
+      saved_.back().group = {group, raft::log_index{first}, raft::term{second}};
+      return file_.write(writer_.begin_group(saved_.back().group));
+    }
+    is_over = true;
+    saved_.back().records = first;
+    saved_.back().hash = second;
+    return file_.write(writer_.end_group(first, second));
+  }
+
+  void report() const {
+    auto& out = file_.is_output() ? std::cerr : std::cout;
+    auto said = bytes_text(file_.bytes()) + " in " + wanted_.file;
+    const auto same =
+        std::count_if(saved_.begin(), saved_.end(), [](const auto& g) { return g.is_unchanged; });
+    if (same > 0) said += "; groups unchanged and not transferred: " + std::to_string(same);
+    report_groups(session_, out, saved_, file_.bytes(), said);
+  }
+
+  session& session_;
+  const wanted_backup& wanted_;
+  codec::backup_writer writer_;
+  backup_file file_;
+  codec::backup_reader earlier_;
+  std::vector<saved_group> earlier_groups_;
+  std::vector<saved_group> saved_;
+  progress_line line_;
+};
+
+}  // namespace
+
+raft::expected<codec::backup_head, failure> backup_head_for(
+    session& s, const std::vector<std::string>& groups) {
+  const auto node = send_for_json(s, {"GET", "/admin/v1/node", {}, {}});
+  if (!node) {
+    return raft::unexpected<failure>(node.error());
+  }
+  const auto shown = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
+  if (!shown) {
+    return raft::unexpected<failure>(shown.error());
+  }
+  codec::backup_head head;
+  head.made_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                            milliseconds{1});
+  head.cluster = node->at("cluster").get<std::string>();
+  head.program = TROUPE_VERSION;
+  for (const auto& g : shown->at("groups")) {
+    const auto name = g.at("name").get<std::string>();
+    const bool is_meant =
+        groups.empty() || std::find(groups.begin(), groups.end(), name) != groups.end();
+    if (is_meant) {
+      head.groups.push_back(name);
+    }
+  }
+  for (const auto& name : groups) {
+    if (std::find(head.groups.begin(), head.groups.end(), name) == head.groups.end()) {
+      return backup_fails(exit_refused, "there is no group " + name);
+    }
+  }
+  std::sort(head.groups.begin(), head.groups.end());
+  return head;
+}
+
+raft::expected<std::vector<saved_group>, failure> save_backup(session& s,
+                                                              const wanted_backup& wanted) {
+  return backup_run(s, wanted).carry_out();
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,124 @@
+#include "apps/ctl/backup/series.hpp"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <ctime>
+#include <fstream>
+
+#include "apps/ctl/backup/saving.hpp"
+
+namespace troupe::apps {
+namespace {
+
+/// The number orders them: a clock may go back.
+std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
+  constexpr std::size_t digits_min = 6;
+  const auto seconds = static_cast<std::time_t>(made_ms / 1'000);
+  std::tm utc{};
+  std::array<char, 64> rest{};
+  std::strftime(rest.data(), rest.size(), "-%Y%m%dT%H%M%SZ.backup", ::gmtime_r(&seconds, &utc));
+  const auto digits = std::to_string(number);
+  return std::string(digits_min - std::min(digits_min, digits.size()), '0') + digits + rest.data();
+}
+
+/// Indexes only rise, also over a restore. Where one fell, the cluster has lost data that the old
+/// backup may be the last to have.
+outcome delete_if_superseded(const std::string& old, const std::vector<saved_group>& now) {
+  const auto then = groups_in(old);
+  const auto is_passed = [](const saved_group& before, const saved_group& after) {
+    return before.group.index <= after.group.index;
+  };
+  if (!then) {
+    print_warning(old + " is not deleted: " + then.error());
+  } else if (!std::equal(then->begin(), then->end(), now.begin(), now.end(), is_passed)) {
+    print_warning(old + " is not deleted: it is ahead of the cluster, which may have lost data");
+  } else if (::unlink(old.c_str()) != 0) {
+    return file_fails(old, "cannot be deleted");
+  }
+  return {};
+}
+
+}  // namespace
+
+raft::expected<backup_series::numbered, failure> backup_series::files(
+    std::string_view ending) const {
+  const auto pattern = "-????????T??????Z.backup" + std::string(ending);
+  numbered found;
+  std::error_code failed;
+  for (std::filesystem::directory_iterator at(directory_, failed), end; !failed && at != end;
+       at.increment(failed)) {
+    const auto name = at->path().filename().string();
+    std::uint32_t number = 0;
+    const auto [rest, why] = std::from_chars(name.data(), name.data() + name.size(), number);
+    std::error_code gone;
+    if (why == std::errc{} && ::fnmatch(pattern.c_str(), rest, 0) == 0 &&
+        is_regular_file(at->symlink_status(gone))) {
+      found.emplace_back(number, at->path().string());
+    }
+  }
+  if (failed) {
+    return backup_fails(exit_refused, directory_.string() + " cannot be read: " + failed.message());
+  }
+  std::sort(found.rbegin(), found.rend());
+  return found;
+}
+
+outcome backup_series::open() {
+  std::error_code failed;
+  std::filesystem::create_directories(directory_, failed);
+  if (failed) {
+    return backup_fails(exit_refused, "the directory " + directory_.string() +
+                                          " cannot be created: " + failed.message());
+  }
+  if (auto opened = lock_.open(directory_, O_RDONLY | O_DIRECTORY); !opened) return opened;
+  if (::access(directory_.c_str(), W_OK) != 0) return file_fails(directory_, "cannot be written");
+  const auto left = files(unfinished_ending);
+  if (!left) return raft::unexpected(left.error());
+  for (const auto& [number, path] : *left) ::unlink(path.c_str());
+  return {};
+}
+
+outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
+  const auto head = backup_head_for(s, groups);
+  if (!head) return raft::unexpected(head.error());
+  auto old = files();
+  if (!old) return raft::unexpected(old.error());
+  const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head->made_ms);
+  std::erase_if(*old, [&](const auto& file) {
+    const auto its = read_backup(file.second).begin();
+    return !its || its->cluster != head->cluster || its->groups != head->groups;
+  });
+  const auto saved = save_backup(s, {.file = directory_ / name,
+                                     .head = *head,
+                                     .earlier = old->empty() ? "" : old->front().second,
+                                     .needs_leaders = true});
+  if (!saved) return raft::unexpected(saved.error());
+  for (auto i = keep_ - 1; i < old->size(); ++i) {
+    if (auto done = delete_if_superseded((*old)[i].second, *saved); !done) return done;
+  }
+  return {};
+}
+
+void backup_series::note(const outcome& last) const {
+  const auto path = directory_ / "FAILED";
+  ::unlink(path.c_str());
+  if (!last) std::ofstream(path) << last.error().message << '\n';
+}
+
+std::chrono::milliseconds backup_series::left_of(std::chrono::milliseconds interval) const {
+  using std::chrono::milliseconds;
+  const auto all = files();
+  if (!all || all->empty()) return {};
+  const auto head = read_backup(all->front().second).begin();
+  if (!head) return {};
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto age = std::chrono::duration_cast<milliseconds>(now) - milliseconds(head->made_ms);
+  return age < milliseconds{} || age > interval ? milliseconds{} : interval - age;
+}
+
+}  // namespace troupe::apps

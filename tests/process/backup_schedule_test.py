@@ -1,0 +1,153 @@
+"""troupectl backup with --keep and --every, and with TLS and accounts: docs/backup.md."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+
+from cluster import KV, Cluster
+from ctl import ctl, ctl_json, start_ctl
+from tls_files import secure
+from waiting import wait_until
+
+AUTH = ("--auth", "--auth-identity-key", "Troupe-Server", "--auth-identity-value", "swordfish")
+
+
+class ScheduleTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1))
+        self.cluster.start()
+        self.node = self.cluster.nodes[0]
+        self.at = self.cluster.endpoints()
+        self.directory = pathlib.Path(self.cluster.directory) / "备份 of today"
+
+    def add(self, keep, *more, code=0):
+        done = ctl(self.at, "backup", self.directory, "--keep", str(keep), *more)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr.decode()
+
+    def files(self):
+        return sorted(self.directory.glob("0*Z.backup"))
+
+    def numbers(self):
+        return [int(file.name[:6]) for file in self.files()]
+
+    def start_empty(self):
+        self.node.kill()
+        self.node.lose_data()
+        self.cluster.start()
+
+    def test_only_older_backups_of_the_same_groups_are_deleted(self):
+        self.add(2)
+        shutil.copy(self.files()[0], self.directory / "monday.backup")
+        (self.directory / "000002-20200101T000000Z.backup").write_text("somebody's notes")
+        (self.directory / "000003-20200101T000000Z.backup.unfinished").touch()
+        (self.directory / "mine.unfinished").touch()
+        self.add(1, "--group", KV)
+        self.add(2)
+        self.assertEqual(self.numbers(), [1, 2, 3, 4])
+        self.add(2)
+        self.assertEqual(self.numbers(), [2, 3, 4, 5])
+        self.assertEqual(sorted(os.listdir(self.directory))[4:],
+                         ["mine.unfinished", "monday.backup"])
+
+    def test_a_cluster_that_lost_its_data_does_not_push_out_the_backup_of_them(self):
+        for number in range(10):
+            ctl_json(self.at, "kv", "put", "key", str(number))
+        self.add(1)
+        self.start_empty()
+        self.assertIn("is ahead of the cluster", self.add(1))
+        ctl_json(self.at, "restore", self.files()[0])
+        self.add(1)
+        self.assertEqual(self.numbers(), [3])
+
+    def test_unchanged_groups_are_not_transferred_and_each_file_stands_alone(self):
+        def is_unchanged():
+            saved = ctl_json(self.at, "backup", self.directory, "--keep", "1")["groups"]
+            return next(group for group in saved if group["group"] == KV).get("unchanged", False)
+
+        wait_until(lambda: self.node.group(KV)["level"] >= 1, "hashes without cluster records")
+        for value in ("one", "two"):
+            ctl_json(self.at, "kv", "put", "key", value)
+            self.assertEqual([is_unchanged(), is_unchanged()], [False, True])
+        last = self.files()[-1]
+        last.write_bytes(last.read_bytes().replace(b"two", b"tw0"))
+        self.assertEqual([is_unchanged(), is_unchanged()], [False, True])
+        last.unlink()
+        self.start_empty()
+        ctl_json(self.at, "restore", *self.files())
+        self.assertEqual(ctl(self.at, "kv", "get", "key").stdout.strip(), b"two")
+
+    def test_a_schedule_shows_a_failure_deletes_nothing_for_it_and_goes_on(self):
+        self.add(1)
+        self.node.kill()
+        failed = self.directory / "FAILED"
+        running = self.enterContext(start_ctl(
+            self.at, "backup", self.directory, "--keep", "1", "--every", "1s",
+            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE))
+        self.addCleanup(running.kill)
+        wait_until(failed.exists, "a failure")
+        self.assertIn(b"the backup failed", running.stderr.readline())
+        self.assertEqual(self.numbers(), [1])
+        self.assertIn("another troupectl backup", self.add(1, code=1))
+        self.node.start()
+        wait_until(lambda: min(self.numbers(), default=0) > 2 and not failed.exists(), "two more")
+
+    def test_what_cannot_be_meant_is_refused(self):
+        pipe = self.directory.with_name("pipe")
+        os.mkfifo(pipe)
+        for arguments, code, cause in (
+                ([self.directory, "--every", "1h"], 2, "requires --keep"),
+                ([self.directory, "--keep", "0"], 2, "--keep"),
+                ([self.directory, "--keep", "1", "--every", "24"], 2, "needs a unit"),
+                ([self.directory, "--keep", "1", "--every", "0s"], 2, "--every"),
+                (["-", "--keep", "1"], 2, "needs a directory"),
+                ([self.node.log, "--keep", "1"], 1, "cannot be created"),
+                ([self.cluster.directory], 1, "add --keep"),
+                ([pipe], 1, "is not a regular file")):
+            done = ctl(self.at, "backup", *arguments)
+            self.assertEqual(done.returncode, code, arguments)
+            self.assertIn(cause, done.stderr.decode())
+
+
+class SecuredTest(unittest.TestCase):
+    def start(self, password):
+        """A new cluster, and what runs troupectl on it."""
+        cluster = self.enterContext(Cluster(1, (*AUTH, "--auth-token-key", password * 16)))
+        authority = secure(cluster)
+        cluster.start()
+
+        def run(*arguments, code=0, typed=password):
+            done = ctl(cluster.endpoints(), "--tls-authority", authority.file, *arguments,
+                       stdin=typed.encode())
+            self.assertEqual(done.returncode, code, done.stderr)
+            return done.stdout.decode().strip()
+
+        run("user", "first-admin")
+        return cluster, run
+
+    def test_accounts_and_data_reach_a_cluster_with_other_secrets(self):
+        cluster, old = self.start("oldsecret123")
+        directory = pathlib.Path(cluster.directory) / "backups"
+        # So that the account differs from a new one, whose tokens would fit it otherwise.
+        old("--token", old("login", "nacos"), "user", "password", "nacos")
+        old("--token", old("login", "nacos"), "kv", "put", "key", "value")
+        backup = ("backup", directory, "--keep", "1")
+        old(*backup, code=1)
+        old(*backup, "--user", "nacos", typed="wrong", code=1)
+        old("--token", "expired", *backup, "--user", "nacos")
+        file, = directory.iterdir()
+        _, new = self.start("newsecret123")
+        new("restore", "--replace", file, code=1)
+        restore = ("restore", "--user", "nacos", file)
+        self.assertIn("restored; not verified", new(*restore, "--replace"))
+        self.assertIn("every endpoint has these hashes", new(*restore, typed="oldsecret123"))
+        _, same = self.start("oldsecret123")
+        self.assertIn("every endpoint has these hashes", same(*restore, "--replace"))
+        token = new("login", "nacos", typed="oldsecret123")
+        self.assertEqual(new("--token", token, "kv", "get", "key"), "value")
+
+
+if __name__ == "__main__":
+    unittest.main()
