@@ -15,9 +15,13 @@ if(TARGET trouped)
   install(CODE "
     if(NOT \"\$ENV{DESTDIR}\" STREQUAL \"\")
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/node.toml\" DESTINATION /etc/troupe)
+      file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/backup.env\" DESTINATION /etc/troupe
+           PERMISSIONS OWNER_READ OWNER_WRITE)
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/troupe.logrotate\" DESTINATION /etc/logrotate.d
            RENAME troupe)
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/troupe.service\"
+           \"${PROJECT_SOURCE_DIR}/deploy/troupe-backup.service\"
+           \"${PROJECT_SOURCE_DIR}/deploy/troupe-backup.timer\"
            DESTINATION /lib/systemd/system)
     endif()" COMPONENT programs)
 endif()

@@ -97,6 +97,7 @@ check "cpack makes both packages" pack || exit 1
 check "they can be unpacked" unpack || exit 1
 check "the programs are a service with settings, logs that are rotated, and pages" \
   has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
+  lib/systemd/system/troupe-backup.{service,timer} etc/troupe/backup.env \
   etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/operating.md \
   usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json \
   usr/share/man/man1/troupectl.1 usr/share/man/man1/trouped.1 \

@@ -1,0 +1,207 @@
+#!/usr/bin/env bash
+# fresh_debian: the package from installation to purge, on three new Debian 12 systems that each run
+# systemd in namespaces of their own and share a private loopback network. Takes some minutes, and
+# is not part of ./test. Needs root, cgroup2, a Debian mirror, mmdebstrap and bubblewrap.
+#
+#   tests/install/fresh_debian.sh PACKAGE.deb [ROOT.tar]     ROOT.tar is made if it does not exist
+set -euo pipefail
+PACKAGE=$(realpath "${1:?usage: fresh_debian.sh PACKAGE.deb [ROOT.tar]}")
+SOURCES=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
+WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-fresh.XXXXXX")
+TARBALL=${2:-$WORK/root.tar}
+CGROUP=$(findmnt -fnt cgroup2 -o TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/${WORK##*/}
+ENDPOINTS=127.0.0.1:8101,127.0.0.2:8101,127.0.0.3:8101
+INIT=()
+TOKEN=
+exec 3>&1 >"$WORK/output" 2>&1
+
+finish() {
+  local code=$?
+  set +e
+  if [ "$code" -ne 0 ]; then
+    [ "${#INIT[@]}" -eq 0 ] || on 1 journalctl --no-pager -n 20
+    tail -n 70 "$WORK/output" >&3
+    echo "failed  $STEP" >&3
+  fi
+  kill -KILL "${INIT[@]}"
+  wait
+  find "$CGROUP" -depth -type d -delete
+  rm -rf --one-file-system "$WORK"
+}
+trap finish EXIT
+
+step() {
+  STEP=$1
+  "${@:2}"
+  echo "ok      $STEP" >&3
+}
+
+soon() {
+  for _ in $(seq 120); do
+    "$@" && return
+    sleep 0.5
+  done
+  return 1
+}
+
+CLEAN=(env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive container=bwrap)
+# The kernel's settings stay out of reach.
+WALLS=(--dev /dev --proc /proc --ro-bind /proc/sys /proc/sys --ro-bind /sys /sys --tmpfs /run
+  --unshare-pid --unshare-ipc --unshare-uts --die-with-parent --chdir /)
+for name in CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP SYS_ADMIN \
+  SYS_CHROOT SYS_PTRACE MKNOD AUDIT_WRITE; do
+  WALLS+=(--cap-add "CAP_$name")
+done
+
+# inside ROOT COMMAND…: without systemd, with this machine's network.
+inside() {
+  bwrap --cap-drop ALL --bind "$WORK/$1" / "${WALLS[@]}" --ro-bind /etc/hosts /etc/hosts \
+    "${CLEAN[@]}" "${@:2}"
+}
+
+on() { nsenter --target "${INIT[$1]}" -m -u -i -n -p -r -w "${CLEAN[@]}" "${@:2}"; }
+
+ctl() {
+  on 1 TROUPE_PASSWORD='open sesame' TROUPE_TOKEN="$TOKEN" troupectl --endpoints "$ENDPOINTS" \
+    --tls-authority /etc/troupe/authority.pem "$@"
+}
+
+each() { for node in 1 2 3; do "$1" "$node" "${@:2}"; done; }
+
+prepare() {
+  [ -f "$TARBALL" ] || unshare --mount mmdebstrap --mode=root --variant=minbase \
+    --include=systemd,systemd-sysv,dbus bookworm "$TARBALL"
+  mkdir "$WORK/image"
+  tar -C "$WORK/image" -xf "$TARBALL"
+  cp "$PACKAGE" "$WORK/image/opt/package.deb"
+  inside image apt-get update
+  inside image apt-get install -y --no-install-recommends --download-only /opt/package.deb
+}
+
+boot() {
+  local network=(bwrap --unshare-net)
+  [ "$1" -eq 1 ] || network=(nsenter --target "${INIT[1]}" --net bwrap)
+  cp -a "$WORK/image" "$WORK/$1"
+  mkdir -p "$CGROUP/$1"
+  (
+    echo 0 >"$CGROUP/$1/cgroup.procs"
+    exec "${network[@]}" --cap-drop ALL --bind "$WORK/$1" / "${WALLS[@]}" --unshare-cgroup \
+      --bind "$CGROUP/$1" /sys/fs/cgroup --as-pid-1 "${CLEAN[@]}" /lib/systemd/systemd
+  ) &
+  INIT[$1]=$(soon pgrep -P $!)
+  soon grep -qx systemd "/proc/${INIT[$1]}/comm"
+  soon on "$1" systemctl is-active --quiet multi-user.target
+}
+
+configure() {
+  cp "$WORK"/1/root/tls/{authority.pem,node-"$1".*} "$WORK/$1/etc/troupe"
+  on "$1" chown troupe "/etc/troupe/node-$1.key"
+  sed -i '/^node-id\|^members\|^http/d' "$WORK/$1/etc/troupe/node.toml"
+  cat >>"$WORK/$1/etc/troupe/node.toml" <<END
+node-id = $1
+members = "1=127.0.0.1:7101,2=127.0.0.2:7101,3=127.0.0.3:7101"
+http = "127.0.0.$1:8101"
+tls-authority = "/etc/troupe/authority.pem"
+tls-certificate = "/etc/troupe/node-$1.pem"
+tls-key = "/etc/troupe/node-$1.key"
+auth = true
+auth-clients = true
+auth-token-key = "$(printf '%032d' 0 | base64)"
+auth-identity-key = "Troupe-Server"
+auth-identity-value = "swordfish"
+END
+}
+
+form() {
+  each on systemctl enable --now troupe
+  TOKEN=
+  ctl --timeout 60 user first-admin
+  TOKEN=$(soon ctl login nacos)
+}
+
+first_start() {
+  on 1 troupectl certificates /root/tls 1=127.0.0.1 2=127.0.0.2 3=127.0.0.3
+  each configure
+  form
+  ctl kv put greeting hello
+}
+
+main_pid() { on 1 systemctl show --value -p MainPID troupe; }
+
+is_confined() {
+  on 1 grep -q '^Seccomp:.2' "/proc/$(main_pid)/status"
+  on 1 grep -q '^CapBnd:.0*$' "/proc/$(main_pid)/status"
+  on 1 findmnt --task "$(main_pid)" --options ro /
+}
+
+upgrade() {
+  local before
+  before=$(main_pid)
+  on 1 dpkg -i /opt/package.deb
+  [ "$(main_pid)" = "$before" ]
+  on 1 systemctl stop troupe
+  [ "$(on 1 systemctl show --value -p Result troupe)" = success ]
+  on 1 systemctl start troupe
+  on 1 systemctl kill --signal KILL troupe
+  soon ctl doctor
+}
+
+back_up() {
+  if on 1 systemctl start troupe-backup; then return 1; fi
+  on 1 test -s /var/backups/troupe/FAILED
+  printf '%s\n' "TROUPE_ENDPOINTS=$ENDPOINTS" TROUPE_TLS_AUTHORITY=/etc/troupe/authority.pem \
+    TROUPE_BACKUP_USER=nacos "TROUPE_PASSWORD='open sesame'" KEEP=1 \
+    >>"$WORK/1/etc/troupe/backup.env"
+  on 1 systemctl start troupe-backup
+  on 1 systemctl start troupe-backup
+  BACKUP=/var/backups/troupe/$(on 1 ls /var/backups/troupe)
+  [[ $BACKUP == */000002-*.backup ]]
+}
+
+restore() {
+  each on systemctl stop troupe
+  each on rm -r /var/lib/troupe/node
+  form
+  ctl restore --user nacos --replace "$BACKUP" | grep 'every endpoint has these hashes'
+  TOKEN=$(ctl login nacos)
+  [ "$(ctl kv get greeting)" = hello ]
+}
+
+purge() {
+  on "$1" systemctl enable --now troupe-backup.timer
+  on "$1" sh -c 'rm /etc/troupe/*.pem /etc/troupe/*.key'
+  on "$1" apt-get purge -y troupe
+  if [ "$1" -eq 1 ]; then
+    [ "$(on 1 stat -c %U "$BACKUP")" = root ]
+    on 1 rm -r /var/backups/troupe
+  fi
+  on "$1" sh -c 'find / -xdev -iname "*troupe*" -o -nouser -o -nogroup
+    grep -s troupe /etc/passwd /etc/group /proc/[0-9]*/comm
+    systemctl list-units --all --no-legend "troupe*"' | tee "$WORK/left"
+  [ ! -s "$WORK/left" ]
+}
+
+# The last stage of the file, with the package in place of the first.
+container() {
+  local stage
+  stage=$(sed -n '/^FROM debian:12-slim/,$p' "$SOURCES/deploy/Containerfile" | sed -z 's/\\\n//g')
+  cp "$PACKAGE" "$WORK/image/tmp/troupe_0.deb"
+  inside image sh -c "$(sed -n 's/^RUN //p' <<<"$stage")"
+  # shellcheck disable=SC2016
+  bwrap --cap-drop ALL --bind "$WORK/image" / "${WALLS[@]}" --unshare-net "${CLEAN[@]}" \
+    "$(sed -n 's/^ENV //p' <<<"$stage")" chroot --userspec "$(sed -n 's/^USER //p' <<<"$stage")" / \
+    timeout 60 sh -c 'trouped --node-id 1 --members 1=127.0.0.1:7101 --http 127.0.0.1:8101 &
+      until troupectl --endpoints 127.0.0.1:8101 kv put a b; do sleep 0.5; done; kill $!; wait $!'
+}
+
+step "a new Debian has what the package depends on" prepare
+step "three systems boot" each boot
+step "apt installs the package" each on apt-get install -y --no-install-recommends /opt/package.deb
+step "three services form a cluster with TLS and authentication" first_start
+step "the service is confined" is_confined
+step "doctor finds nothing" soon ctl doctor
+step "a node outlives an upgrade, stops cleanly, and is restarted after a crash" upgrade
+step "the backup service fails visibly until it is configured, then keeps the newest" back_up
+step "its backup is restored on empty nodes" restore
+step "a purge leaves nothing but backups" each purge
+step "a node runs after the commands of the container file" container
