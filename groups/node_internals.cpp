@@ -17,6 +17,7 @@
 #include "groups/registry/roster_keeper.hpp"
 #include "groups/requests/pauses.hpp"
 #include "persistence/condemned_state.hpp"
+#include "persistence/copied_directory.hpp"
 #include "persistence/memory_share.hpp"
 #include "persistence/remedy.hpp"
 
@@ -166,6 +167,13 @@ std::optional<start_failure> node::internals::open_stores() {
   auto directory = persistence::data_directory::open(path, {options.cluster, options.id});
   if (!directory) return from_status(path, directory.error());
   directory_ = std::move(*directory);
+  if (persistence::notice_copy(path)) {
+    actors::log_warning(
+        "{} is a copy. That is fine if the node was moved. An old copy can undo acknowledged "
+        "writes on all nodes: use troupectl member replace for one node, troupectl restore for a "
+        "cluster",
+        path);
+  }
   incarnation = directory_->incarnation();
   roster_path = directory_->roster_path();
   lineage_path = directory_->lineage_path();

@@ -1,6 +1,7 @@
 """Data directories that were copied: put back later, started beside the original, or elsewhere."""
 
 import shutil
+import subprocess
 import unittest
 
 from cluster import KV, Cluster
@@ -64,6 +65,39 @@ class CopiesTest(unittest.TestCase):
             cluster.wait_ready()
             for node in cluster.nodes:
                 self.assertEqual(shown(node), 1 + WRITES)
+            if int(subprocess.check_output(["stat", "--format=%W", copy])):  # 0: not recorded
+                self.assertEqual([node.log.read_text().count("troupectl restore for a cluster")
+                                  for node in cluster.nodes], [0, 0, 1])
+
+    def test_a_node_refuses_a_majority_that_was_put_back_and_names_restore(self):
+        with Cluster() as cluster:
+            cluster.start()
+            *majority, third = cluster.nodes
+            put(third, 0, 1)
+            cluster.kill_all()
+            for node in majority:
+                shutil.copytree(node.data, f"{node.data}-copy")
+            cluster.start()
+            put(third, 1, WRITES)
+            self.assertEqual(shown(third), 1 + WRITES)
+            term = third.group(KV)["term"]
+            third.terminate()
+            for node in majority:
+                node.kill()
+            for node in majority:
+                node.lose_data()
+                shutil.copytree(f"{node.data}-copy", node.data)
+                node.start()
+            cluster.wait_ready(majority)
+            # Within the same term the two histories cannot be told apart by their logs.
+            while majority[0].group(KV)["term"] <= term + 1:
+                leader = cluster.leader_of(KV)
+                leader.kill()
+                leader.start()
+                cluster.wait_ready(majority)
+            put(majority[0], 1000, 2 * WRITES)
+            third.start()
+            wait_until(lambda: "troupectl restore" in third.log.read_text(), "the command's name")
 
     def test_a_copy_that_outlives_its_node_gets_what_that_had_acknowledged(self):
         with Cluster() as cluster:
