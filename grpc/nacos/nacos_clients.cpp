@@ -354,6 +354,7 @@ void nacos_clients::inside::resume(held_listens::request held) {
 void nacos_clients::inside::leave() {
   is_leaving_ = true;
   const auto all = sessions_->all();
+  for (const auto& who : all) who->send_away();
   // Whoever is asked to go while there is nowhere to go tries again and again, without a pause.
   if (!elsewhere_().empty()) return leavers_->add(all, {}, steady_ms_());
   for (const auto& who : all) who->link()->end();

@@ -115,9 +115,9 @@ TEST_CASE("a Java client gets no answer to a listen request while it may close t
   CHECK(is_answered(begin_listen(rig, c)));
 
   rig.clients->leave();
+  auto last = begin_listen(rig, c);
   c.late("ConnectResetRequest");
   CHECK(is_healthy(c));  // else it would move twice
-  auto last = begin_listen(rig, c);
   rig.pass_until([&] { return c.link->has_ended(); });
   c.leave();
   rig.pass_until([&] { return is_answered(last); });
