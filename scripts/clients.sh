@@ -27,12 +27,12 @@ backported_go() {
 # test_clients [NAME…]: all, or those whose names begin so.
 test_clients() {
   local counts=$TROUPE_ROOT/build/clients-counts
-  install_packages packages-clients.txt python3-venv
+  install_packages packages-clients.txt python3-venv openssl
   install_packages_for npm packages-npm.txt
   command -v javac >/dev/null || install_packages packages-clients.txt openjdk-17-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
-  try_build release trouped || return
+  try_build release trouped troupectl || return
   rm -f "$counts"
   python3 tests/clients/run_clients.py --counts "$counts" "$@"
   if [ -s "$counts" ]; then

@@ -2,10 +2,13 @@
 
 import concurrent.futures
 import contextlib
+import re
 
 import guarded
+from cluster import GRPC_OFFSET
 from driven import Driven
 from http_client import naming_target
+from proxy import Proxy
 from waiting import wait_until
 from walk import BACK_S, START_S, Walk, instance, ports, same, step, within
 
@@ -17,10 +20,10 @@ REFUSALS = ("403", "authorization failed", "user not found", "access token faile
 class Connection:
     """One connection of a client, to the servers that it was given."""
 
-    def __init__(self, client, name, servers, **account):
+    def __init__(self, client, name, servers, **settings):
         self.client = client
         self.name = name
-        self.call("connect", servers=servers, **account)
+        self.call("connect", servers=servers, **settings)
 
     def call(self, verb, **arguments):
         return self.client.call(verb, **{"as": self.name}, **arguments)
@@ -85,6 +88,19 @@ class ClientWalk(Walk):
         third.call("close")
         within(1, lambda: self.two.hosts_heard(service) == [80], "hears of the end")
 
+    @step("hears that the last instance has gone, and nothing after it has unsubscribed")
+    def unsubscribes(self):
+        left, last = self.named("left"), self.named("emptied")
+        for service in (left, last):
+            self.two.call("subscribe", service=service)
+            self.one.call("register", service=service, instance=instance(80))
+            within(1, lambda s=service: self.two.hosts_heard(s) == [80], f"hears of {service}")
+        self.two.call("unsubscribe", service=left)
+        for service in (left, last):
+            self.one.call("deregister", service=service, instance=instance(80))
+        within(1, lambda: self.two.hosts_heard(last) == [], "hears of the empty list")
+        same(self.two.hosts_heard(left), [80])
+
     @step("lists all, healthy ones, and those of a cluster")
     def lists(self):
         third = Connection(self.client, "blue", self.first.http_address)
@@ -120,8 +136,11 @@ class ClientWalk(Walk):
     @step("a persistent instance outlives the client that registered it")
     def persists(self):
         service = self.named("persistent")
-        third = Connection(self.client, "persistent", self.cluster.endpoints())
+        proxy = self.enter_context(Proxy(self.first))
+        third = Connection(self.client, "persistent", proxy.address)
         third.call("register", service=service, instance=instance(80, ephemeral=False))
+        same(set(proxy.paths),
+             {"/nacos/v1/ns/instance"} if "persistent by gRPC" in self.lacks else set())
         self.shown(service, [80])
         assert not self.listed(self.first, service)[0]["ephemeral"]
         third.call("close")
@@ -204,6 +223,16 @@ class ClientWalk(Walk):
                "hears of all")
         listener.call("close")
 
+    @step("reads what is released to its tag, and others do not", needs="tag")
+    def reads_a_gray_release(self):
+        name = self.named("gray")
+        self.publish(name, "for all")
+        self.publish(name, "for some", tag="blue")
+        tagged = Connection(self.client, "tagged", self.other.http_address, tag="blue")
+        same([each.call("get", dataId=name) for each in (tagged, self.two)],
+             ["for some", "for all"])
+        tagged.call("close")
+
     @step("compares and sets", needs="cas")
     def compares(self):
         name = self.named("cas")
@@ -221,18 +250,23 @@ class ClientWalk(Walk):
           alone=True)
     def listens_to_many(self):
         names = {self.named(f"many-{number}") for number in range(3100)}
-        listener = Connection(self.client, "many", self.other.http_address)
+        proxy = self.enter_context(Proxy(self.other))
+        listener = Connection(self.client, "many", proxy.address)
         for name in names:
             listener.call("watch", dataId=name)
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda name: self.publish(name, "1"), names))
-        wait_until(lambda: listener.configurations_heard() == names, "hears of all")
+        wait_until(lambda: listener.configurations_heard() == names, "hears of all", START_S, 0.2)
+        same(len(proxy.open[GRPC_OFFSET]), 3)  # one is for services
         listener.call("close")
 
     def keeps(self, megabytes):
         name = self.named(f"large-{megabytes}")
         content = "ä\r\n" + "0123456789\n" * (megabytes * 1000 * 1000 // 11)
-        same(self.all.call("publish", dataId=name, content=content), True)
+        if not self.all.call("publish", dataId=name, content=content):
+            # Java waits 3 s, which 2.0.4 has no setting for; a slow machine takes longer.
+            assert re.search(f"dataId={name},.*TimeoutException", self.client.log()), "refused"
+            wait_until(lambda: self.all.call("get", dataId=name), "it is published", poll_s=0.5)
         same(self.all.call("get", dataId=name), content)
         self.all.call("remove", dataId=name)
 
@@ -250,7 +284,9 @@ class ClientWalk(Walk):
         assert self.one.call("publish", dataId=name, content="1")
         within(1, lambda: self.one.call("search", dataId=name) == [name], "finds it")
 
-    @step("with authentication a reader reads, the administrator writes, a stranger does neither")
+    # Alone: nodes check passwords at a low priority, and clients give a login a few seconds.
+    @step("with authentication a reader reads, the administrator writes, a stranger does neither",
+          alone=True)
     def signs_in(self):
         for user, password, reads, writes in ((guarded.READER, guarded.PASSWORD, True, False),
                                               (guarded.ADMINISTRATOR, guarded.PASSWORD, True, True),
@@ -308,6 +344,8 @@ class ClientWalk(Walk):
             self.one.call("agents")
         except AssertionError as refusal:
             assert "501" in str(refusal), refusal
+        else:
+            raise AssertionError("the call was not refused")
         same(self.one.call("status"), "UP")
 
     @step("what it registered is gone from every node 1 s after its end")
@@ -315,6 +353,13 @@ class ClientWalk(Walk):
         self.one.call("close")
         self.shown(self.named("a"), [])
         self.two.call("close")
+
+    @step("its log has no validation errors", needs="python")
+    def understands_all(self):
+        logs = list(self.client.directory.glob("*.log"))
+        assert logs, "it has no log"
+        for log in logs:
+            assert "validation error" not in log.read_text(errors="replace"), log.name
 
     def goes_on(self, change):
         """While a node is away: hears of instances and configurations that change elsewhere."""

@@ -1,16 +1,18 @@
 """A node that asks who somebody is."""
 
+import contextlib
 import urllib.parse
 
 from cluster import Cluster
 from waiting import wait_until
 
 KEY = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0"
-FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 ADMINISTRATOR = "nacos"
 READER = "reader"
 PASSWORD = "secret"
 CONFIGURATION = "guarded"
+AS_ADMINISTRATOR = {"user": ADMINISTRATOR, "password": PASSWORD}
+READING = {"role": "readers", "resource": "public:*:*", "action": "r"}
 
 
 class Guarded(Cluster):
@@ -19,25 +21,34 @@ class Guarded(Cluster):
     def __init__(self):
         super().__init__(1, ("--auth", "--auth-token-key", KEY, "--auth-identity-value", PASSWORD,
                              "--auth-identity-key", "Troupe-Node"))
+        self.token = ""
 
     def start(self):
         super().start()
-        self._post("/nacos/v1/auth/users/admin", password=PASSWORD)
-        login = {"username": ADMINISTRATOR, "password": PASSWORD}
-        token = wait_until(lambda: self._post("/nacos/v1/auth/login", **login).get("accessToken"),
-                           "the administrator signs in")
-        self._post("/nacos/v1/auth/users", token, username=READER, password=PASSWORD)
-        self._post("/nacos/v1/auth/roles", token, role="readers", username=READER)
-        self._post("/nacos/v1/auth/permissions", token, role="readers", resource="public:*:*",
-                   action="r")
-        self._post("/nacos/v1/cs/configs", token, dataId=CONFIGURATION, group="DEFAULT_GROUP",
-                   content=PASSWORD)
+        self.administer("POST", "/nacos/v1/auth/users/admin", password=PASSWORD)
+        self.token = wait_until(self._sign_in, "the administrator signs in")
+        self.administer("POST", "/nacos/v1/auth/users", username=READER, password=PASSWORD)
+        self.administer("POST", "/nacos/v1/auth/roles", role="readers", username=READER)
+        self.administer("POST", "/nacos/v1/auth/permissions", **READING)
+        self.administer("POST", "/nacos/v1/cs/configs", dataId=CONFIGURATION,
+                        group="DEFAULT_GROUP", content=PASSWORD)
 
-    def _post(self, path, token="", **form):
-        """The answer when it is an object, else an empty one."""
-        client = self.nodes[0].client()
-        answer = client.request("POST", path, urllib.parse.urlencode(form),
-                                {**FORM, "accessToken": token})
-        client.close()
-        told = answer.json() if answer.status == 200 else {}
-        return told if isinstance(told, dict) else {}
+    def forbid_reading(self):
+        assert self.administer("DELETE", "/nacos/v1/auth/permissions", **READING).status == 200
+
+    def change_key(self):
+        """Restarts the node with another key for tokens."""
+        node, = self.nodes
+        node.terminate()
+        node.flags[node.flags.index(KEY)] = KEY[::-1]
+        super().start()
+
+    def administer(self, method, path, **form):
+        with contextlib.closing(self.nodes[0].client()) as client:
+            return client.request(method, f"{path}?{urllib.parse.urlencode(form)}", None,
+                                  {"accessToken": self.token})
+
+    def _sign_in(self):
+        answer = self.administer("POST", "/nacos/v1/auth/login", username=ADMINISTRATOR,
+                                 password=PASSWORD)
+        return answer.status == 200 and answer.json()["accessToken"]

@@ -3,7 +3,6 @@
 What is downloaded stays under the build directory: a second run needs no registry.
 """
 
-import functools
 import os
 import pathlib
 import shutil
@@ -25,12 +24,16 @@ JAVA_NEWEST = "3.1.1"
 HOSTS = WHERE / "hosts"
 # Clients keep caches there, which must not reach the next run.
 HOME = WHERE / "home"
-# Threads and compilers for minutes of work cost more than they bring.
-BRIEF = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-JAVA = ["java", *BRIEF, "-Xmx1g", f"-Duser.home={HOME}", f"-Djdk.net.hosts.file={HOSTS}"]
-GO_PLACES = {"GOMODCACHE": str(WHERE / "go" / "modules"), "GOFLAGS": "-modcacherw -buildvcs=false",
-             "CGO_ENABLED": "0"}
+CLOCK_AHEAD = WHERE / "clock_ahead.so"
+# Threads, compilers and checks for minutes of work cost more than they bring.
+BRIEF = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xverify:none",
+         "-XX:+DisplayVMOutputToStderr"]
+JAVA = ["java", *BRIEF, "-Xmx1g", f"-Duser.home={HOME}", f"-Djava.io.tmpdir={HOME}",
+        f"-Djdk.net.hosts.file={HOSTS}"]
+GO_PLACES = {"GOMODCACHE": str(WHERE / "go" / "modules"), "CGO_ENABLED": "0", "GOGC": "400",
+             "GOFLAGS": "-modcacherw -buildvcs=false -ldflags=-w"}
 _maven = threading.Lock()  # Maven does not share its repository with another run.
+_pip = threading.Lock()
 
 
 class Unavailable(Exception):
@@ -43,6 +46,8 @@ def run(command, **settings):
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **settings)
     except subprocess.CalledProcessError as failure:
         told = [line for line in failure.stdout.splitlines() if line.strip()]
+        # Maven ends with advice that is always the same.
+        told = [line for line in told if "ERROR" in line][:1] or told
         raise Unavailable(f"{command[0]}: {told[-1] if told else failure.returncode}") from None
     except (OSError, subprocess.TimeoutExpired) as failure:
         raise Unavailable(str(failure)) from None
@@ -72,13 +77,14 @@ def jars(project, name, *settings):
     return where
 
 
-@functools.cache
 def classes(project, libraries):
     """The directory with the compiled programs of `project`."""
     where = WHERE / f"{project}-classes"
-    where.mkdir(parents=True, exist_ok=True)
-    run(["javac", *(f"-J{flag}" for flag in BRIEF), "-nowarn", "-parameters", "-d", where,
-         "-cp", f"{libraries}/*", *sorted((SOURCE / project).glob("*.java"))])
+    sources = sorted((SOURCE / project).glob("*.java"))
+    text = "".join(each.read_text(encoding="utf-8") for each in (*sources, libraries / "installed"))
+    once(where, text, lambda: run(
+        ["javac", *(f"-J{flag}" for flag in BRIEF), "-nowarn", "-parameters", "-encoding", "UTF-8",
+         "-d", where, "-cp", f"{libraries}/*", *sources]))
     return where
 
 
@@ -86,6 +92,7 @@ def prepare():
     shutil.rmtree(HOME, ignore_errors=True)
     HOME.mkdir(parents=True)
     HOSTS.write_text(f"127.0.0.1 localhost {socket.gethostname()}\n", encoding="utf-8")
+    run(["gcc", "-shared", "-fPIC", "-o", CLOCK_AHEAD, SOURCE / "clock_ahead.c"])
 
 
 def java(version):
@@ -108,9 +115,10 @@ def spring():
 
 def dubbo():
     # It would look whether this host's own address answers, and logs a stack trace for each
-    # line of its log when it may not.
+    # line of its log when it may not. It reads one and the same configuration for each service,
+    # which the client does five times a second unless limitTime allows more.
     return application("dubbo", "shop.DubboDriver", "-Ddubbo.network.interface.ignored=.*",
-                       "-Dorg.slf4j.simpleLogger.log.org.apache.dubbo=error")
+                       "-Dorg.slf4j.simpleLogger.log.org.apache.dubbo=error", "-DlimitTime=10000")
 
 
 def go():
@@ -128,15 +136,23 @@ def npm():
         raise Unavailable(str(failure)) from None
 
 
-def python(version):
-    """An interpreter that has the client, and nothing of what others installed."""
-    where = WHERE / f"python-{version}"
-    client = f"nacos-sdk-python=={version}"
+def interpreter(version):
+    """One that has the client, and nothing of what others installed."""
+    shared, own = WHERE / "python", WHERE / f"python-{version}"
+    needed = SOURCE / "python" / "requirements.txt"
+    pip = [shared / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
+           "--no-compile", "--no-deps", "--no-build-isolation"]
 
     def install():
-        run([sys.executable, "-m", "venv", where])
-        run([where / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
-             "--no-compile", client])
+        run([sys.executable, "-m", "venv", shared])
+        run([*pip, "setuptools==75.8.0", "wheel==0.45.1"])  # for those that come as sources
+        run([*pip, "-r", needed])
 
-    once(where, client, install)
-    return [where / "bin" / "python", SOURCE / "python" / "driver.py"]
+    with _pip:
+        once(shared, needed.read_text(encoding="utf-8"), install)
+    once(own, version, lambda: run([*pip, "--target", own, f"nacos-sdk-python=={version}"]))
+    return ["env", f"PYTHONPATH={own}", f"HOME={HOME}", shared / "bin" / "python"]
+
+
+def python(version):
+    return [*interpreter(version), SOURCE / "python" / "driver.py"]

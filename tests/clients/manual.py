@@ -13,10 +13,23 @@ TIMEOUT_S = 120
 BLOCK = re.compile(r"^```\w+\n(?:# |// )(\S+)\n(.*?)^```$", re.M | re.S)
 
 
-def program(name, cluster):
+def block(name):
     """The block whose first line is a comment with this name."""
-    blocks = dict(BLOCK.findall((ROOT / "docs" / "nacos.md").read_text(encoding="utf-8")))
-    text = blocks[name]
+    return dict(BLOCK.findall((ROOT / "docs" / "nacos.md").read_text(encoding="utf-8")))[name]
+
+
+def java_tls(authority):
+    return [flag.replace("/etc/troupe/authority.pem", str(authority))
+            for flag in block("tls.options").split()]
+
+
+def make_client_certificate(directory):
+    subprocess.run(["sh", "-c", block("client.pem")], cwd=directory, check=True,
+                   capture_output=True)
+
+
+def program(name, cluster):
+    text = block(name)
     for shown, node in zip((8101, 8102, 8103), cluster.nodes):
         assert str(shown) in text, f"{name} does not name port {shown}"
         text = text.replace(str(shown), str(node.http_port))
@@ -50,8 +63,7 @@ def go(cluster):
 
 
 def python(cluster):
-    told = output("carts.py", cluster, installed.WHERE / "python-3.2.0" / "bin" / "python",
-                  "carts.py", env={**os.environ, "HOME": str(installed.HOME)})
+    told = output("carts.py", cluster, *installed.interpreter("3.2.0"), "carts.py")
     assert "8080" in told, told
 
 

@@ -32,6 +32,7 @@ from dubbo_walk import DubboWalk  # noqa: E402
 from guarded import Guarded  # noqa: E402
 from npm_walk import NpmWalk  # noqa: E402
 from spring_walk import SpringWalk  # noqa: E402
+from trouble_walk import TroubleWalk  # noqa: E402
 
 LOGS = installed.WHERE / "logs"
 LOOK_S = 0.2
@@ -45,21 +46,25 @@ class Client(NamedTuple):
     install: object  # gives the command that starts a program with it
     walk: type
     lacks: tuple = ()  # what it has no call for, or does not promise
+    troubled: bool = False  # takes the TroubleWalk, too
 
 
-JAVA_LACKS = ("search",)
-# One version is enough for the longest step.
+JAVA_LACKS = ("search", "python", "moves at once")
+# One version is enough for the longest steps.
 OLD_JAVA_LACKS = ("since 3", "3,100", *JAVA_LACKS)
+NOT_JAVA = ("java", "crowd", "update", "listens at once", "3,100", "since 3")
 # Python promises to read 100 MB, and reads 4. It looks every 30 s whether it is subscribed.
-PYTHON_LACKS = ("one", "update", "search", "9 MB", "soon", "listens at once", "3,100", "since 3")
+PYTHON_LACKS = ("one", "search", "9 MB", "soon", "moves at once", *NOT_JAVA)
 CLIENTS = (
-    Client("java 2.0.4", lambda: installed.java("2.0.4"), ClientWalk, ("batch", *OLD_JAVA_LACKS)),
-    Client("java 2.5.1", lambda: installed.java("2.5.1"), ClientWalk, OLD_JAVA_LACKS),
-    Client("java 3.1.1", lambda: installed.java("3.1.1"), ClientWalk, JAVA_LACKS),
+    Client("java 2.0.4", lambda: installed.java("2.0.4"), ClientWalk,
+           ("batch", "tag", "persistent by gRPC", *OLD_JAVA_LACKS)),
+    Client("java 2.5.1", lambda: installed.java("2.5.1"), ClientWalk,
+           ("other troubles", *OLD_JAVA_LACKS), True),
+    Client("java 3.1.1", lambda: installed.java("3.1.1"), ClientWalk, ("crowd", *JAVA_LACKS), True),
     Client("go 2.3.5", installed.go, ClientWalk,
-           ("deregister_some", "update", "hears_removal", "listens at once", "3,100", "since 3")),
+           ("deregister_some", "hears_removal", "persistent by gRPC", "python", *NOT_JAVA), True),
     Client("python 2.0.11", lambda: installed.python("2.0.11"), ClientWalk, PYTHON_LACKS),
-    Client("python 3.2.0", lambda: installed.python("3.2.0"), ClientWalk, PYTHON_LACKS),
+    Client("python 3.2.0", lambda: installed.python("3.2.0"), ClientWalk, PYTHON_LACKS, True),
     Client("spring", installed.spring, SpringWalk),
     Client("dubbo", installed.dubbo, DubboWalk),
     Client("npm 2.6.3", installed.npm, NpmWalk),
@@ -89,7 +94,7 @@ class Report:
         begin = time.monotonic()
         try:
             act()
-        except (AssertionError, OSError, KeyError, IndexError, TypeError) as failure:
+        except Exception as failure:  # whatever it is, the other checks go on
             self.tell("failed", client, f"{claim}: {type(failure).__name__} {str(failure)[:600]}",
                       time.monotonic() - begin)
             return False
@@ -184,24 +189,30 @@ def see_kept(cluster, walks, report):
                      lambda w=each: kept.is_whole(w.name))
 
 
-def keep_logs(cluster, walks, report):
+def keep_logs(nodes, walks, report):
     """Of the clients with a check that failed, and of the nodes."""
-    shutil.rmtree(LOGS, ignore_errors=True)
     for each in walks:
         if each.name in report.failing:
             for program in each.programs:
                 shutil.copytree(program.directory, LOGS / each.name / program.directory.name)
-            for node in cluster.nodes:
+            for node in nodes:
                 shutil.copy(node.log, LOGS)
-    if LOGS.exists():
-        print(f"logs are in {LOGS}")
+
+
+def take_troubles(client, command, report):
+    with TroubleWalk(client.name, command, None, lacks=client.lacks) as walk:
+        for step in walk.steps(alone=False):
+            report.check(walk.name, step.claim, lambda s=step: s(walk))
+        keep_logs([], [walk], report)
 
 
 def run(clients, report):
     there = install(clients, report)
     if not there:
         return
+    shutil.rmtree(LOGS, ignore_errors=True)
     with contextlib.ExitStack() as stack:
+        beside = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(there)))
         cluster = stack.enter_context(Cluster(3, FLAGS))
         cluster.start()
         switch_off_probes(cluster.nodes[0])
@@ -217,10 +228,17 @@ def run(clients, report):
             if each.name in manual.PROGRAMS:
                 report.check(each.name, "the program in the manual works",
                              lambda n=each.name: manual.PROGRAMS[n](cluster))
+        # From here on all mostly wait.
+        troubles = [beside.submit(take_troubles, client, command, report)
+                    for client, command in there if client.troubled]
         if going:
             see_kept(cluster, going, report)
             side_by_side(going, lambda w: report.check(w.name, w.end_claim, w.end))
-        keep_logs(cluster, walks, report)
+        keep_logs(cluster.nodes, walks, report)
+    for each in troubles:
+        each.result()
+    if LOGS.exists():
+        print(f"logs are in {LOGS}")
 
 
 def main():

@@ -58,7 +58,7 @@ class Walk(contextlib.ExitStack):
         self.cluster = cluster
         self.guarded = guarded  # a node that asks who somebody is
         self.lacks = lacks
-        self.first = cluster.nodes[0]
+        self.first = cluster and cluster.nodes[0]
         self.kept = (self.named("kept"), [7000])  # service and ports: registered to the end
         self.programs = []  # they have a directory
 
@@ -119,12 +119,12 @@ class Walk(contextlib.ExitStack):
     def is_back(self):
         """Lists alone would not tell: they show what it had left at its last node."""
         wait_until(lambda: any(self.connections(node, self.kept[0]) for node in self.cluster.nodes),
-                   "a connection has registered it", BACK_S)
+                   "a connection has registered it", BACK_S, 0.5)
 
-    def publish(self, name, content):
+    def publish(self, name, content, **more):
         """At a node that runs."""
         target = "/nacos/v1/cs/configs?" + urllib.parse.urlencode(
-            {"dataId": name, "group": "DEFAULT_GROUP", "content": content})
+            {"dataId": name, "group": "DEFAULT_GROUP", "content": content, **more})
         wait_until(lambda: self.ask(self.cluster.running()[0], "POST", target).body == b"true",
                    f"{name} is published")
 

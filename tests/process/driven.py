@@ -46,9 +46,11 @@ class Driven:
         self.process.kill()
         self.process.wait()
 
+    def log(self):
+        return (self.directory / "stderr").read_text(encoding="utf-8", errors="replace")
+
     def log_tail(self):
-        text = (self.directory / "stderr").read_text(encoding="utf-8", errors="replace")
-        return "\n".join(text.splitlines()[-LOG_LINES_SHOWN:])
+        return "\n".join(self.log().splitlines()[-LOG_LINES_SHOWN:])
 
     def _read(self):
         for line in self.process.stdout:

@@ -7,7 +7,7 @@ POLL_S = 0.02
 PATIENCE_S = 60
 
 
-def wait_until(condition, what, timeout_s=PATIENCE_S):
+def wait_until(condition, what, timeout_s=PATIENCE_S, poll_s=POLL_S):
     """Returns the first true value of `condition()`; fails after `timeout_s`, saying `what`."""
     deadline = time.monotonic() + timeout_s
     while True:
@@ -16,4 +16,4 @@ def wait_until(condition, what, timeout_s=PATIENCE_S):
             return value
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {timeout_s} s: {what}")
-        time.sleep(POLL_S)
+        time.sleep(poll_s)

@@ -39,6 +39,8 @@ type command struct {
 	Servers   string     `json:"servers"`
 	User      string     `json:"user"`
 	Password  string     `json:"password"`
+	Tag       string     `json:"tag"`
+	Authority string     `json:"authority"`
 	Service   string     `json:"service"`
 	Group     string     `json:"group"`
 	Instance  instance   `json:"instance"`
@@ -76,6 +78,10 @@ func say(told map[string]any) {
 func connect(c command, home string) error {
 	var servers []constant.ServerConfig
 	for _, address := range strings.Split(c.Servers, ",") {
+		scheme := "http"
+		if before, after, found := strings.Cut(address, "://"); found {
+			scheme, address = before, after
+		}
 		host, text, err := net.SplitHostPort(address)
 		if err != nil {
 			return err
@@ -84,7 +90,7 @@ func connect(c command, home string) error {
 		if err != nil {
 			return err
 		}
-		servers = append(servers, *constant.NewServerConfig(host, port))
+		servers = append(servers, *constant.NewServerConfig(host, port, constant.WithScheme(scheme)))
 	}
 	settings := constant.NewClientConfig(
 		constant.WithNotLoadCacheAtStart(true),
@@ -93,6 +99,12 @@ func connect(c command, home string) error {
 		constant.WithPassword(c.Password),
 		constant.WithLogDir(home+"/log"),
 		constant.WithCacheDir(home+"/cache-"+c.As))
+	if c.Tag != "" {
+		settings.AppConnLabels = map[string]string{"Vipserver-Tag": c.Tag}
+	}
+	if c.Authority != "" {
+		constant.WithTLS(constant.TLSConfig{Enable: true, CaFile: c.Authority})(settings)
+	}
 	given := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: servers}
 	naming, err := clients.NewNamingClient(given)
 	if err != nil {

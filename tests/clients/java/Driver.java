@@ -126,6 +126,11 @@ public final class Driver {
       properties.setProperty(PropertyKeyConst.USERNAME, c.get("user").asText());
       properties.setProperty(PropertyKeyConst.PASSWORD, c.get("password").asText());
     }
+    if (c.has("tag")) {
+      properties.setProperty("nacos.app.conn.labels", "Vipserver-Tag=" + c.get("tag").asText());
+    }
+    c.path("properties").fields().forEachRemaining(
+        each -> properties.setProperty(each.getKey(), each.getValue().asText()));
     return properties;
   }
 

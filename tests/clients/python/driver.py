@@ -10,7 +10,7 @@ import sys
 from v2.nacos import (BatchRegisterInstanceParam, ClientConfigBuilder, ConfigParam,
                       DeregisterInstanceParam, GRPCConfig, ListInstanceParam, ListServiceParam,
                       NacosConfigService, NacosNamingService, RegisterInstanceParam,
-                      SubscribeServiceParam)
+                      SubscribeServiceParam, TLSConfig)
 
 # Clients may print; only answers and events go to the standard output.
 OUT = os.fdopen(os.dup(1), "w", encoding="utf-8")
@@ -36,12 +36,19 @@ class Connection:
         self.subscribers = {}
         self.watchers = {}
 
-    async def connect(self, directory, servers, user=None, password=None):
+    async def connect(self, directory, servers, user=None, password=None, tag=None, authority=None):
         builder = (ClientConfigBuilder().server_address(servers).log_dir(directory)
                    .cache_dir(f"{directory}/{self.name}").load_cache_at_start(False)
                    .log_level("WARNING").grpc_config(GRPCConfig(grpc_timeout=10000)))
         if user is not None:
             builder = builder.username(user).password(password)
+        if tag is not None:
+            builder = builder.app_conn_labels({"Vipserver-Tag": tag})
+        if authority is not None:
+            own = os.path.dirname(authority)
+            builder = builder.tls_config(TLSConfig(
+                enabled=True, ca_file=authority, cert_file=f"{own}/client.pem",
+                key_file=f"{own}/client.key"))
         settings = builder.build()
         settings.update_cache_when_empty = True
         self.naming = await NacosNamingService.create_naming_service(settings)
@@ -53,7 +60,8 @@ class Connection:
     async def close(self):
         with contextlib.suppress(TypeError):  # of 2.0.11, after it has closed the connection
             await self.naming.shutdown()
-        await self.config.shutdown()
+        # It takes until the client next looks at its listeners: up to 5 s.
+        self.closing = asyncio.create_task(self.config.shutdown())
 
     def _registration(self, service, instance):
         return RegisterInstanceParam(service_name=service, metadata=instance.get("metadata", {}),
