@@ -17,12 +17,20 @@
 
 namespace troupe {
 
+namespace groups {
+class write_trace;
+/// See groups/requests/write_trace.hpp. Null: the write is not traced.
+using trace_ptr = std::shared_ptr<write_trace>;
+}  // namespace groups
+
 struct propose_options {
   std::chrono::milliseconds timeout{10'000};
   /// Refuse with term_mismatch unless the leader's term is this one.
   std::optional<raft::term> expected_term;
   /// The command begins with a session header: see session.hpp, which alone sets it.
   bool in_session = false;
+  /// Records the stages of the write. Inside a node only: a native client ignores it.
+  groups::trace_ptr trace{};
 };
 
 struct query_options {

@@ -27,6 +27,7 @@ struct propose_request {
   promise_ptr done;
   bool in_session = false;
   clock::time_point came{};  ///< at this node
+  trace_ptr trace{};
 };
 
 struct query_request {

@@ -50,7 +50,8 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
   options.timeout = query->timeout;
   auto bytes = bytes_of_typed(call->request().body, form.read_command);
   if (!bytes) return call->respond(bytes.error());
-  to.propose(std::move(*bytes), options, answer_as_text(call, form.show_command_answer));
+  to.propose(std::move(*bytes), with_trace(call, options),
+             answer_as_text(call, form.show_command_answer));
 }
 
 void call_query(const exchange_ptr& call, const group& to, const text_form& form) {

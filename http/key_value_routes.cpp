@@ -163,7 +163,7 @@ void propose(const std::shared_ptr<wanted_write>& w) {
   auto command = w->is_put ? kv::encode(kv::put{w->key, w->call->request().body, w->when.condition})
                            : kv::encode(kv::erase{w->key, w->when.condition});
   w->view->group(std::string(processors::key_value::group_name))
-      .propose(raft::bytes(std::move(command)), w->options,
+      .propose(raft::bytes(std::move(command)), with_trace(w->call, w->options),
                on_strand(
                    w->call,
                    [w](const troupe::response& applied) {

@@ -210,7 +210,10 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
   taken(batch, at.last, now);
   actors::expect_applied expected{at.first, at.term, {}};
   expected.proposals.reserve(batch.size());
+  auto index = at.first;
   for (auto& r : batch) {
+    if (r.trace) traced_.appended(std::move(r.trace), index, at.term);
+    index = next(index);
     r.done->if_dropped(restarted);
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
@@ -327,6 +330,8 @@ void member::flush(clock::time_point now) {
   heal_another();
   tell_of_trouble(now);
   do {
+    // Before entries are handed on: another thread may apply and answer them at once.
+    if (!traced_.empty()) traced_.follow(core_->status());
     if (!carry_out(now)) return;
   } while (!wait_for_storage());
   fresh_snapshot_.reset();

@@ -20,6 +20,7 @@
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
 #include "groups/member/standing.hpp"
+#include "groups/member/traced_entries.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/services.hpp"
 #include "persistence/log_time.hpp"
@@ -192,6 +193,7 @@ class member {
   raft::term last_term_;  ///< of the last entry that the log writer was given
   recent_longest apply_times_;
   std::optional<proposal_times> proposal_times_;
+  traced_entries traced_;
   struct timed_write {
     raft::write_sequence sequence;
     clock::time_point at;

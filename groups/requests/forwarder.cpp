@@ -7,6 +7,7 @@
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
 #include "groups/requests/asked_leaders.hpp"
+#include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {
 
@@ -112,6 +113,17 @@ void wake(self_pointer self) {
   if (!state.doubts.empty()) wake_by(self, state.doubts.begin()->first);
 }
 
+/// Lets the leader continue the trace of a write, if it has one and the group's level allows it.
+void pass_trace_on(const forwarder_state& state, const forward_proposal& f, codec::request& r) {
+  const auto& trace = f.request.trace;
+  if (!trace) return;
+  trace->reached("forwarded to node " + to_string(f.leader));
+  const auto entry = state.options.groups->find(f.group);
+  if (entry && entry->level() >= codec::group_level::second) {
+    r.group = codec::encode_traced_group({trace->context(), f.group});
+  }
+}
+
 /// Asks `leader`; what it answers reaches the caller, unless it surely did nothing and time is
 /// left.
 template <class Forward>
@@ -123,6 +135,8 @@ void ask_leader(self_pointer self, codec::request r, Forward f) {
   if (!link || r.timeout_ms == 0) return wait(self, std::move(f));
   r.group = f.group;
   r.forwarded = true;
+  constexpr bool is_write = std::is_same_v<Forward, forward_proposal>;
+  if constexpr (is_write) pass_trace_on(state, f, r);
   const auto deadline = f.request.deadline;
   const auto me = forwarder_actor(self);
   auto shared = std::make_shared<Forward>(std::move(f));
@@ -133,6 +147,14 @@ void ask_leader(self_pointer self, codec::request r, Forward f) {
       changes_state ? asked->add(shared->group, shared->leader, shared->request.done) : 0;
   auto done = [me, shared, asked, name](result answered) {
     if (changes_state && !asked->take(shared->group, name)) return;
+    if constexpr (is_write) {
+      // The leader's program does not know traces, and has done nothing.
+      if (shared->request.trace && !answered &&
+          answered.error().code == error_code::unknown_group) {
+        std::exchange(shared->request.trace, nullptr)->reached("forwarded again without the trace");
+        return send(me, std::move(*shared));
+      }
+    }
     const bool again =
         !answered && is_retriable(answered.error().code) && !is_full(answered.error().code);
     if (!again) return shared->request.done->answer(std::move(answered));

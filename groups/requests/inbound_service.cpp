@@ -5,6 +5,7 @@
 #include "codec/address.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/registry/content_checker.hpp"
+#include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -31,6 +32,19 @@ completion reply_to(std::uint64_t id, std::shared_ptr<actors::reply_sink> sink) 
     }
     sink->reply(reply);
   };
+}
+
+/// Of a write that another node traces. `r` gets its group's name back, and `done` ends the trace.
+trace_ptr continue_trace(codec::request& r, completion& done) {
+  auto traced = codec::decode_traced_group(r.group);
+  if (!traced) return nullptr;
+  r.group = std::move(traced->group);
+  auto trace = std::make_shared<write_trace>(traced->parent, "forwarded write", clock::now());
+  done = [trace, reply = std::move(done)](result answered) {
+    trace->answered(name_of(answered ? error_code::ok : answered.error().code));
+    reply(std::move(answered));
+  };
+  return trace;
 }
 
 }  // namespace
@@ -99,8 +113,10 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         [[fallthrough]];
       case codec::request_kind::propose: {
         const bool in_session = r.kind == codec::request_kind::propose_session;
-        together.propose(r.group, std::move(r.data), {timeout, r.expected_term, in_session},
-                         !r.forwarded, std::move(done));
+        auto trace = names_a_part(r.group) ? continue_trace(r, done) : nullptr;
+        together.propose(r.group, std::move(r.data),
+                         {timeout, r.expected_term, in_session, std::move(trace)}, !r.forwarded,
+                         std::move(done));
         continue;
       }
       case codec::request_kind::query:

@@ -2,6 +2,7 @@
 
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
+#include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
 
 namespace troupe::groups {
@@ -27,9 +28,19 @@ error too_large(std::size_t bytes) {
           {}};
 }
 
+completion recorded_in(const trace_ptr& trace, const std::string& group, completion done) {
+  trace->reached("proposed to " + group);
+  return [trace, done = std::move(done)](result r) {
+    trace->reached(r ? "applied as entry " + to_string(r->index)
+                     : "ended with " + std::string(name_of(r.error().code)));
+    done(std::move(r));
+  };
+}
+
 propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
                          const propose_options& options, bool may_forward, completion done,
                          clock::time_point now) {
+  if (options.trace) done = recorded_in(options.trace, entry->name(), std::move(done));
   auto promised = admitted(entry, command.size(), std::move(done));
   return {std::move(command),
           options.expected_term,
@@ -37,7 +48,8 @@ propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
           may_forward,
           std::move(promised),
           options.in_session,
-          now};
+          now,
+          options.trace};
 }
 
 query_request question(const group_entry_ptr& entry, raft::bytes request,

@@ -88,6 +88,7 @@ struct h2_session::call {
   const call_id id;
   kind what = kind::unknown;
   std::string path;
+  std::vector<std::string> traceparents;
   std::size_t header_bytes = 0;
 
   message_reader in;
@@ -131,9 +132,10 @@ struct h2_session::callbacks {
       nghttp2_submit_rst_stream(h2, NGHTTP2_FLAG_NONE, c->id, NGHTTP2_ENHANCE_YOUR_CALM);
       return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    if (text_of(name, name_size) != ":path") return 0;
     return enclosed([&] {
-      c->path = text_of(value, value_size);
+      const auto which = text_of(name, name_size);
+      if (which == ":path") c->path = text_of(value, value_size);
+      if (which == "traceparent") c->traceparents.emplace_back(text_of(value, value_size));
       return 0;
     });
   }
@@ -315,6 +317,12 @@ void h2_session::request(call& c) {
     refuse(c, "too many requests of this client are in work");
   }
   if (c.ends_by) return respond(c);
+  // Tracing agents set the call's metadata, programs the message's headers. The metadata wins.
+  auto& headers = c.asked->headers;
+  if (!c.traceparents.empty()) {
+    std::erase_if(headers, [](const auto& each) { return each.first == "traceparent"; });
+  }
+  for (auto& value : c.traceparents) headers.emplace_back("traceparent", std::move(value));
   ++in_work_;
   arrivals_.push_back(
       {arrival::kind::requested, c.id, std::move(*c.asked), std::move(c.in_memory)});

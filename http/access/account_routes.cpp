@@ -190,7 +190,7 @@ void account_api::log_in(const exchange_ptr& call, const naming_parameters& p) {
 
 void account_api::propose(const exchange_ptr& call, const auth::command& c, response done) const {
   view_->group(std::string(group_name))
-      .propose(raft::bytes(auth::encode(c)), {},
+      .propose(raft::bytes(auth::encode(c)), with_trace(call),
                on_strand(
                    call,
                    [call, done = std::move(done)](const troupe::response&) { call->respond(done); },

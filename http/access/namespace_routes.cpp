@@ -193,7 +193,7 @@ void namespace_api::write(const exchange_ptr& call, const wanted& w, const diale
   if (const auto fault = fault_of(w); !fault.empty()) return call->respond(d.told(w, fault));
   const spaces::command c{w.verb, w.id, {w.show_name, w.description}};
   view_->group(std::string(namespaces_group))
-      .propose(raft::bytes(spaces::encode(c)), {},
+      .propose(raft::bytes(spaces::encode(c)), with_trace(call),
                on_strand(
                    call, [call, w, &d](const troupe::response&) { call->respond(d.told(w, {})); },
                    [w, &d](const error& e) {

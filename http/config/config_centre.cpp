@@ -99,7 +99,7 @@ void config_centre::get(const exchange_ptr& call, config_dialect d,
 void config_centre::propose(const exchange_ptr& call, config_dialect d, std::string command,
                             std::function<void(const cfg::write_reply&)> then) const {
   view_->group(group_name)
-      .propose(raft::bytes(std::move(command)), {},
+      .propose(raft::bytes(std::move(command)), with_trace(call),
                on_strand(
                    call,
                    [call, d, then = std::move(then)](const troupe::response& answered) {

@@ -26,7 +26,7 @@ void naming_writes::propose(const exchange_ptr& call, std::string_view raft_grou
                             std::function<response(const error&)> failed,
                             const propose_options& options) const {
   view_->group(std::string(raft_group))
-      .propose(raft::bytes(std::move(command)), options,
+      .propose(raft::bytes(std::move(command)), with_trace(call, options),
                on_strand(
                    call, [then = std::move(then)](const troupe::response&) { then(); },
                    std::move(failed)));

@@ -12,6 +12,10 @@
 
 #include "http/wire/text_forms.hpp"
 
+namespace troupe::groups {
+class write_trace;
+}
+
 namespace troupe::http {
 
 struct route_tally;
@@ -68,6 +72,10 @@ class exchange {
 
   /// Where the answer is to be counted; told before the handler runs.
   virtual void count_in(route_tally& tally) { static_cast<void>(tally); }
+
+  /// For a write that is about to be proposed; null unless it is traced. On the connection's
+  /// strand.
+  [[nodiscard]] virtual std::shared_ptr<groups::write_trace> trace() { return nullptr; }
 
   /// What read_form() says of the request. The guard and the handler share one reading, so that
   /// what was permitted is what is done. On the connection's strand.

@@ -11,6 +11,12 @@ namespace troupe::http {
 
 using view_ptr = std::shared_ptr<cluster_view>;
 
+/// The options of a write that `call` asks for.
+inline propose_options with_trace(const exchange_ptr& call, propose_options options = {}) {
+  options.trace = call->trace();
+  return options;
+}
+
 /// Completions run on foreign threads and must not block there: continues on the connection's
 /// strand with `then`, or answers what `failed` makes of the error.
 template <class Then, class Failed>

@@ -20,6 +20,7 @@
 #include "http/wire/moving_deadline.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/request_reader.hpp"
+#include "http/wire/request_trace.hpp"
 #include "http/wire/response_head.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -334,6 +335,10 @@ class session::call final : public exchange,
 
   void count_in(route_tally& tally) override { tally_ = &tally; }
 
+  [[nodiscard]] std::shared_ptr<groups::write_trace> trace() override {
+    return tally_ == nullptr ? nullptr : trace_.of(request(), *tally_, begun_);
+  }
+
   /// As the log tells it: what a client sent may hold any bytes.
   [[nodiscard]] std::string name() const {
     auto text = std::string(request().method) + ' ' + std::string(request().path.substr(0, 100));
@@ -355,6 +360,10 @@ class session::call final : public exchange,
  private:
   void send(response answer) {
     if (tally_ != nullptr) tally_->add(outcome_of_status(answer.status), begun_);
+    if (trace_.has_begun()) {
+      answer.headers.emplace_back("Server-Timing",
+                                  "trace;desc=" + trace_.answered(std::to_string(answer.status)));
+    }
     auto* s = session_.get();
     if (s->stream_.get_executor().running_in_this_thread()) return s->answer(std::move(answer));
     s->on_strand([s, answer = std::move(answer)]() mutable { s->answer(std::move(answer)); });
@@ -365,6 +374,7 @@ class session::call final : public exchange,
   std::atomic<bool> answered_{false};
   route_tally* tally_ = nullptr;  ///< of the router, which the session keeps
   const route_tally::clock::time_point begun_ = route_tally::clock::now();
+  request_trace trace_;
 };
 
 void session::refuse(error_code failure) {

@@ -2,8 +2,11 @@
 
 import unittest
 
+from accounts_test import ask
 from console_case import PHONE, ConsoleCase
 from ctl import ctl
+from tracing_test import spans, traceparent
+from waiting import wait_until
 
 
 class OwnClusterTest(ConsoleCase):
@@ -27,6 +30,12 @@ class OwnClusterTest(ConsoleCase):
         self.assertEqual(self.group("query", "strings", "颜色"), "dark red\n")
         leader.start()
         self.cluster.wait_ready()
+
+    def test_a_command_is_traced(self):
+        node, header = self.cluster.nodes[0], traceparent()
+        ask(node, "POST", "/admin/v1/groups/counter/command", "0", traceparent=header)
+        (_, _, stages), = wait_until(lambda: spans(node, header), "the trace")
+        self.assertRegex(stages, "^proposed to counter; .*applied as entry .*answered 200$")
 
     def test_what_cannot_be_called_says_why(self):
         self.assertIn("a number to add", self.group("call"))
