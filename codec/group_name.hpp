@@ -14,6 +14,11 @@ constexpr std::size_t group_name_bytes_max = 64;
 /// A letter, then letters, digits, '_' or '-'; 1 to 64 bytes.
 bool is_valid_group_name(std::string_view name);
 
+/// A part of a server, which only other nodes may ask. Names of groups cannot begin so.
+inline bool names_a_part(std::string_view group) {
+  return !group.empty() && group.front() == '#';
+}
+
 /// XXH64 with seed 0 of the name; never 0. On disk: do not change. The registry refuses a second
 /// name with the same id.
 raft::group_id group_id_of(std::string_view name);

@@ -14,6 +14,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
+#include "codec/group_name.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::actors {
@@ -182,7 +183,11 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     answer.protocol = protocol_;
     const auto objection =
         refused.code == error_code::ok ? admit_(said, shared_from_this()) : refused;
-    if (said.node.is_none() && objection.code != error_code::ok) answer = without_identity();
+    if (said.node.is_none()) answer = without_identity();
+    if (objection.code == error_code::ok) {
+      answer.incarnation = options_.identity.incarnation;
+      answer.level = options_.identity.level;
+    }
     answer.code = objection.code;
     answer.message = objection.message;
     connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
@@ -305,7 +310,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
         std::make_move_iterator(arrived->begin() + static_cast<long>(taken)),
         std::make_move_iterator(arrived->end()));
     arrived->resize(taken);
-    if (taken > 0) {
+    if (is_client()) refuse_questions_of_nodes(*arrived);
+    if (!arrived->empty()) {
       const auto answers = answers_to(*arrived, std::move(memory));
       service_->requests(std::move(*arrived), answers);
     }
@@ -315,6 +321,15 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
                                      " unanswered requests on one connection"
                                : std::string(no_memory)));
     }
+  }
+
+  /// For a client there are groups only, as over HTTP.
+  void refuse_questions_of_nodes(std::vector<codec::request>& asked) {
+    std::erase_if(asked, [this](const codec::request& r) {
+      if (!codec::names_a_part(r.group)) return false;
+      reply(refusal(r.id, error_code::unknown_group, "names that begin with '#' are for nodes"));
+      return true;
+    });
   }
 
   std::shared_ptr<reply_sink> answers_to(const std::vector<codec::request>& asked,

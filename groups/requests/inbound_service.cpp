@@ -3,6 +3,7 @@
 #include <map>
 
 #include "codec/address.hpp"
+#include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/registry/content_checker.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -113,7 +114,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         [[fallthrough]];
       case codec::request_kind::propose: {
         const bool in_session = r.kind == codec::request_kind::propose_session;
-        auto trace = names_a_part(r.group) ? continue_trace(r, done) : nullptr;
+        auto trace = codec::names_a_part(r.group) ? continue_trace(r, done) : nullptr;
         together.propose(r.group, std::move(r.data),
                          {timeout, r.expected_term, in_session, std::move(trace)}, !r.forwarded,
                          std::move(done));
@@ -128,7 +129,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
           tell_content(r, std::move(done));
           continue;
         }
-        if (parts_ && names_a_part(r.group)) {
+        if (parts_ && codec::names_a_part(r.group)) {
           parts_->answer(r.group, std::move(r.data), std::move(done));
           continue;
         }

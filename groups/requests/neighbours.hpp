@@ -22,11 +22,6 @@
 
 namespace troupe::groups {
 
-/// Names of groups cannot begin so.
-inline bool names_a_part(std::string_view group) {
-  return !group.empty() && group.front() == '#';
-}
-
 /// Asks a part of another node; see neighbours::ask.
 void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
               raft::bytes question, clock::time_point now, std::chrono::milliseconds patience,

@@ -73,7 +73,7 @@ struct listener_rig {
       codec::request r;
       r.id = id;
       r.kind = kind;
-      r.group = "g";
+      r.group = group;
       r.timeout_ms = 1000;
       r.data = raft::bytes(std::string(data_bytes, 'x'));
       codec::append_request(r, body);
@@ -91,7 +91,10 @@ struct listener_rig {
     closed = closed || failed != boost::asio::error::would_block;
     for (auto next = incoming.next(codec::frame_body_bytes_max); next && *next;
          next = incoming.next(codec::frame_body_bytes_max)) {
-      greeted = greeted || (*next)->kind == codec::frame_kind::hello_reply;
+      if ((*next)->kind == codec::frame_kind::hello_reply) {
+        greeted = true;
+        greeting = *codec::decode_hello_reply((*next)->body.view());
+      }
       if ((*next)->kind != codec::frame_kind::replies) continue;
       const auto replies = codec::decode_replies((*next)->body);
       REQUIRE(replies);
@@ -124,6 +127,8 @@ struct listener_rig {
   std::set<std::uint64_t> answered;
   std::set<std::uint64_t> refused;
   std::size_t heard = 0;
+  std::string group = "g";  ///< that is asked
+  codec::hello_reply greeting;
   bool greeted = false;
   bool closed = false;
 };
@@ -312,6 +317,26 @@ struct door {
   std::unique_ptr<actors::peer_listener> listener;
   std::deque<tcp::socket> open;
 };
+
+TEST_CASE("only nodes learn birth and lineage, and ask the parts of a server") {
+  const bool is_node = GENERATE(false, true);
+  actors::listener_options o;
+  o.identity.birth = 7;
+  o.identity.lineage = {raft::group_id{8}, 9};
+  codec::hello who;
+  if (is_node) who.node = raft::node_id{2};
+  listener_rig r(o, who);
+  CHECK(r.greeting.birth == (is_node ? 7 : 0));
+  CHECK(r.greeting.lineage == (is_node ? o.identity.lineage : codec::lineage{}));
+  r.group = "#addresses";
+  r.ask(1, 1, codec::request_kind::query_local);
+  r.ask(2, 1, codec::request_kind::propose);
+  r.group = "g";
+  r.ask(3, 1);
+  REQUIRE(r.run_until([&] { return r.service->asked.size() + r.refused.size() == 3; }));
+  CHECK(r.refused.size() == (is_node ? 0 : 2));
+  CHECK(r.service->asked.back() == 3);
+}
 
 }  // namespace
 
