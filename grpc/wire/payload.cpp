@@ -18,13 +18,14 @@ struct field {
 /// The fields of one message that have a length; others are skipped.
 class field_reader {
  public:
-  explicit field_reader(std::string_view bytes) : left_(bytes) {}
+  /// `count` is shared with the readers of the messages around and within it.
+  field_reader(std::string_view bytes, std::size_t& count) : left_(bytes), count_(&count) {}
 
   /// Nothing at the end, and once something is wrong.
   std::optional<field> next() {
     while (!left_.empty() && !broken_) {
       const auto tag = varint();
-      if (tag >> 3U == 0 || tag >> 32U != 0) broken_ = true;
+      if (tag >> 3U == 0 || tag >> 32U != 0 || ++*count_ > fields_max) broken_ = true;
       switch (static_cast<wire_type>(tag & 7U)) {
         case wire_type::varint:
           varint();
@@ -72,39 +73,40 @@ class field_reader {
   }
 
   std::string_view left_;
+  std::size_t* count_;
   bool broken_ = false;
 };
 
 /// Calls `take` for each field. False: the bytes are not protobuf, or it said so.
 template <class Take>
-bool read_fields(std::string_view bytes, Take take) {
-  field_reader fields(bytes);
+bool read_fields(std::string_view bytes, std::size_t& count, Take take) {
+  field_reader fields(bytes, count);
   while (const auto f = fields.next()) {
     if (!take(f->number, f->value)) return false;
   }
   return !fields.is_broken();
 }
 
-bool read_header(std::string_view bytes, message& to) {
+bool read_header(std::string_view bytes, std::size_t& count, message& to) {
   if (to.headers.size() == headers_max) return false;
   auto& [name, value] = to.headers.emplace_back();
-  return read_fields(bytes, [&name = name, &value = value](auto number, auto text) {
+  return read_fields(bytes, count, [&name = name, &value = value](auto number, auto text) {
     if (number == 1) name = text;
     if (number == 2) value = text;
     return true;
   });
 }
 
-bool read_metadata(std::string_view bytes, message& to) {
-  return read_fields(bytes, [&to](auto number, auto value) {
+bool read_metadata(std::string_view bytes, std::size_t& count, message& to) {
+  return read_fields(bytes, count, [&](auto number, auto value) {
     if (number == 3) to.type = value;
     if (number == 8) to.client_ip = value;
-    return number != 7 || read_header(value, to);
+    return number != 7 || read_header(value, count, to);
   });
 }
 
-bool read_any(std::string_view bytes, message& to) {
-  return read_fields(bytes, [&to](auto number, auto value) {
+bool read_any(std::string_view bytes, std::size_t& count, message& to) {
+  return read_fields(bytes, count, [&to](auto number, auto value) {
     if (number == 2) to.body = value;
     return true;
   });
@@ -157,9 +159,10 @@ void append_text(std::string& to, unsigned number, const std::string& text) {
 
 std::optional<message> decode_payload(std::string_view bytes) {
   std::optional<message> read(std::in_place);
-  const bool is_whole = read_fields(bytes, [&read](auto number, auto value) {
-    if (number == 2) return read_metadata(value, *read);
-    return number != 3 || read_any(value, *read);
+  std::size_t count = 0;
+  const bool is_whole = read_fields(bytes, count, [&](auto number, auto value) {
+    if (number == 2) return read_metadata(value, count, *read);
+    return number != 3 || read_any(value, count, *read);
   });
   if (!is_whole) read.reset();
   return read;

@@ -17,8 +17,10 @@ namespace troupe::grpc {
 
 /// An empty header takes two bytes, and fifty times as much once it is read.
 constexpr std::size_t headers_max = 1'000;
+/// At all depths together, known or not: they are read before the sender is known.
+constexpr std::size_t fields_max = 4'096;
 
-/// Unknown fields are skipped. Nothing: it is not protobuf, or has too many headers.
+/// Unknown fields are skipped. Nothing: it is not protobuf, or has too many headers or fields.
 std::optional<message> decode_payload(std::string_view bytes);
 
 [[nodiscard]] std::size_t payload_size(const message& m);

@@ -44,6 +44,10 @@ std::string token_in(const request& r, const parameters& form) {
 
 }  // namespace
 
+form_ptr credentials_in(const request& r) {
+  return pick_from_form(r, {"accessToken", "username", "password"}, stranger_bytes_max);
+}
+
 authenticator::authenticator(auth_settings settings, std::shared_ptr<const account_table> accounts,
                              std::function<std::uint64_t()> now_ms,
                              password_hasher::settings hashing)
@@ -66,7 +70,9 @@ void authenticator::recognise(const request& r, const parameters& form, const co
 }
 
 authenticator::user_or_denial authenticator::by_token(const std::string& token) const {
-  if (!signer_) return deny(std::string(text_of(token_fault::invalid)));
+  if (!signer_ || token.size() > stranger_bytes_max) {
+    return deny(std::string(text_of(token_fault::invalid)));
+  }
   const auto claims = signer_->read(token, now_s());
   if (!claims) return deny(std::string(text_of(claims.error())));
   if (!accounts_->is_loaded()) return later("this server is still loading its users; try again");

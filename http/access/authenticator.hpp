@@ -26,6 +26,13 @@
 
 namespace troupe::http {
 
+/// No longer body or token is parsed for a sender that is not known yet: see SECURITY.md.
+constexpr std::size_t stranger_bytes_max = 4U << 10U;
+
+/// What recognise() needs of a request's parameters, without parsing its body; null as read_form().
+/// Clients of Nacos 1 put their token anywhere in the form, also after a configuration's content.
+form_ptr credentials_in(const request& r);
+
 struct auth_settings {
   bool enabled = false;
   std::chrono::seconds token_lifetime{18'000};

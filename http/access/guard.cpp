@@ -39,6 +39,13 @@ request without_body(request r) {
   return r;
 }
 
+form_ptr whole_form(const exchange& call, const access_need& need) {
+  auto form = call.form();
+  // What only administrators may do has bodies of any bytes, which curl calls forms.
+  if (form || need.what != access_class::administrator) return form;
+  return read_form(without_body(call.request()));
+}
+
 /// As the interface that the path belongs to says it. nacos-interfaces#answers.
 response refusal_over_http(const request& r, const denial& why, std::uint64_t now_ms) {
   if (!begins_with(r.path, "/nacos")) {
@@ -75,25 +82,40 @@ void guard::admit(const exchange_ptr& call, std::function<void()> pass) const {
   const auto& r = call->request();
   if (!who_->settings().enabled) return pass();
   const auto need = need_of(r);
-  if (need.what == access_class::open || who_->is_server(r)) return pass();
-  auto form = call->form();
-  // What only administrators may do has bodies of any bytes, which curl calls forms.
-  if (!form && need.what == access_class::administrator) form = read_form(without_body(r));
-  if (!form) return call->respond(plain_text(400, std::string(bad_escape)));
-  const auto a = std::make_shared<const asked>(asked{call, need, std::move(form), std::move(pass)});
-  who_->recognise(r, *a->form, [this, a](const auto& who) {
+  if (who_->is_server(r)) return pass();
+  const bool is_small = lets_strangers_send(r.body.size());
+  if (need.what == access_class::open) {
+    if (is_small) return pass();
+    return call->respond(answer_of({error_code::too_large,
+                                    "the body has more than " + std::to_string(stranger_bytes_max) +
+                                        " bytes, the limit where no token is needed",
+                                    {}}));
+  }
+  const auto said = is_small ? whole_form(*call, need) : credentials_in(r);
+  if (!said) return call->respond(plain_text(400, std::string(bad_escape)));
+  identify(call, *said,
+           [this, call, need, is_small, said, pass = std::move(pass)](const std::string& user) {
+             judge({call, need, is_small ? said : whole_form(*call, need), pass}, user);
+           });
+}
+
+void guard::identify(const exchange_ptr& call, const parameters& form,
+                     std::function<void(const std::string& user)> known) const {
+  const auto then = std::make_shared<const decltype(known)>(std::move(known));
+  who_->recognise(call->request(), form, [this, call, then](const auto& who) {
     // Perhaps on a thread of the hasher, which handlers must not hold up.
-    a->call->post([this, a, who] { judge(*a, who); });
+    call->post([this, call, then, who] {
+      who ? (*then)(*who) : call->respond(refusal_(call->request(), who.error()));
+    });
   });
 }
 
-void guard::judge(const asked& a, const authenticator::user_or_denial& who) const {
-  const auto& r = a.call->request();
-  if (!who) return a.call->respond(refusal_(r, who.error()));
-  if (!may(*who, a)) {
-    return a.call->respond(refusal_(r, {403, "authorization failed!"}));
+void guard::judge(const asked& a, const std::string& user) const {
+  if (!a.form) return a.call->respond(plain_text(400, std::string(bad_escape)));
+  if (!may(user, a)) {
+    return a.call->respond(refusal_(a.call->request(), {403, "authorization failed!"}));
   }
-  a.call->set_user(*who);
+  a.call->set_user(user);
   a.pass();
 }
 

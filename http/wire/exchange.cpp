@@ -1,8 +1,31 @@
 #include "http/wire/exchange.hpp"
 
+#include <algorithm>
+
 #include "http/wire/multipart_form.hpp"
 
 namespace troupe::http {
+
+namespace {
+
+/// Some clients append ";charset=utf8" and the like.
+bool is_urlencoded(std::string_view type) {
+  return equal_ignoring_case(trimmed(type.substr(0, type.find(';'))),
+                             "application/x-www-form-urlencoded");
+}
+
+/// "name=value", still encoded; empty when the form has none.
+std::string_view encoded_field(std::string_view form, std::string_view name) {
+  const auto key = std::string("&").append(name).append("=");
+  if (!form.starts_with(std::string_view(key).substr(1))) {
+    const auto at = find_bytes(form, key);
+    if (at == std::string_view::npos) return {};
+    form.remove_prefix(at + 1);
+  }
+  return form.substr(0, form.find('&'));
+}
+
+}  // namespace
 
 std::optional<std::string_view> request::header(std::string_view name) const {
   for (const auto& [key, value] : headers) {
@@ -21,13 +44,31 @@ std::string_view request::client_address() const {
 
 form_ptr read_form(const request& r) {
   const auto type = r.header("Content-Type").value_or("");
-  // Some clients append ";charset=utf8" and the like.
-  const bool is_form = equal_ignoring_case(trimmed(type.substr(0, type.find(';'))),
-                                           "application/x-www-form-urlencoded");
   auto form = std::make_shared<parameters>();
-  const bool is_read = form->add_form(r.query) && (!is_form || form->add_form(r.body));
+  const bool is_read = form->add_form(r.query) && (!is_urlencoded(type) || form->add_form(r.body));
   if (is_read) add_multipart(*form, type, r.body);
   return is_read ? form : nullptr;
+}
+
+form_ptr pick_from_form(const request& r, const std::vector<std::string_view>& names,
+                        std::size_t bytes_max) {
+  const auto type = r.header("Content-Type").value_or("");
+  auto form = std::make_shared<parameters>();
+  if (!form->add_form(r.query)) return nullptr;
+  if (is_urlencoded(type)) {
+    for (const auto name : names) {
+      const auto field = encoded_field(r.body, name);
+      // One that cannot be decoded is left out: curl calls a body of any bytes a form.
+      if (field.size() <= bytes_max) static_cast<void>(form->add_form(field));
+    }
+  }
+  visit_multipart(type, r.body, bytes_max, [&](std::string name, std::string_view value) {
+    const bool is_wanted = std::find(names.begin(), names.end(), name) != names.end();
+    if (is_wanted && value.size() <= bytes_max && !form->find(name)) {
+      form->add(std::move(name), std::string(value));
+    }
+  });
+  return form;
 }
 
 form_ptr exchange::form() const {

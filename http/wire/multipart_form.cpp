@@ -13,7 +13,7 @@ constexpr std::string_view line_end = "\r\n";
 
 /// Takes what stands before `end` off `text`, and `end` with it; nothing when there is no `end`.
 std::optional<std::string_view> take_until(std::string_view& text, std::string_view end) {
-  const auto at = text.find(end);
+  const auto at = find_bytes(text, end);
   if (at == std::string_view::npos) return std::nullopt;
   const auto before = text.substr(0, at);
   text.remove_prefix(at + end.size());
@@ -56,6 +56,15 @@ std::optional<std::string> name_of_part(std::string_view head) {
 }  // namespace
 
 void add_multipart(parameters& to, std::string_view content_type, std::string_view body) {
+  visit_multipart(content_type, body, std::string_view::npos,
+                  [&to](std::string name, std::string_view value) {
+                    to.add(std::move(name), std::string(value));
+                  });
+}
+
+void visit_multipart(std::string_view content_type, std::string_view body,
+                     std::size_t head_bytes_max,
+                     const std::function<void(std::string name, std::string_view value)>& visit) {
   const auto type = trimmed(content_type.substr(0, content_type.find(';')));
   const auto boundary = attribute(content_type, "boundary");
   if (!equal_ignoring_case(type, "multipart/form-data") || !boundary || boundary->empty()) return;
@@ -67,13 +76,16 @@ void add_multipart(parameters& to, std::string_view content_type, std::string_vi
   } else if (!take_until(body, delimiter)) {
     return;
   }
+  std::size_t head_bytes = 0;
   while (!body.starts_with("--") && take_until(body, line_end)) {
     const auto part = take_until(body, delimiter);
     if (!part) return;
-    const auto head = part->find("\r\n\r\n");
+    const auto head = find_bytes(*part, "\r\n\r\n");
+    head_bytes += std::min(head, part->size()) + line_end.size();
+    if (head_bytes > head_bytes_max) return;
     if (head == std::string_view::npos) continue;
     if (auto name = name_of_part(part->substr(0, head + line_end.size()))) {
-      to.add(std::move(*name), std::string(part->substr(head + 2 * line_end.size())));
+      visit(std::move(*name), part->substr(head + 2 * line_end.size()));
     }
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <cstring>
 
 namespace troupe::http {
 
@@ -158,6 +159,13 @@ std::optional<std::uint64_t> parse_number(std::string_view text, std::uint64_t m
   if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
   if (value < min || value > max) return std::nullopt;
   return value;
+}
+
+std::size_t find_bytes(std::string_view text, std::string_view wanted) {
+  if (text.empty()) return text.find(wanted);
+  const auto* at =
+      static_cast<const char*>(memmem(text.data(), text.size(), wanted.data(), wanted.size()));
+  return at == nullptr ? std::string_view::npos : static_cast<std::size_t>(at - text.data());
 }
 
 }  // namespace troupe::http

@@ -51,4 +51,7 @@ bool equal_ignoring_case(std::string_view a, std::string_view b);
 std::optional<std::uint64_t> parse_number(std::string_view text, std::uint64_t min,
                                           std::uint64_t max);
 
+/// Like text.find(wanted), but fast also where `text` is full of the first byte of `wanted`.
+std::size_t find_bytes(std::string_view text, std::string_view wanted);
+
 }  // namespace troupe::http

@@ -4,6 +4,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "codec/trace_context.hpp"
 #include "http/nacos/naming_text.hpp"
 #include "http/naming/instance_parameters.hpp"
 #include "http/wire/text_forms.hpp"
@@ -124,6 +125,24 @@ void check_request(const http::request& request) {
   }
 }
 
+void check_picking(http::request request) {
+  constexpr std::size_t bytes_max = 64;
+  request.query = {};
+  const auto picked = http::pick_from_form(request, {"ip"}, bytes_max);
+  const auto ip = picked->find("ip");
+  fuzz::demand(!picked->find("port") && ip.value_or("").size() <= bytes_max,
+               "only short fields of the given names are picked");
+  const auto whole = http::read_form(request);
+  fuzz::demand(!ip || !whole || whole->find("ip"), "what is picked is a field of the form");
+}
+
+void check_traceparent(std::string_view text) {
+  (void)codec::decode_traced_group(text);
+  const auto read = codec::decode_traceparent(text);
+  fuzz::demand(!read || codec::decode_traceparent(codec::encode_traceparent(*read)) == read,
+               "a trace is passed on as it came", text);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -142,6 +161,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)http::naming_parameters::of(request);
   }
   check_text(query);
+  check_picking(request);
+  check_traceparent(query);
   check_facts(input);
   (void)http::split_clusters(query);
   check_request(request);

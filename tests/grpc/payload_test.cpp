@@ -79,4 +79,12 @@ TEST_CASE("a payload has no more headers than its limit") {
   CHECK_FALSE(decode_payload(encode(m)));
 }
 
+TEST_CASE("a payload has no more fields than its limit, unknown ones included") {
+  const std::string unknown = "\x08\x01";
+  std::string bytes;
+  for (std::size_t i = 0; i < fields_max; ++i) bytes += unknown;
+  CHECK(decode_payload(bytes));
+  CHECK_FALSE(decode_payload(bytes + unknown));
+}
+
 }  // namespace payload_test

@@ -1,0 +1,69 @@
+"""With --auth a large body is parsed only once its sender is known: SECURITY.md. A body that is
+malformed shows whether it was parsed."""
+
+import unittest
+
+from accounts_test import AUTH, ask, log_in
+from cluster import Cluster
+from waiting import wait_until
+
+CONFIGS = "/nacos/v1/cs/configs"
+LIMIT = 4096
+LARGE = "x" * 2 * LIMIT
+
+
+class StrangersTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cluster = cls.enterClassContext(Cluster(1, AUTH))
+        cluster.start()
+        cls.node = cluster.nodes[0]
+        ask(cls.node, "POST", "/nacos/v1/auth/users/admin", "password=a+b%26c")
+        cls.token = wait_until(lambda: log_in(cls.node, "nacos", "a+b%26c"), "a token")
+
+    def post(self, body, target=CONFIGS, **headers):
+        return ask(self.node, "POST", target, body, **headers).status
+
+    def test_a_large_form_is_decoded_only_for_a_user(self):
+        malformed = "content=%zz".ljust(LIMIT, "x")
+        self.assertEqual(self.post(malformed), 400)
+        for more in ("x", "&accessToken=wrong", "&username=nacos&password=wrong",
+                     f"&my_accessToken={self.token}"):
+            self.assertEqual(self.post(malformed + more), 403, more)
+        self.assertEqual(self.post(f"{malformed}&accessToken={self.token}"), 400)
+
+    def test_credentials_count_wherever_clients_put_them(self):
+        form = f"dataId=a&group=G&content={LARGE}"
+        for said in (f"accessToken={self.token}", "password=a+b%26c&username=nacos"):
+            for body in (f"{said}&{form}", f"{form}&{said}", f"{form}&{said}&type=text"):
+                self.assertEqual(self.post(body), 200)
+            self.assertEqual(self.post(form, f"{CONFIGS}?{said}"), 200)
+        self.assertEqual(self.post(form, Authorization=f"Bearer {self.token}"), 200)
+        put = ask(self.node, "PUT", "/kv/v1/k", f"{LARGE}&password=%", accessToken=self.token)
+        self.assertIn(put.status, (200, 201))
+
+    def test_a_token_is_found_after_large_parts_but_not_after_countless_ones(self):
+        def post(*parts):
+            body = "".join(f'--b\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{text}\r\n'
+                           for name, text in parts)
+            return self.post(body + "--b--", **{"Content-Type": "multipart/form-data; boundary=b"})
+        form = [("dataId", "a"), ("group", "G"), ("content", LARGE), ("accessToken", self.token)]
+        self.assertEqual(post(*form), 200)
+        self.assertEqual(post(*200 * [("more", "")], *form), 403)
+
+    def test_rights_are_judged_by_the_whole_form(self):
+        for what, form in (("users", "username=shop&password=p"), ("roles", "role=r&username=shop"),
+                           ("permissions", "role=r&resource=public:G:config/own&action=rw")):
+            self.assertEqual(self.post(form, f"/nacos/v1/auth/{what}", accessToken=self.token), 200)
+        form = f"username=shop&password=p&group=G&content={LARGE}&dataId="
+        wait_until(lambda: self.post(form + "own") == 200, "the permission")
+        self.assertEqual(self.post(form + "other"), 403)
+
+    def test_a_route_without_token_takes_no_large_body(self):
+        form = "username=nacos&password=a+b%26c&more=".ljust(LIMIT, "x")
+        self.assertEqual(self.post(form, "/nacos/v1/auth/login"), 200)
+        self.assertEqual(self.post(form + "x", "/nacos/v1/auth/login"), 413)
+
+
+if __name__ == "__main__":
+    unittest.main()
