@@ -298,6 +298,7 @@ core_status core::status() const {
   s.quiesced = is_quiesced_;
   s.is_first_election = is_first_election();
   s.differs_at = differs_at_;
+  s.hears_leader = hears_leader();
   const auto* l = std::get_if<leader_state>(&role_);
   if (l == nullptr) {
     return s;

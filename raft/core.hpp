@@ -142,6 +142,7 @@ struct core_status {
   bool is_first_election = false;  ///< nobody has ever led; see first_election_needs_all
   log_index differs_at;            ///< none unless the log contradicts the leader's; see output
   std::vector<progress_status> progress;  ///< leader only; sorted by id
+  bool hears_leader = false;  ///< one is known, and was heard within an election timeout
 };
 
 class core {
@@ -275,6 +276,7 @@ class core {
 
   // ---- election.cpp -----------------------------------------------------------------------
   [[nodiscard]] bool is_promotable() const;
+  [[nodiscard]] bool hears_leader() const;
   [[nodiscard]] bool is_first_election() const;
   [[nodiscard]] bool is_sticky() const;
   void enter_role(role r, node_id leader);

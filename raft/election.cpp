@@ -22,9 +22,11 @@ bool core::is_sticky() const {
   if (!options_.check_quorum) {
     return false;
   }
-  const bool hears_leader =
-      !soft_.leader.is_none() && election_elapsed_ < options_.election_timeout_ticks;
-  return hears_leader || now_ < promised_until_;
+  return hears_leader() || now_ < promised_until_;
+}
+
+bool core::hears_leader() const {
+  return !soft_.leader.is_none() && election_elapsed_ < options_.election_timeout_ticks;
 }
 
 // ---- roles ----------------------------------------------------------------------------------

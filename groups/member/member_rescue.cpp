@@ -21,7 +21,8 @@ rescue_view member::what_is_left() const {
   // On a node with data an empty log is that of a group which has never had a leader.
   const bool has_no_data = known.last.is_none() && node_.facts->is_new;
   // A learner never gives up on a silent leader.
-  const bool is_led = !known.soft.leader.is_none() && known.peers.is_voter(known.self);
+  const bool is_led =
+      known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;
   if (standing_ != standing::belongs || !known.peers.contains(known.self) || has_no_data) {
     view.quorum = quorum_state::outside;
   } else if (raft::has_quorum_without(known.peers, view.lost)) {

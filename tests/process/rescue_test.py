@@ -6,6 +6,7 @@ import shlex
 import subprocess
 import unittest
 
+import network
 from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
@@ -131,6 +132,27 @@ class RescueTest(unittest.TestCase):
         self.lose(*lost)
         self.rescue()
         self.put("after", learner)
+
+    def test_a_learner_that_reaches_only_its_leader_refuses(self):
+        if reason := network.why_not():
+            self.skipTest(reason)
+        paths = self.enterContext(network.Network(3))
+        self.enterContext(paths.hub.entered())
+        cluster = self.enterContext(Cluster(3, ("--insecure-listen",), paths.homes))
+        leader, voter, learner = cluster.nodes
+        for node in (voter, learner):
+            node.flags += ["--election-priority", "1"]
+        cluster.start()
+        cluster.transfer(KV, leader)
+        ctl_json(cluster.endpoints(), "member", "demote", "3", "--group", KV)
+        paths.cut(learner.id, voter.id)
+        wait_until(lambda: learner.get_json(RESCUE)["lost"] == [2], "node 2 out of reach")
+        view = learner.get_json(RESCUE)
+        self.assertEqual(view["quorum"], "fading")
+        client = learner.client()
+        self.addCleanup(client.close)
+        answer = client.request("POST", RESCUE, json.dumps({"plan": view["plan"]}))
+        self.assertIn(b"has a quorum or a leader", answer.body)
 
     def test_nodes_that_were_given_up_do_not_disturb_the_survivor(self):
         left, *lost = self.begin()
