@@ -151,6 +151,10 @@ std::optional<early_exit> check_together(trouped_options& options, const givens&
   if (auto failed = check_auth(options)) return failed;
   if (auto failed = check_tls(options.tls, found)) return failed;
   options.tls.host = codec::split_address(own->address)->host;
+  // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
+  if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
+    options.tls.http_host = codec::split_address(options.http_advertise)->host;
+  }
   return check_exposure(options, found);
 }
 

@@ -87,10 +87,10 @@ class tls_context::loaded {
     SSL_CTX_set_alpn_select_cb(c, choose_protocol, nullptr);
   }
 
-  std::optional<tls_file_failure> set_up(const std::string& host) {
+  std::optional<tls_file_failure> set_up(const tls_settings& wanted) {
     auto failed = trust();
     if (failed || files.certificate.path.empty()) return failed;
-    failed = identify(host);
+    failed = identify(wanted);
     if (!failed) failed = verify(X509_PURPOSE_SSL_SERVER);
     if (!failed) failed = verify(X509_PURPOSE_SSL_CLIENT);
     return failed;
@@ -119,7 +119,7 @@ class tls_context::loaded {
     return std::nullopt;
   }
 
-  std::optional<tls_file_failure> identify(const std::string& host) {
+  std::optional<tls_file_failure> identify(const tls_settings& wanted) {
     const auto chain = pem::certificates_in(files.certificate.text);
     if (chain.empty()) return files.certificate.fails(no_certificates);
     auto* const own = chain.front().get();
@@ -129,9 +129,11 @@ class tls_context::loaded {
       return files.key.fails("is not the key of the first certificate in " +
                              files.certificate.path);
     }
-    if (!host.empty() && !pem::names(*own, host)) {
-      return files.certificate.fails("does not name " + host +
-                                     ", the host of this node, as a subject alternative name");
+    for (const auto& [host, of] :
+         {std::pair(wanted.host, "this node"), std::pair(wanted.http_host, "--http-advertise")}) {
+      if (host.empty() || pem::names(*own, host)) continue;
+      return files.certificate.fails("does not name " + host + ", the host of " + of +
+                                     ", as a subject alternative name");
     }
     bool is_taken = SSL_CTX_use_cert_and_key(openssl.get(), own, key.get(), nullptr, 1) == 1;
     for (std::size_t i = 1; is_taken && i < chain.size(); ++i) {
@@ -181,7 +183,7 @@ raft::expected<bool, tls_file_failure> tls_context::reload() {
   const auto before = current();
   if (before && before->files == *files) return false;
   auto next = std::make_shared<loaded>(std::move(*files));
-  if (auto failed = next->set_up(settings_.host)) return raft::unexpected(std::move(*failed));
+  if (auto failed = next->set_up(settings_)) return raft::unexpected(std::move(*failed));
   const std::lock_guard lock(guard_);
   current_ = std::move(next);
   return true;

@@ -22,7 +22,8 @@ struct tls_settings {
   std::string certificate{};  ///< of this node, then those of intermediate authorities
   std::string key{};          ///< without a passphrase
   tls_mode mode = tls_mode::all;
-  std::string host{};  ///< that `certificate` has to name; empty: not checked
+  std::string host{};       ///< that `certificate` has to name; empty: not checked
+  std::string http_host{};  ///< likewise: where other nodes reach HTTP
 };
 
 class tls_context;

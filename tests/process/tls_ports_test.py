@@ -236,6 +236,16 @@ class TlsPortsTest(unittest.TestCase):
             self.assertEqual(self.node.process.wait(PATIENCE_S), 3)
             self.assertRegex(self.node.log_tail(1), f"^trouped: --tls-.*{why}")
 
+    def test_the_certificate_has_to_name_the_advertised_http_host(self):
+        self.prepare()
+        self.node.flags += ["--http-advertise", f"localhost:{self.node.http_port}"]
+        self.node.start()
+        self.assertEqual(self.node.process.wait(PATIENCE_S), 3)
+        self.assertIn("not name localhost, the host of --http-advertise", self.node.log_tail(1))
+        self.authority.issue("1=127.0.0.1,localhost")
+        self.authority.equip(self.node)
+        self.cluster.start()
+
     def test_certificates_are_renewed_by_the_same_authority(self):
         self.prepare()
         own = self.authority
