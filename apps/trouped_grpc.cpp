@@ -62,6 +62,7 @@ grpc_interface::grpc_interface(const std::shared_ptr<node>& on, const http::serv
   if (options_.grpc.empty()) return;
   auto s = port_of(options_);
   s.tls = parts.cluster.tls;
+  s.queues = parts.queues;
   s.client_memory = std::move(client_memory);
   server_ = std::make_unique<grpc::server>(on->io(), std::move(s), clients_);
 }

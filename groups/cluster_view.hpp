@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/latency_histogram.hpp"
+#include "actors/queue_table.hpp"
 #include "codec/group_level.hpp"
 #include "codec/membership.hpp"
 #include "groups/group.hpp"
@@ -27,8 +28,9 @@ struct group_status {
   bool available = true;  ///< false while the group's actor is being restarted
   codec::group_level level = codec::group_level::first;  ///< what its members agreed on
   std::uint64_t pending_proposals_max = 0;
-  std::chrono::nanoseconds leaderless{};  ///< for how long no leader has been known here
-  bool replicas_differ = false;           ///< another node holds other data at the same entry
+  std::chrono::nanoseconds leaderless{};     ///< for how long no leader has been known here
+  bool replicas_differ = false;              ///< another node holds other data at the same entry
+  std::vector<actors::queue_fill> queues{};  ///< that its requests pass
 };
 
 /// What a replica has made of the entries that it applied: equal hashes at equal points.
@@ -57,7 +59,8 @@ struct node_status {
   std::vector<node_address> members;  ///< as configured, sorted by id, this node included
   std::vector<group_status> groups;   ///< sorted by name
   std::vector<stage_latencies> write_stages;
-  std::uint64_t made_way = 0;  ///< leaderships that ended as the log's disk stalled
+  std::uint64_t made_way = 0;                ///< leaderships that ended as the log's disk stalled
+  std::vector<actors::queue_fill> queues{};  ///< beside those of the groups
 };
 
 class cluster_view {

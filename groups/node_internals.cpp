@@ -88,6 +88,7 @@ std::optional<start_failure> node::internals::start() {
   actors::run_on(config_, io, threads);
   system_ = std::make_unique<caf::actor_system>(config_);
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
+  figures->queues->add("scanning_queries", queries_max, queries->waiting());
   start_io();
   if (auto failed = listen()) return failed;
   start_registry();
@@ -276,6 +277,7 @@ void node::internals::start_io() {
 std::optional<start_failure> node::internals::listen() {
   const auto at = *split_address(options.listen);
   actors::listener_options l;
+  l.queues = figures->queues;
   l.host = at.host;
   l.port = static_cast<std::uint16_t>(std::stoul(at.port));
   l.member_silence_max_ms = static_cast<std::uint32_t>(options.election_timeout.count());
@@ -366,6 +368,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
                                                  const actors::ticker_actor& ticker) {
   const auto address = *split_address(facts->address_of(peer));
   actors::peer_link_options l;
+  l.queues = figures->queues;
   l.peer = peer;
   l.host = address.host;
   l.port = address.port;

@@ -18,7 +18,9 @@ class server::core {
         connections_max_(
             std::min(parts_->options.connections_max,
                      persistence::descriptor_share(persistence::descriptor_use::grpc_connections) +
-                         parts_->options.spare_descriptors)) {}
+                         parts_->options.spare_descriptors)) {
+    parts_->options.queues->add("grpc_connections", connections_max_, parts_->open.length());
+  }
 
   raft::expected<void, error> start() {
     const auto& o = parts_->options;

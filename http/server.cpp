@@ -48,6 +48,7 @@ class server::core {
                      persistence::descriptor_share(persistence::descriptor_use::http_connections))),
         access_(parts.access) {
     shared_->aside = aside_;
+    access_.who->hasher().show_in(*parts.queues);
     const auto now_ms = shared_->options.now_ms ? shared_->options.now_ms : system_now_ms;
     const auto door = std::make_shared<const guard>(access_.who, now_ms);
     shared_->routes.set_gate([gate = gate_before(parts.naming, parts.takes_part_in, door)](
@@ -88,7 +89,7 @@ class server::core {
                           const auto s = serving.lock();
                           return s ? s->count() : 0;
                         },
-                        connections_max_, parts.requests, shared_->options});
+                        connections_max_, parts.requests, shared_->options, parts.queues});
     polls_ = add_config_routes(shared_->routes, view, shared_->options, io, parts.configs,
                                parts.naming.clients);
     add_v3_admin_routes(shared_->routes);

@@ -48,6 +48,8 @@ struct server_parts {
   /// Of HTTP and of gRPC; never null.
   std::shared_ptr<request_counts> requests = std::make_shared<request_counts>();
   std::map<std::string, text_form> forms{};  ///< of the groups that can be called with text
+  /// Of HTTP and of gRPC; never null.
+  std::shared_ptr<actors::queue_table> queues = std::make_shared<actors::queue_table>();
 };
 
 class server {

@@ -299,6 +299,8 @@ core_status core::status() const {
   s.is_first_election = is_first_election();
   s.differs_at = differs_at_;
   s.hears_leader = hears_leader();
+  s.uncommitted_bytes = log_.uncommitted_bytes();
+  s.unapplied_bytes = log_.unapplied_bytes();
   const auto* l = std::get_if<leader_state>(&role_);
   if (l == nullptr) {
     return s;
@@ -314,7 +316,8 @@ core_status core::status() const {
                           .recently_active = p.recently_active,
                           .in_flight = p.in_flight().count(),
                           .in_flight_full = p.in_flight().is_full(),
-                          .pending_snapshot = p.pending_snapshot()});
+                          .pending_snapshot = p.pending_snapshot(),
+                          .in_flight_bytes = p.in_flight().bytes()});
   }
   if (peers().contains(options_.self)) {
     const auto at = std::find_if(s.progress.begin(), s.progress.end(),

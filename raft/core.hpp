@@ -123,6 +123,7 @@ struct progress_status {
   std::uint32_t in_flight = 0;
   bool in_flight_full = false;
   log_index pending_snapshot;
+  std::uint64_t in_flight_bytes = 0;
 };
 
 struct core_status {
@@ -143,6 +144,8 @@ struct core_status {
   log_index differs_at;            ///< none unless the log contradicts the leader's; see output
   std::vector<progress_status> progress;  ///< leader only; sorted by id
   bool hears_leader = false;  ///< one is known, and was heard within an election timeout
+  std::uint64_t uncommitted_bytes = 0;
+  std::uint64_t unapplied_bytes = 0;  ///< handed out and not yet applied
 };
 
 class core {

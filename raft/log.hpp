@@ -88,6 +88,7 @@ class log {
   /// Entries read from disk are handed out; they begin behind applying().
   void handed_out(const entries& found);
   [[nodiscard]] std::uint64_t apply_budget() const;
+  [[nodiscard]] std::uint64_t unapplied_bytes() const { return window_.outstanding_bytes(); }
   void applied_to(log_index index);
 
  private:

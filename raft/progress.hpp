@@ -32,6 +32,7 @@ class flight_window {
   void free_to(log_index index);
   void clear();
   [[nodiscard]] std::uint32_t count() const { return static_cast<std::uint32_t>(sent_.size()); }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
   [[nodiscard]] bool is_full() const {
     return sent_.size() >= limits_.requests_max || bytes_ >= limits_.bytes_max;
   }

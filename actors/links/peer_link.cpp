@@ -27,14 +27,21 @@ struct link_state {
   std::unordered_map<std::uint64_t, forward_request> unanswered;
   std::uint64_t next_request = 1;
   alarm next_sweep;
+  queue_length shown_bytes;
+  queue_length shown_requests;
 
   [[nodiscard]] bool is_up() const { return connection != 0; }
+  void show_queues() const {
+    shown_bytes->store(std::max(messages.bytes(), requests.bytes()), std::memory_order_relaxed);
+    shown_requests->store(unanswered.size(), std::memory_order_relaxed);
+  }
 };
 
 using self_pointer = peer_link_actor::stateful_pointer<link_state>;
 
 void flush_later(self_pointer self) {
   auto& state = self->state;
+  state.show_queues();
   if (state.flush_sent || state.writing || !state.is_up()) return;
   state.flush_sent = true;
   send(peer_link_actor(self), flush{});
@@ -45,6 +52,7 @@ void write_queued(self_pointer self) {
   state.flush_sent = false;
   if (state.writing || !state.is_up()) return;
   auto frames = state.messages.take_frames() + state.requests.take_frames();
+  state.show_queues();
   if (frames.empty()) return;
   state.writing = true;
   state.socket->send(state.connection, std::move(frames));
@@ -92,6 +100,7 @@ void expire(self_pointer self) {
     waiting.done->fail(e.code, e.message);
     return true;
   });
+  state.show_queues();
   sweep_later(self);
 }
 
@@ -124,6 +133,7 @@ void on_down(self_pointer self, const link_down& down) {
   state.messages.clear();
   state.requests.clear();
   auto lost = std::exchange(state.unanswered, {});
+  state.show_queues();
   for (auto& [id, waiting] : lost) {
     const auto e = lost_request(waiting.request, "the link to the leader's node went down");
     waiting.done->fail(e.code, e.message);
@@ -185,12 +195,15 @@ void on_replies(link_state& state, link_replies& arrived) {
     answer(waiting->second, r);
     state.unanswered.erase(waiting);
   }
+  state.show_queues();
 }
 
 peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options options) {
   auto& state = self->state;
   state.options = std::move(options);
   const auto& o = state.options;
+  state.shown_bytes = o.queues->add("link_bytes", o.queued_bytes_max);
+  state.shown_requests = o.queues->add("link_requests", o.requests_max);
   dialer_options dial;
   dial.host = o.host;
   dial.port = o.port;

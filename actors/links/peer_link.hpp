@@ -20,6 +20,7 @@
 
 #include "actors/links/peer_dialer.hpp"
 #include "actors/messages.hpp"
+#include "actors/queue_table.hpp"
 #include "codec/hello.hpp"
 
 namespace troupe::actors {
@@ -53,6 +54,7 @@ struct peer_link_options {
   std::size_t requests_max = 65536;
   tls_ptr tls{};  ///< see peer_dialer
   std::function<void(const std::string& why)> tls_failed{};
+  std::shared_ptr<queue_table> queues = std::make_shared<queue_table>();
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

@@ -493,7 +493,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
       const auto gone = who.lock();
       if (!gone) return;
       self->forget(gone);
-      if (gone->is_client()) --self->clients_;
+      if (gone->is_client()) --*self->clients_;
     });
   }
 
@@ -550,17 +550,17 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
 
   error admit_client(const session& from) {
     std::lock_guard lock(guard_);
-    if (clients_ >= clients_max_) {
+    if (*clients_ >= clients_max_) {
       const auto now = std::chrono::steady_clock::now();
       if (now >= complains_at_) {
         log_warning("{} native clients are connected, as many as may be: more are refused",
-                    clients_);
+                    clients_->load());
         complains_at_ = now + complaint_interval;
       }
       return no_place();
     }
     if (newcomers_.erase(from.number) == 0) return no_place();
-    ++clients_;
+    ++*clients_;
     return {};
   }
 
@@ -604,7 +604,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   std::set<std::shared_ptr<session>> sessions_;
   /// Those that have not said hello, the oldest first.
   std::map<std::uint64_t, std::shared_ptr<session>> newcomers_;
-  std::size_t clients_ = 0;
+  const queue_length clients_ = options_.queues->add("native_clients", clients_max_);
   std::chrono::steady_clock::time_point complains_at_;
   std::map<raft::node_id, last_start> last_starts_;  ///< of members only
   bool stopped_ = false;

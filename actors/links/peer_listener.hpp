@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/queue_table.hpp"
 #include "actors/tls/settings.hpp"
 #include "codec/credentials.hpp"
 #include "codec/hello.hpp"
@@ -78,6 +79,7 @@ struct listener_options {
   tls_ptr tls{};  ///< null: no TLS
   /// Where a member is known; nowhere for any other node. Its certificate has to name one of them.
   std::function<std::vector<std::string>(raft::node_id)> hosts_of{};
+  std::shared_ptr<queue_table> queues = std::make_shared<queue_table>();
 };
 
 class peer_listener {

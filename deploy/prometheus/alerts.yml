@@ -63,6 +63,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is about to refuse connections"
+      - alert: TroupeQueueFilling
+        expr: troupe_queue_used / troupe_queue_limit > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} of {{ $labels.instance }} is near its limit"
       - alert: TroupeRequestsFail
         expr: >
           sum by (instance) (rate(troupe_requests_total{outcome=~"overloaded|unavailable|failed"}[5m]))

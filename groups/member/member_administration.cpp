@@ -273,6 +273,29 @@ void member::tell_of_trouble(clock::time_point now) {
 
 // ---- what others may know ----------------------------------------------------------------------
 
+namespace {
+
+std::vector<actors::queue_fill> queues_of(const raft::core_status& core, const group_entry& entry,
+                                          const node_parts& node) {
+  std::uint32_t appends = 0;
+  std::uint64_t append_bytes = 0;
+  for (const auto& follower : core.progress) {
+    appends = std::max(appends, follower.in_flight);
+    append_bytes = std::max(append_bytes, follower.in_flight_bytes);
+  }
+  const auto& facts = *node.facts;
+  return {
+      {"group_requests", entry.waiting(), facts.requests_max},
+      {"group_request_bytes", entry.waiting_bytes(), facts.request_bytes_max},
+      {"uncommitted_bytes", core.uncommitted_bytes, facts.core.uncommitted_bytes_max},
+      {"follower_appends", appends, facts.core.append_requests_in_flight_max},
+      {"follower_append_bytes", append_bytes, facts.core.append_bytes_in_flight_max},
+      {"unapplied_bytes", core.unapplied_bytes, facts.core.unapplied_bytes_max},
+  };
+}
+
+}  // namespace
+
 group_status member::status(clock::time_point now) {
   group_status s;
   s.name = spec_.name;
@@ -288,6 +311,7 @@ group_status member::status(clock::time_point now) {
   if (const auto entry = node_.groups->find(spec_.id)) {
     s.pending_proposals = entry->waiting();
     s.replicas_differ = entry->differs().has_value();
+    s.queues = queues_of(s.core, *entry, node_);
   }
   return s;
 }

@@ -46,6 +46,7 @@ struct query_pool::desk {
   std::mutex guard;
   std::uint32_t queries_max = 0;
   std::deque<pooled_query> waiting;
+  const actors::queue_length length = std::make_shared<std::atomic<std::size_t>>(0);
   std::vector<worker> workers;  ///< none once the pool was stopped
 
   /// While something waits, nobody is idle.
@@ -60,6 +61,7 @@ struct query_pool::desk {
     if (!waiting.empty()) {
       std::optional<pooled_query> next(std::move(waiting.front()));
       waiting.pop_front();
+      *length = waiting.size();
       return next;
     }
     for (auto& w : workers) {
@@ -121,6 +123,7 @@ void query_pool::answer(std::shared_ptr<const processor> p, actors::waiting_quer
                      "more than " + std::to_string(desk_->queries_max) + " queries wait");
   }
   desk_->waiting.push_back({std::move(p), std::move(query), std::move(data)});
+  *desk_->length = desk_->waiting.size();
   auto& workers = desk_->workers;
   const auto idle =
       std::find_if(workers.begin(), workers.end(), [](const worker& w) { return !w.at_work; });
@@ -145,6 +148,10 @@ std::vector<query_worker_actor> query_pool::workers() const {
   return all;
 }
 
+actors::queue_length query_pool::waiting() const {
+  return desk_->length;
+}
+
 void query_pool::stop() {
   std::deque<pooled_query> left;
   {
@@ -152,6 +159,7 @@ void query_pool::stop() {
     for (const auto& w : desk_->workers) actors::stop(w.actor);
     desk_->workers.clear();
     left.swap(desk_->waiting);
+    *desk_->length = 0;
   }
   for (auto& q : left) {
     q.query.done->fail(error_code::shutting_down, "the node is stopping");

@@ -31,6 +31,7 @@ class query_pool {
   /// Puts a new worker in the place of one that has ended; none when it was no worker.
   std::optional<query_worker_actor> replace(const caf::actor_addr& ended);
   [[nodiscard]] std::vector<query_worker_actor> workers() const;
+  [[nodiscard]] actors::queue_length waiting() const;
   /// Fails what waits, and lets go of the workers, so that the actor system can end.
   void stop();
 

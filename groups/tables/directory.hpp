@@ -93,6 +93,7 @@ class group_entry {
     waiting_bytes_.fetch_sub(bytes);
   }
   [[nodiscard]] std::uint32_t waiting() const { return waiting_.load(); }
+  [[nodiscard]] std::uint64_t waiting_bytes() const { return waiting_bytes_.load(); }
 
   /// False once the group is known to go on without this node: what stands here is old then.
   [[nodiscard]] bool takes_part() const { return takes_part_.load(); }

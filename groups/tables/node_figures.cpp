@@ -9,6 +9,7 @@ void show(const node_figures& figures, node_status& in) {
       {"sync", s.sync.read()},   {"replicate", s.replicate.read()}, {"apply", s.apply.read()},
       {"total", s.total.read()}};
   in.made_way = figures.made_way;
+  in.queues = figures.queues->read();
 }
 
 }  // namespace troupe::groups

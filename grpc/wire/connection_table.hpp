@@ -10,23 +10,25 @@
 #include <utility>
 #include <vector>
 
+#include "actors/queue_table.hpp"
 #include "grpc/client_link.hpp"
 
 namespace troupe::grpc {
 
 class connection_table {
  public:
-  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] std::size_t size() const { return *size_; }
+  [[nodiscard]] const actors::queue_length& length() const { return size_; }
 
   void add(const client_link_ptr& one) {
     const std::lock_guard lock(mutex_);
     open_.emplace(one.get(), one);
-    size_ = open_.size();
+    *size_ = open_.size();
   }
   void remove(const client_link* one) {
     const std::lock_guard lock(mutex_);
     open_.erase(one);
-    size_ = open_.size();
+    *size_ = open_.size();
   }
   void end_all() {
     for (const auto& one : all()) one->end();
@@ -42,7 +44,7 @@ class connection_table {
     return held;
   }
 
-  std::atomic<std::size_t> size_{0};
+  const actors::queue_length size_ = std::make_shared<std::atomic<std::size_t>>(0);
   std::mutex mutex_;
   std::unordered_map<const client_link*, std::weak_ptr<client_link>> open_;
 };

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/queue_table.hpp"
 #include "actors/tls/settings.hpp"
 #include "grpc/wire/h2_session.hpp"
 #include "raft/types.hpp"
@@ -41,6 +42,7 @@ struct server_options {
   /// Milliseconds since the epoch; the system clock when empty.
   std::function<std::uint64_t()> now_ms;
   actors::tls_ptr tls{};  ///< null: no TLS
+  std::shared_ptr<actors::queue_table> queues = std::make_shared<actors::queue_table>();
 };
 
 }  // namespace troupe::grpc

@@ -77,6 +77,7 @@ bool password_hasher::enqueue(std::function<void()> work) {
     const std::lock_guard lock(guard_);
     if (stopping_ || waiting_.size() >= settings_.waiting_max) return false;
     waiting_.push_back(std::move(work));
+    *length_ = waiting_.size();
   }
   changed_.notify_one();
   return true;
@@ -91,6 +92,7 @@ void password_hasher::run() {
     if (stopping_) return;
     auto work = std::move(waiting_.front());
     waiting_.pop_front();
+    *length_ = waiting_.size();
     lock.unlock();
     // Who waits for it hears that the request was dropped.
     actors::contained("a password check", [&work] {

@@ -14,6 +14,8 @@
 #include <thread>
 #include <vector>
 
+#include "actors/queue_table.hpp"
+
 namespace troupe::http {
 
 /// bcrypt looks at no more: a longer password would be cut in silence.
@@ -47,6 +49,10 @@ class password_hasher {
   [[nodiscard]] bool compare(std::string password, std::string hash, std::function<bool()> known,
                              std::function<void(bool)> done);
 
+  void show_in(actors::queue_table& queues) const {
+    queues.add("passwords", settings_.waiting_max, length_);
+  }
+
  private:
   bool enqueue(std::function<void()> work);
   void run();
@@ -55,6 +61,7 @@ class password_hasher {
   std::mutex guard_;
   std::condition_variable changed_;
   std::deque<std::function<void()>> waiting_;
+  const actors::queue_length length_ = std::make_shared<std::atomic<std::size_t>>(0);
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

@@ -2,6 +2,7 @@
 // figures that exist are told: no zero stands for what nobody counts.
 #include <prometheus/text_serializer.h>
 
+#include <map>
 #include <sstream>
 
 #include "actors/links/memory_budget.hpp"
@@ -295,6 +296,28 @@ void add_clients(std::vector<MetricFamily>& all, const metrics_sources& from) {
   }
 }
 
+/// Of each kind the fullest, so that the number of series does not grow with groups and nodes.
+void add_queues(std::vector<MetricFamily>& all, const node_status& node,
+                const metrics_sources& from) {
+  std::map<std::string_view, actors::queue_fill> fullest;
+  const auto compare = [&fullest](const std::vector<actors::queue_fill>& queues) {
+    for (const auto& q : queues) {
+      if (auto& kept = fullest[q.queue]; q.used >= kept.used) kept = q;
+    }
+  };
+  compare(from.queues->read());
+  compare(node.queues);
+  for (const auto& g : node.groups) compare(g.queues);
+  auto used = gauges("troupe_queue_used", "What the fullest queue of this kind holds");
+  auto limit = gauges("troupe_queue_limit", "What a queue of this kind may hold");
+  for (const auto& [name, q] : fullest) {
+    add(used, {{"queue", q.queue}}, number(q.used));
+    add(limit, {{"queue", q.queue}}, number(q.limit));
+  }
+  all.push_back(std::move(used));
+  all.push_back(std::move(limit));
+}
+
 /// A route appears with its first answer, and then with every outcome: Prometheus sees no increase
 /// in a counter that begins above zero.
 void add_requests(std::vector<MetricFamily>& all, const request_counts& requests) {
@@ -327,6 +350,7 @@ std::string text_of(const node_status& node, const metrics_sources& from) {
   all.push_back(monitors(node, from));
   add_machine(all, from.options);
   add_clients(all, from);
+  add_queues(all, node, from);
   add_requests(all, *from.requests);
   if (from.naming.health) add_figures(all, health_figures, from.naming.health());
   if (from.naming.subscriptions || from.naming.clients) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "actors/queue_table.hpp"
 #include "http/naming/naming_services.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
@@ -21,6 +22,7 @@ struct metrics_sources {
   std::size_t connections_max = 0;
   std::shared_ptr<const request_counts> requests;
   server_options options;
+  std::shared_ptr<actors::queue_table> queues = std::make_shared<actors::queue_table>();
 };
 
 }  // namespace troupe::http

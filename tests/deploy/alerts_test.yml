@@ -44,3 +44,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: "a fails more than one request in twenty"}
+  - name: each queue is compared with its own limit
+    interval: 1m
+    input_series:
+      - {series: 'troupe_queue_used{queue="passwords",instance="a"}', values: "250x10"}
+      - {series: 'troupe_queue_limit{queue="passwords",instance="a"}', values: "256x10"}
+      - {series: 'troupe_queue_used{queue="link_requests",instance="a"}', values: "900x10"}
+      - {series: 'troupe_queue_limit{queue="link_requests",instance="a"}', values: "65536x10"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: TroupeQueueFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: passwords, instance: a}
+            exp_annotations: {summary: "passwords of a is near its limit"}

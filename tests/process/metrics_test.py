@@ -4,11 +4,13 @@ import json
 import pathlib
 import re
 import shutil
+import signal
+import socket
 import subprocess
 import tempfile
 import unittest
 
-from cluster import Cluster
+from cluster import GRPC_OFFSET, Cluster
 from tls_files import secure
 from waiting import wait_until
 
@@ -89,6 +91,31 @@ class MetricsTest(unittest.TestCase):
             wait_until(lambda: figure(left, series) > 0.5, "time without a leader")
             leader.start()
             wait_until(lambda: figure(left, series) == 0, "a leader")
+
+    def test_queues_are_the_documented_ones_and_show_what_waits(self):
+        def used(node, queue):
+            return figure(node, f'troupe_queue_used{{queue="{queue}"}}')
+        page = (ROOT / "docs" / "http" / "state.md").read_text().split("### Queues")[1]
+        column = "".join(re.findall(r"^\| (.*?) \|", page.split("###")[0], re.M))
+        with Cluster(2, ("--election-timeout-ms", "10000")) as cluster:
+            leader, follower = cluster.nodes
+            follower.flags += ["--election-priority", "1"]
+            cluster.start()
+            cluster.transfer("kv", leader)
+            limited = re.findall(r'^troupe_queue_limit{queue="(\w+)"} [1-9]', scraped(leader), re.M)
+            self.assertCountEqual(limited, re.findall(r"`(\w+)`", column))
+            with socket.create_connection((leader.http_host, leader.http_port + GRPC_OFFSET)):
+                wait_until(lambda: used(leader, "grpc_connections") == 1, "the connection")
+            wait_until(lambda: used(leader, "grpc_connections") == 0, "its end")
+            follower.process.send_signal(signal.SIGSTOP)
+            writer = self.enterContext(
+                socket.create_connection((leader.http_host, leader.http_port)))
+            writer.sendall(b"PUT /kv/v1/k HTTP/1.0\r\nContent-Length: 9000\r\n\r\n" + bytes(9000))
+            queues = ("group_request_bytes", "uncommitted_bytes")
+            wait_until(lambda: all(used(leader, queue) > 9000 for queue in queues), "the write")
+            wait_until(lambda: used(leader, "link_requests") > 0, "a question to the follower")
+            follower.process.send_signal(signal.SIGCONT)
+            wait_until(lambda: all(used(leader, queue) == 0 for queue in queues), "empty queues")
 
 
 if __name__ == "__main__":

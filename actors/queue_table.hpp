@@ -1,0 +1,40 @@
+// queue_table: how full queues are, for whoever watches a node. From any thread. Knows nothing of
+// what waits in them.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+namespace troupe::actors {
+
+struct queue_fill {
+  const char* queue = "";  ///< its kind; ends in _bytes where those are counted
+  std::uint64_t used = 0;
+  std::uint64_t limit = 0;
+};
+
+/// Kept up to date by the queue's owner.
+using queue_length = std::shared_ptr<std::atomic<std::size_t>>;
+
+class queue_table {
+ public:
+  /// The queue is listed for as long as somebody holds its length.
+  queue_length add(const char* queue, std::uint64_t limit,
+                   queue_length length = std::make_shared<std::atomic<std::size_t>>(0));
+  [[nodiscard]] std::vector<queue_fill> read() const;
+
+ private:
+  struct row {
+    const char* queue;
+    std::uint64_t limit;
+    queue_length::weak_type length;
+  };
+
+  mutable std::mutex guard_;
+  std::vector<row> rows_;
+};
+
+}  // namespace troupe::actors
