@@ -19,7 +19,6 @@ namespace troupe {
 
 namespace groups {
 class write_trace;
-/// See groups/requests/write_trace.hpp. Null: the write is not traced.
 using trace_ptr = std::shared_ptr<write_trace>;
 }  // namespace groups
 
@@ -29,8 +28,9 @@ struct propose_options {
   std::optional<raft::term> expected_term;
   /// The command begins with a session header: see session.hpp, which alone sets it.
   bool in_session = false;
-  /// Records the stages of the write. Inside a node only: a native client ignores it.
-  groups::trace_ptr trace{};
+  /// Records the stages of the write (groups/requests/write_trace.hpp); a native client ignores it.
+  /// The caller holds it in a trace_ptr until the answer: these options stay a literal type.
+  groups::write_trace* trace = nullptr;
 };
 
 struct query_options {

@@ -114,9 +114,9 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         [[fallthrough]];
       case codec::request_kind::propose: {
         const bool in_session = r.kind == codec::request_kind::propose_session;
-        auto trace = codec::names_a_part(r.group) ? continue_trace(r, done) : nullptr;
+        const auto trace = codec::names_a_part(r.group) ? continue_trace(r, done) : nullptr;
         together.propose(r.group, std::move(r.data),
-                         {timeout, r.expected_term, in_session, std::move(trace)}, !r.forwarded,
+                         {timeout, r.expected_term, in_session, trace.get()}, !r.forwarded,
                          std::move(done));
         continue;
       }

@@ -40,7 +40,8 @@ completion recorded_in(const trace_ptr& trace, const std::string& group, complet
 propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
                          const propose_options& options, bool may_forward, completion done,
                          clock::time_point now) {
-  if (options.trace) done = recorded_in(options.trace, entry->name(), std::move(done));
+  auto trace = options.trace == nullptr ? nullptr : options.trace->shared_from_this();
+  if (trace) done = recorded_in(trace, entry->name(), std::move(done));
   auto promised = admitted(entry, command.size(), std::move(done));
   return {std::move(command),
           options.expected_term,
@@ -49,7 +50,7 @@ propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
           std::move(promised),
           options.in_session,
           now,
-          options.trace};
+          std::move(trace)};
 }
 
 query_request question(const group_entry_ptr& entry, raft::bytes request,

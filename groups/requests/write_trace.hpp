@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -14,7 +15,7 @@
 
 namespace troupe::groups {
 
-class write_trace {
+class write_trace : public std::enable_shared_from_this<write_trace> {
  public:
   static constexpr std::size_t stages_max = 32;
 

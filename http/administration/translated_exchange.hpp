@@ -32,7 +32,7 @@ class translated_exchange final : public exchange, public answers_aside {
 
   [[nodiscard]] const http::request& request() const override { return of_->request(); }
   [[nodiscard]] form_ptr form() const override { return form_; }
-  [[nodiscard]] std::shared_ptr<groups::write_trace> trace() override { return of_->trace(); }
+  [[nodiscard]] groups::write_trace* trace() override { return of_->trace(); }
   void respond(response answer) override;
   void post(std::function<void()> work) override { of_->post(std::move(work)); }
   void post_aside(std::function<void()> work) override { http::post_aside(of_, std::move(work)); }

@@ -29,9 +29,7 @@ class many_publications::one_call final : public exchange {
 
   [[nodiscard]] const http::request& request() const override { return request_; }
   [[nodiscard]] form_ptr form() const override { return form_; }
-  [[nodiscard]] std::shared_ptr<groups::write_trace> trace() override {
-    return of_->call_->trace();
-  }
+  [[nodiscard]] groups::write_trace* trace() override { return of_->call_->trace(); }
   void post(std::function<void()> work) override { of_->call_->post(std::move(work)); }
   /// Only refusals and failures are answered so.
   void respond(response why) override {

@@ -80,7 +80,7 @@ class exchange {
 
   /// For a write that is about to be proposed; null unless it is traced. On the connection's
   /// strand.
-  [[nodiscard]] virtual std::shared_ptr<groups::write_trace> trace() { return nullptr; }
+  [[nodiscard]] virtual groups::write_trace* trace() { return nullptr; }
 
   /// What read_form() says of the request. The guard and the handler share one reading, so that
   /// what was permitted is what is done. On the connection's strand.

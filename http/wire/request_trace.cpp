@@ -35,14 +35,14 @@ bool may_begin_trace(route_tally::clock::time_point now) {
 
 }  // namespace
 
-std::shared_ptr<groups::write_trace> request_trace::of(const request& r, const route_tally& route,
-                                                       route_tally::clock::time_point begun) {
-  if (std::exchange(is_decided_, true)) return trace_;
+groups::write_trace* request_trace::of(const request& r, const route_tally& route,
+                                       route_tally::clock::time_point begun) {
+  if (std::exchange(is_decided_, true)) return trace_.get();
   const auto parent = traceparent_of(r);
   if (parent && may_begin_trace(route_tally::clock::now())) {
     trace_ = std::make_shared<groups::write_trace>(*parent, route.route, begun);
   }
-  return trace_;
+  return trace_.get();
 }
 
 std::string request_trace::answered(std::string_view outcome) {

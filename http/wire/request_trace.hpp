@@ -18,8 +18,8 @@ class request_trace {
   static constexpr unsigned traces_per_second_max = 10;
 
   /// The same at each call. Null: not traced.
-  std::shared_ptr<groups::write_trace> of(const request& r, const route_tally& route,
-                                          route_tally::clock::time_point begun);
+  groups::write_trace* of(const request& r, const route_tally& route,
+                          route_tally::clock::time_point begun);
   [[nodiscard]] bool has_begun() const { return trace_ != nullptr; }
   /// Ends a trace that has begun, and returns the `traceparent` of its span.
   std::string answered(std::string_view outcome);

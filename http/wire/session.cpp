@@ -335,7 +335,7 @@ class session::call final : public exchange,
 
   void count_in(route_tally& tally) override { tally_ = &tally; }
 
-  [[nodiscard]] std::shared_ptr<groups::write_trace> trace() override {
+  [[nodiscard]] groups::write_trace* trace() override {
     return tally_ == nullptr ? nullptr : trace_.of(request(), *tally_, begun_);
   }
 
