@@ -1,5 +1,6 @@
 #include "apps/ctl/group_change.hpp"
 
+#include <iostream>
 #include <thread>
 
 namespace troupe::apps {
@@ -9,9 +10,28 @@ using nlohmann::json;
 using clock = cluster_client::clock;
 
 constexpr std::chrono::milliseconds pause_between_tries{100};
+constexpr std::chrono::seconds removal_patience{3};
 
 bool is_removal(const member_changes& changes) {
   return changes.size() == 1 && changes.front().op == member_op::remove;
+}
+
+/// A node is forgotten with its last group. True also of an endpoint that does not answer.
+bool has_applied_removal(const session& s, const std::string& endpoint, std::uint64_t id,
+                         const std::string& group) {
+  if (address_known_at(s, endpoint, id).empty()) return true;
+  if (group.empty()) return false;
+  const auto shown = ask_for_json(s, endpoint, "/admin/v1/groups");
+  if (!shown.contains("groups")) return true;
+  bool is_in_another = false;
+  for (const auto& each : shown.at("groups")) {
+    for (const auto& member : each.at("members")) {
+      if (member.at("id") != id) continue;
+      if (each.at("name") == group) return false;
+      is_in_another = true;
+    }
+  }
+  return is_in_another;
 }
 
 }  // namespace
@@ -72,11 +92,19 @@ std::string address_known_at(const session& s, const std::string& endpoint, std:
   return {};
 }
 
-void await_removal(const session& s, std::uint64_t id) {
+void await_removal(const session& s, std::uint64_t id, const std::string& group) {
   // An endpoint that is cut off, or was removed itself, never learns of it.
-  const auto end = clock::now() + std::chrono::seconds{3};
+  const auto end = clock::now() + removal_patience;
   for (const auto& endpoint : s.client.endpoints()) {
-    while (clock::now() < end && !address_known_at(s, endpoint, id).empty()) {
+    while (!has_applied_removal(s, endpoint, id, group)) {
+      if (clock::now() >= end) {
+        std::cerr << "troupectl: warning: " << endpoint << " has not applied the removal of node "
+                  << id << " after " << removal_patience.count()
+                  << " s. If that node is refused when it comes back with new data, run: troupectl "
+                     "member replace "
+                  << id << '\n';
+        break;
+      }
       std::this_thread::sleep_for(pause_between_tries);
     }
   }

@@ -29,8 +29,9 @@ raft::expected<group_outcome, failure> change_group(session& s, const std::strin
 /// Where the node at `endpoint` knows another node; empty when it does not, or does not answer.
 std::string address_known_at(const session& s, const std::string& endpoint, std::uint64_t id);
 
-/// After a node has left its last group: waits until the endpoints have applied that, for a few
-/// seconds at most. A leader that has not would add the node again with its old data directory.
-void await_removal(const session& s, std::uint64_t id);
+/// After a node has left `group`, or all groups if that is empty: waits until the endpoints have
+/// applied that, and after a few seconds warns of those that have not. A leader that has not would
+/// add the node again with its old data directory.
+void await_removal(const session& s, std::uint64_t id, const std::string& group = {});
 
 }  // namespace troupe::apps

@@ -23,6 +23,18 @@ def error(status, code, retriable=False):
                                 "retriable": retriable}).encode())
 
 
+def knows(*ids):
+    """GET /admin/v1/node"""
+    members = [{"id": i, "address": f"h:{i}"} for i in ids]
+    return (200, json.dumps({"id": 1, "members": members}).encode())
+
+
+def has_3_in(*names):
+    """GET /admin/v1/groups"""
+    groups = [{"name": name, "members": [{"id": 3}]} for name in names]
+    return (200, json.dumps({"groups": groups}).encode())
+
+
 VOTERS = shown("voter", "voter", "voter")
 GROUPS = (200, b'{"node":1,"groups":[{"name":"kv"},{"name":"strings"}]}')
 
@@ -58,6 +70,16 @@ class Member(unittest.TestCase):
         self.assertEqual([path for path in self.targets if "strings" in path],
                          ["/admin/v1/groups/strings/members"] * 2)
 
+    def test_a_removal_from_one_group_is_waited_for_until_the_endpoint_has_it(self):
+        for views in ([knows(3), has_3_in("kv", "strings"), knows(3), has_3_in("strings")],
+                      [knows(3), has_3_in(), knows()]):
+            self.run_ctl([VOTERS, COMMITTED, *views], "member", "remove", "3", "--group", "kv")
+            self.assertEqual((len(self.targets), self.stderr), (2 + len(views), ""))
+
+    def test_an_endpoint_that_does_not_apply_a_removal_is_named(self):
+        self.run_ctl([GROUPS, *2 * [VOTERS, COMMITTED], knows(3)], "member", "remove", "3")
+        self.assertRegex(self.stderr, r"127.0.0.1:\d+ has not applied the removal of node 3")
+
     def test_a_change_under_way_is_waited_for(self):
         answers = [VOTERS, error(409, "change_pending"), VOTERS, error(503, "no_leader", True),
                    COMMITTED]
@@ -85,7 +107,7 @@ class Member(unittest.TestCase):
         self.assertTrue(posted)
 
     def test_after_an_unknown_outcome_the_group_is_looked_at(self):
-        answers = [VOTERS, error(504, "outcome_unknown"), shown("voter", "voter")]
+        answers = [VOTERS, error(504, "outcome_unknown"), shown("voter", "voter"), knows(1, 2)]
         said, posted = self.run_ctl(answers, "member", "remove", "3", "--group", "kv")
         self.assertEqual(said, "kv: removed 3\n")
         self.assertEqual(len(posted), 1)
@@ -93,7 +115,7 @@ class Member(unittest.TestCase):
     def test_what_is_not_committed_is_asked_for_again(self):
         answers = [VOTERS, error(504, "outcome_unknown"),
                    shown("voter", "voter", committed=False), error(409, "change_pending"),
-                   shown("voter", "voter")]
+                   shown("voter", "voter"), knows(1, 2)]
         said, posted = self.run_ctl(answers, "member", "remove", "3", "--group", "kv")
         self.assertEqual((said, len(posted)), ("kv: removed 3\n", 2))
 

@@ -53,8 +53,9 @@ outcome change_members(session& s, const wanted_members& wanted) {
   }
   if (s.output == output_format::json) std::cout << json{{"groups", report}} << '\n';
   if (!first_failure) {
+    const bool stays_joint = wanted.transition == "explicit";
     for (const auto& change : wanted.steps.back()) {
-      if (change.op == member_op::remove && wanted.group.empty()) await_removal(s, change.id);
+      if (change.op == member_op::remove && !stays_joint) await_removal(s, change.id, wanted.group);
     }
     return {};
   }
