@@ -105,7 +105,8 @@ void lock_api::propose(const call_ptr& call, std::string command) {
     return http::plain_text(500, why.message.empty() ? name : why.message);
   };
   view_->group(std::string(processors::lock_table::group_name))
-      .propose(raft::bytes(std::move(command)), options, http::on_strand(call, answered, failed));
+      .propose(raft::bytes(std::move(command)), http::with_trace(call, options),
+               http::on_strand(call, answered, failed));
 }
 
 }  // namespace

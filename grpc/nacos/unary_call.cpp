@@ -14,7 +14,7 @@ constexpr std::string_view starting_text = "Server is starting,please try later.
 
 /// What a client may say of itself. Others, such as that by which servers know each other, mean
 /// nothing here.
-constexpr std::string_view headers_heard[] = {"accessToken", "Authorization"};
+constexpr std::string_view headers_heard[] = {"accessToken", "Authorization", "traceparent"};
 constexpr std::string_view parameters_heard[] = {"username", "password"};
 
 http::request_outcome outcome_of(nacos_error code) {
@@ -56,6 +56,9 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
 void unary_call::answer_with(message m, http::request_outcome how) {
   if (answered_.exchange(true)) return;
   kind_->tally->add(how, begun_);
+  if (trace_.has_begun()) {
+    trace_.answered(http::request_outcome_names[static_cast<std::size_t>(how)]);
+  }
   done_(std::move(m));
 }
 

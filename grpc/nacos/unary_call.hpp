@@ -14,6 +14,7 @@
 #include "grpc/nacos/session.hpp"
 #include "http/wire/exchange.hpp"
 #include "http/wire/long_answer.hpp"
+#include "http/wire/request_trace.hpp"
 #include "naming/blocking_work.hpp"
 
 namespace troupe::grpc {
@@ -44,6 +45,9 @@ class unary_call final : public http::exchange,
   // exchange: what shared rules answer is a refusal, told as clients of gRPC understand it.
   [[nodiscard]] const http::request& request() const override { return request_; }
   [[nodiscard]] http::form_ptr form() const override { return plain_.form; }
+  [[nodiscard]] groups::write_trace* trace() override {
+    return trace_.of(request_, *kind_->tally, begun_);
+  }
   void respond(http::response r) override;
   void post(std::function<void()> work) override;
   void post_aside(std::function<void()> work) override;
@@ -62,6 +66,7 @@ class unary_call final : public http::exchange,
   std::atomic<bool> answered_{false};
   answer done_;
   const http::route_tally::clock::time_point begun_ = http::route_tally::clock::now();
+  http::request_trace trace_;
 };
 
 }  // namespace troupe::grpc

@@ -1,5 +1,6 @@
 """A write with a traceparent, in the logs of three nodes: docs/tracing.md."""
 
+import json
 import re
 import secrets
 import time
@@ -7,6 +8,7 @@ import unittest
 
 from accounts_test import ask
 from cluster import KV, Cluster
+from grpc_call import call
 from waiting import wait_until
 
 CONFIGS, INSTANCES = "nacos_config", "naming_persistent_service_v2"
@@ -100,6 +102,18 @@ class TracingTest(unittest.TestCase):
         self.assertTrue(all(traced[:10]))
         self.assertLessEqual(sum(traced), 10 * (1 + int(time.monotonic() - begun)))
         wait_until(is_traced, "the next second")
+
+    def test_writes_over_grpc_are_followed_to_their_leader(self):
+        header = traceparent()
+        call(self.follower, "ConfigPublishRequest", '{"dataId":"g","group":"G","content":"c"}',
+             {"traceparent": header})
+        self.assert_forwarded(header, CONFIGS, "ok")
+        header = traceparent()
+        instance = {"ip": "127.0.0.1", "port": self.leader.http_port, "ephemeral": False}
+        body = {"type": "registerInstance", "serviceName": "g", "instance": instance}
+        call(self.follower, "PersistentInstanceRequest", json.dumps(body),
+             {"traceparent": traceparent()}, metadata={"traceparent": header})
+        self.assert_forwarded(header, INSTANCES, "ok")
 
 
 if __name__ == "__main__":
