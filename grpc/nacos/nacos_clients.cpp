@@ -74,9 +74,9 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         service_names_(std::make_shared<name_watchers>(watched_services(naming_.catalogue))),
         config_names_(std::make_shared<name_watchers>(watched_configurations(parts.configs))),
         centre_(std::make_shared<http::config_centre>(view, options_of(o), parts.configs, nullptr)),
-        gate_(std::make_shared<const http::gate>(http::gate_before(
-            parts.naming, parts.takes_part_in,
-            std::make_shared<const http::guard>(parts.access.who, plain_refusal)))) {
+        door_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
+        gate_(std::make_shared<const http::gate>(
+            http::gate_before(parts.naming, parts.takes_part_in, door_))) {
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
     add_name_requests(*kinds_, service_names_, config_names_);
@@ -104,6 +104,10 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   void begin(const client_link_ptr& from, const message& m);
   void acknowledged(const session_ptr& who, const message& m);
   void check(const client_link_ptr& from, const message& m, answer done);
+  void identify_sender(const request_kind_ptr& kind, const client_link_ptr& from,
+                       const session_ptr& who, message m, answer done);
+  void read_request(const request_kind_ptr& kind, const client_link_ptr& from,
+                    const session_ptr& who, message m, answer done);
   void perform(const request_kind_ptr& kind, const client_link_ptr& from, const session_ptr& who,
                const message& m, answer done);
   void give_up(const session_ptr& who);
@@ -133,6 +137,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   const std::shared_ptr<name_watchers> service_names_;
   const std::shared_ptr<name_watchers> config_names_;
   const http::config_centre_ptr centre_;
+  const std::shared_ptr<const http::guard> door_;
   const std::shared_ptr<const http::gate> gate_;
   const std::shared_ptr<request_kinds> kinds_ = std::make_shared<request_kinds>();
   std::atomic<bool> push_asked_{false};
@@ -170,6 +175,13 @@ void nacos_clients::inside::watch(const std::shared_ptr<http::config_table>& con
 // ---- the stream ---------------------------------------------------------------------------------
 
 void nacos_clients::inside::streamed(const client_link_ptr& from, const message& m) {
+  // Nothing on the stream carries a token.
+  if (!door_->lets_strangers_send(m.body.size())) {
+    actors::log_warning(
+        "refused {} at the gRPC port: a message on its stream has more than {} bytes",
+        from->remote_ip(), http::stranger_bytes_max);
+    return from->end();
+  }
   if (m.type == "ConnectionSetupRequest") return begin(from, m);
   if (const auto who = sessions_->heard(from)) acknowledged(who, m);
 }
@@ -271,6 +283,31 @@ void nacos_clients::inside::requested(const client_link_ptr& from, message m, an
     kind->tally->add(http::request_outcome::refused, http::route_tally::clock::now());
     return done(error_response(nacos_error::unregistered, "Connection is unregistered."));
   }
+  if (door_->lets_strangers_send(m.body.size())) {
+    return read_request(kind, from, who, std::move(m), std::move(done));
+  }
+  identify_sender(kind, from, who, std::move(m), std::move(done));
+}
+
+/// By the headers alone. What the sender may do depends on the body, and is judged after it is
+/// read.
+void nacos_clients::inside::identify_sender(const request_kind_ptr& kind,
+                                            const client_link_ptr& from, const session_ptr& who,
+                                            message m, answer done) {
+  const auto call =
+      std::make_shared<unary_call>(kind, from, who, m, body_json::object(), threads(), done);
+  const auto held = std::make_shared<std::pair<message, answer>>(std::move(m), std::move(done));
+  door_->identify(
+      call, *call->form(),
+      [weak = weak_from_this(), door = door_, kind, from, who, held](const std::string&) {
+        if (const auto self = weak.lock()) {
+          self->read_request(kind, from, who, std::move(held->first), std::move(held->second));
+        }
+      });
+}
+
+void nacos_clients::inside::read_request(const request_kind_ptr& kind, const client_link_ptr& from,
+                                         const session_ptr& who, message m, answer done) {
   if (m.body.size() <= read_here_bytes_max) {
     return perform(kind, from, who, m, std::move(done));
   }

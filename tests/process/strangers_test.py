@@ -1,10 +1,13 @@
 """With --auth a large body is parsed only once its sender is known: SECURITY.md. A body that is
 malformed shows whether it was parsed."""
 
+import json
 import unittest
 
 from accounts_test import AUTH, ask, log_in
 from cluster import Cluster
+from grpc_call import call
+from grpc_connections_test import connect
 from waiting import wait_until
 
 CONFIGS = "/nacos/v1/cs/configs"
@@ -63,6 +66,25 @@ class StrangersTest(unittest.TestCase):
         form = "username=nacos&password=a+b%26c&more=".ljust(LIMIT, "x")
         self.assertEqual(self.post(form, "/nacos/v1/auth/login"), 200)
         self.assertEqual(self.post(form + "x", "/nacos/v1/auth/login"), 413)
+
+    def test_a_large_request_over_grpc_is_parsed_only_for_a_user(self):
+        def code(text, **headers):
+            return call(self.node, "ConfigPublishRequest", text, headers)["errorCode"]
+        unreadable = code("x" * LIMIT)
+        self.assertNotIn(unreadable, (0, 403))
+        self.assertEqual(code(LARGE), 403)
+        self.assertEqual(code(LARGE, accessToken="wrong"), 403)
+        self.assertEqual(code(LARGE, accessToken=self.token), unreadable)
+        body = json.dumps({"dataId": "g", "group": "G", "content": LARGE})
+        self.assertEqual(code(body, accessToken=self.token), 0)
+        self.assertEqual(code(body, username="nacos", password="a b&c"), 0)
+
+    def test_a_large_message_on_the_stream_closes_the_connection(self):
+        client = connect(self.node, is_set_up=False)
+        self.addCleanup(client.close)
+        client.set_up({"abilityTable": {}, "labels": {"more": LARGE}})
+        self.assertRaises(ConnectionError, client.hear)
+        wait_until(lambda: "more than 4096 bytes" in self.node.log_tail(), "the reason in the log")
 
 
 if __name__ == "__main__":
