@@ -124,6 +124,8 @@ void node::status(std::function<void(node_status)> done) {
   s.cluster = internals_->facts->cluster;
   s.incarnation = internals_->incarnation;
   groups::show(*internals_->figures, s);
+  const auto& states = *internals_->states;
+  s.queues.push_back({"unwritten_state_bytes", states.held_bytes(), states.held_bytes_max()});
   for (const auto& [id, address] : internals_->facts->nodes->addresses()) {
     s.members.push_back({id, address});
   }

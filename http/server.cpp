@@ -48,6 +48,7 @@ class server::core {
                      persistence::descriptor_share(persistence::descriptor_use::http_connections))),
         access_(parts.access) {
     shared_->aside = aside_;
+    aside_->show_in(*parts.queues, "http_long_answers");
     access_.who->hasher().show_in(*parts.queues);
     const auto now_ms = shared_->options.now_ms ? shared_->options.now_ms : system_now_ms;
     const auto door = std::make_shared<const guard>(access_.who, now_ms);

@@ -12,6 +12,8 @@
 #include <memory>
 #include <utility>
 
+#include "actors/queue_table.hpp"
+
 namespace troupe::naming {
 
 class blocking_work {
@@ -31,6 +33,10 @@ class blocking_work {
     if (jobs_->fetch_add(1) >= jobs_max_) return false;
     boost::asio::post(pool_, [job = std::move(job), place = std::move(place)] { job(); });
     return true;
+  }
+
+  void show_in(actors::queue_table& queues, const char* name) const {
+    queues.add(name, jobs_max_, jobs_);
   }
 
  private:

@@ -104,6 +104,7 @@ class state_store::impl {
   }
 
   status flush();
+  [[nodiscard]] const write_back& writer() const { return *writer_; }
   [[nodiscard]] raft::log_index durable_applied(raft::group_id group) const;
   raft::expected<snapshot_manifest, status> export_snapshot(raft::group_id group,
                                                             const std::string& directory);
@@ -313,6 +314,14 @@ state_store::~state_store() = default;
 raft::expected<std::shared_ptr<group_state>, status> state_store::open_group(
     raft::group_id group, const raft::configuration& initial) {
   return impl_->open_group(group, initial);
+}
+
+std::uint64_t state_store::held_bytes() const {
+  return impl_->writer().held_bytes();
+}
+
+std::uint64_t state_store::held_bytes_max() const {
+  return impl_->writer().held_bytes_max();
 }
 
 status state_store::flush() {

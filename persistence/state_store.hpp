@@ -76,6 +76,9 @@ class state_store {
   void distrust(raft::group_id group);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
+  /// Applied changes that the database does not have yet, and their limit.
+  [[nodiscard]] std::uint64_t held_bytes() const;
+  [[nodiscard]] std::uint64_t held_bytes_max() const;
 
  private:
   class impl;

@@ -77,6 +77,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         door_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
         gate_(std::make_shared<const http::gate>(
             http::gate_before(parts.naming, parts.takes_part_in, door_))) {
+    aside_->show_in(*parts.queues, "grpc_long_requests");
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
     add_name_requests(*kinds_, service_names_, config_names_);

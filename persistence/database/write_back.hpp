@@ -54,6 +54,8 @@ class write_back {
   void drop(held_writes& group);
   /// Returns when the database has what is held now; blocks.
   status write_all();
+  [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
+  [[nodiscard]] std::uint64_t held_bytes_max() const { return options_.held_bytes_max; }
 
  private:
   using groups = std::vector<std::shared_ptr<held_writes>>;
