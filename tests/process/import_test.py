@@ -12,6 +12,7 @@ from cluster import Cluster, free_port
 from ctl import ctl
 from ctl_accounts_test import AUTH
 from http_client import Client
+from tls_files import secure
 from waiting import wait_until
 
 CONFIGS = "/nacos/v1/cs/configs"
@@ -23,7 +24,8 @@ ACCOUNTS = "/nacos/v1/auth"
 class Server:
     """Either side, asked as its administrator in one namespace."""
 
-    def __init__(self, port, password):
+    def __init__(self, port, password, tls=None):
+        self.tls = tls
         self.port = port
         self.token = self.space = ""
         self.ask("POST", f"{ACCOUNTS}/users/admin", password=password)
@@ -38,7 +40,7 @@ class Server:
     def send(self, method, path, headers=None, **given):
         given = {"tenant": self.space, "namespaceId": self.space, "group": "G",
                  "accessToken": self.token, **given}
-        client = Client(self.port)
+        client = Client(self.port, tls=self.tls)
         answer = client.request(method, f"{path}?{urllib.parse.urlencode(given)}", None, headers)
         client.close()
         return answer
@@ -88,9 +90,9 @@ class ImportTest(unittest.TestCase):
         self.space = self.old.space = self.new.space = f"{self._testMethodName[5:30]}{os.getpid()}"
         self.old.ask("POST", "/nacos/v2/console/namespace", namespaceName="开发")
 
-    def command(self, source, *more, code=0, stdin=b"old\n", token=None):
+    def command(self, source, *more, code=0, stdin=b"old\n", token=None, **how):
         done = ctl(self.cluster.endpoints(), "--token", token or self.new.token, "import", "nacos",
-                   "--from", source, "--namespace", self.space, *more, stdin=stdin)
+                   "--from", source, "--namespace", self.space, *more, stdin=stdin, **how)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return (done.stdout or done.stderr).decode()
 
@@ -101,6 +103,19 @@ class ImportTest(unittest.TestCase):
         return ({row["kind"]: row["written"] for row in told["counts"] if row["written"]},
                 {f["name"].split("/")[-1]: f"{f['state']} {f['why']}".strip()
                  for f in told["findings"]})
+
+    def test_https_sources_are_read_when_their_certificate_is_trusted(self):
+        source = self.enterContext(Cluster(1, AUTH))
+        authority = secure(source)
+        source.start()
+        old = Server(source.nodes[0].http_port, "old", source.nodes[0].tls)
+        old.space = self.space
+        old.ask("POST", "/nacos/v2/console/namespace", namespaceName="secure")
+        old.publish("app", "over TLS")
+        arguments = (f"https://127.0.0.1:{old.port}", "--from-user", "nacos", "--only", "configs")
+        self.assertIn("issuer certificate", self.command(*arguments, code=3, timeout="2"))
+        self.command(*arguments, "--from-authority", authority.file)
+        self.assertEqual(self.new.config("app")["content"], "over TLS")
 
     def test_configurations_come_with_details_and_history_and_only_once(self):
         old, new = self.old, self.new
