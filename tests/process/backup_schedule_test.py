@@ -1,5 +1,6 @@
 """troupectl backup with --keep and --every, and with TLS and accounts: docs/backup.md."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -51,6 +52,16 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(self.numbers(), [2, 3, 4, 5])
         self.assertEqual(sorted(os.listdir(self.directory))[4:],
                          ["mine.unfinished", "monday.backup"])
+
+    def test_a_damaged_backup_does_not_count_and_one_being_written_stays(self):
+        self.add(2)
+        self.add(2)
+        os.truncate(self.files()[1], self.files()[1].stat().st_size - 1)
+        with open(self.directory / "000009-20200101T000000Z.backup.unfinished", "w") as other:
+            fcntl.flock(other, fcntl.LOCK_EX)
+            self.assertIn("is neither counted nor deleted", self.add(2))
+        self.assertEqual(self.numbers(), [1, 2, 3])
+        self.assertTrue(os.path.exists(other.name))
 
     def test_a_cluster_that_lost_its_data_does_not_push_out_the_backup_of_them(self):
         for number in range(10):

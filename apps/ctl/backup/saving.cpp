@@ -20,6 +20,8 @@ constexpr milliseconds look_pause{100};
 constexpr milliseconds follower_patience{2'000};
 /// A part can be had again when its answer is lost.
 constexpr int part_tries = 5;
+/// A node has so many times --timeout to write its copy: half an hour by default.
+constexpr int copy_timeouts = 180;
 /// Elections add entries and change no data. After more than these, comparing is not worth it.
 constexpr std::uint64_t idle_entries_max = 100;
 
@@ -184,13 +186,18 @@ class backup_run {
 
   bytes_result fetch(const std::string& endpoint, const std::string& target) {
     const http_request request{"GET", target, {}, {}};
+    const auto end = cluster_client::clock::now() + copy_timeouts * session_.client.timeout();
     for (int tries = 1;;) {
       auto answer = session_.client.ask(endpoint, request);
       if (answer && answer->status == 200) {
         return std::move(answer->body);
       }
       const auto why = answer ? failure_of(request, *answer) : answer.error();
-      // Who answers that it is not ready yet is at work, however long that takes.
+      if (cluster_client::clock::now() > end) {
+        return backup_fails(
+            exit_unreachable,
+            endpoint + " does not finish its copy: check its disk, or raise --timeout");
+      }
       if (!why.may_pass && (answer || ++tries > part_tries)) {
         return raft::unexpected<failure>(why);
       }

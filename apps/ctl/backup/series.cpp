@@ -28,19 +28,9 @@ std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
 
 /// Indexes only rise, also over a restore. Where one fell, the cluster has lost data that the old
 /// backup may be the last to have.
-outcome delete_if_superseded(const std::string& old, const std::vector<saved_group>& now) {
-  const auto then = groups_in(old);
-  const auto is_passed = [](const saved_group& before, const saved_group& after) {
-    return before.group.index <= after.group.index;
-  };
-  if (!then) {
-    print_warning(old + " is not deleted: " + then.error());
-  } else if (!std::equal(then->begin(), then->end(), now.begin(), now.end(), is_passed)) {
-    print_warning(old + " is not deleted: it is ahead of the cluster, which may have lost data");
-  } else if (::unlink(old.c_str()) != 0) {
-    return file_fails(old, "cannot be deleted");
-  }
-  return {};
+bool is_superseded(const std::vector<saved_group>& then, const std::vector<saved_group>& now) {
+  return std::equal(then.begin(), then.end(), now.begin(), now.end(),
+                    [](const auto& a, const auto& b) { return a.group.index <= b.group.index; });
 }
 
 }  // namespace
@@ -79,7 +69,11 @@ outcome backup_series::open() {
   if (::access(directory_.c_str(), W_OK) != 0) return file_fails(directory_, "cannot be written");
   const auto left = files(unfinished_ending);
   if (!left) return raft::unexpected(left.error());
-  for (const auto& [number, path] : *left) ::unlink(path.c_str());
+  for (const auto& [number, path] : *left) {
+    // On NFS the lock of a directory does not reach other machines; that of a file does.
+    claimed_path file;
+    if (file.open(path, O_WRONLY | O_NOFOLLOW)) ::unlink(path.c_str());
+  }
   return {};
 }
 
@@ -98,8 +92,20 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                                      .earlier = old->empty() ? "" : old->front().second,
                                      .needs_leaders = true});
   if (!saved) return raft::unexpected(saved.error());
-  for (auto i = keep_ - 1; i < old->size(); ++i) {
-    if (auto done = delete_if_superseded((*old)[i].second, *saved); !done) return done;
+  return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
+}
+
+outcome backup_series::thin_out(const numbered& old, const std::vector<saved_group>& now) const {
+  std::size_t sound = 1;
+  for (const auto& [number, path] : old) {
+    const auto then = groups_in(path);
+    if (!then) print_warning(path + " is neither counted nor deleted: " + then.error());
+    if (!then || ++sound <= keep_) continue;
+    if (!is_superseded(*then, now)) {
+      print_warning(path + " is not deleted: it is ahead of the cluster, which may have lost data");
+    } else if (::unlink(path.c_str()) != 0) {
+      return file_fails(path, "cannot be deleted");
+    }
   }
   return {};
 }

@@ -30,6 +30,7 @@ class backup_series {
   using numbered = std::vector<std::pair<std::uint64_t, std::string>>;
   /// The files that are named like backups, with `ending` after that; newest first.
   [[nodiscard]] raft::expected<numbered, failure> files(std::string_view ending = {}) const;
+  [[nodiscard]] outcome thin_out(const numbered& old, const std::vector<saved_group>& now) const;
 
   std::filesystem::path directory_;
   std::size_t keep_;
