@@ -61,6 +61,9 @@ core::core(core_options options, restored_state state)
   if (trusts_leases() && options_.restart_grace && !hard_.term.is_none()) {
     promised_until_ = options_.election_timeout_ticks;
   }
+  if (options_.pre_vote && !hard_.vote.is_none()) {
+    options_.may_have_lost_all = false;  // as before the restart, when it cast that vote
+  }
   enter_role(role::follower, node_id{});
   told_soft_ = soft_;
   if (options_.asks_what_is_committed && !hard_.term.is_none()) {

@@ -57,8 +57,9 @@ struct core_options {
   /// The first leader of a group is elected once every voter has answered, and none of them holds
   /// anything: a majority could found a second group beside one that has data.
   bool first_election_needs_all = false;
-  /// The node is new, or has lost its disk: nobody can tell. Until it holds entries it votes for
-  /// nobody who has some, as it may have acknowledged others.
+  /// The node is new, or has lost its disk: nobody can tell. Until it holds entries, or has voted
+  /// in the group's first election, it votes for nobody who has some: it may have acknowledged
+  /// more.
   bool may_have_lost_all = false;
   bool step_down_on_removal = true;  ///< naming a successor (Thesis §4.2.2, §3.10)
   /// Who leads first, 1 (last) to 4: each step below 4 waits one election timeout more.

@@ -140,6 +140,7 @@ void core::count_votes() {
   if (result == vote_result::lost) {
     become_follower(hard_.term, node_id{});
   } else if (result == vote_result::won && pre != nullptr) {
+    options_.may_have_lost_all = false;  // as for those who vote for it
     start_election(false);
   } else if (result == vote_result::won) {
     become_leader();
@@ -162,6 +163,11 @@ void core::receive(const message& m, vote_request& r) {
   if (granted && !r.pre_vote) {
     hard_.vote = m.from;
     election_elapsed_ = 0;
+    // A candidate without entries has found a quorum without any: the group begins here. Its voters
+    // must be able to elect it again if it loses its term before its first entry reaches them.
+    if (options_.pre_vote && !r.forced) {
+      options_.may_have_lost_all = false;
+    }
   }
   // A granted pre-vote speaks of the term asked about, a refusal tells our own.
   promise(m.from, granted ? m.term : hard_.term,
