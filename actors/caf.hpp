@@ -7,6 +7,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "actors/envelope.hpp"
+
 namespace troupe::actors {
 
 /// Puts a message into an actor's mailbox. For the types that TROUPE_DECLARE_MESSAGE names this is
@@ -14,8 +16,12 @@ namespace troupe::actors {
 template <class Message>
 void put_into_mailbox(caf::abstract_actor& to, caf::message_priority how, Message&& m) {
   static_assert(!std::is_reference_v<Message>);
-  to.enqueue(caf::make_mailbox_element(nullptr, caf::make_message_id(how), {}, std::move(m)),
-             nullptr);
+  if constexpr (caf::allowed_unsafe_message_type<Message>::value) {
+    to.enqueue(caf::mailbox_element_ptr(new envelope<Message>(how, std::move(m))), nullptr);
+  } else {
+    to.enqueue(caf::make_mailbox_element(nullptr, caf::make_message_id(how), {}, std::move(m)),
+               nullptr);
+  }
 }
 
 template <caf::message_priority how, class Handle, class Message>
@@ -77,9 +83,8 @@ inline void configure(caf::actor_system_config& config, std::size_t threads) {
 
 }  // namespace troupe::actors
 
-// CAF makes some ten kilobytes of code of each type of message: to hold, copy, print and destroy
-// it. One source defines it and everybody who sends a message uses that, which takes a third of the
-// time to compile.
+// Each type of message needs code to hold, copy and destroy it. One source defines that, and
+// everybody who sends the message uses it.
 #define TROUPE_DECLARE_MESSAGE(type)                                          \
   extern template void troupe::actors::put_into_mailbox(caf::abstract_actor&, \
                                                         caf::message_priority, type&&);

@@ -10,7 +10,7 @@ using namespace troupe::testing;
 
 namespace {
 
-constexpr raft::group_id group{7};
+constexpr raft::group_id our_group{7};
 constexpr raft::node_id follower{2};
 
 raft::message append_of(std::uint64_t previous, std::size_t entries) {
@@ -42,7 +42,7 @@ struct replicator_rig {
   test_system t;
   actors::member_actor member = spawn_member(t, std::make_shared<told_member>());
   actors::replicator_actor replicator = t.keep(actors::spawn_replicator(
-      *t.system, {group, follower, links, spawn_told_reader(t, jobs), member}));
+      *t.system, {our_group, follower, links, spawn_told_reader(t, jobs), member}));
 
   replicator_rig() { links->put(follower, spawn_link(t, told)); }
   void send(std::vector<raft::message> messages) {
@@ -69,7 +69,7 @@ appends texts_in(const actors::outbound_encoded& sent) {
   REQUIRE(decoded);
   std::vector<raft::message> all;
   for (const auto& m : *decoded) {
-    CHECK(m.group == group);
+    CHECK(m.group == our_group);
     all.push_back(m.message);
   }
   return texts_of(all);
@@ -87,9 +87,9 @@ TEST_CASE("appends of one turn leave as one piece, encoded once and in order") {
   REQUIRE(r.told->encoded.size() == 2);
   CHECK(r.told->plain.empty());
   std::string once;
-  for (const auto& m : first) codec::append_message(group, m, once);
+  for (const auto& m : first) codec::append_message(our_group, m, once);
   CHECK(r.told->encoded[0].bytes == once);
-  CHECK(r.told->encoded[0].group == group);
+  CHECK(r.told->encoded[0].group == our_group);
   CHECK(texts_in(r.told->encoded[0]) == texts_of(first));
   CHECK(texts_in(r.told->encoded[1]) == texts_of(second));
 }
@@ -120,7 +120,7 @@ TEST_CASE("what the core no longer holds is asked of the log reader, for the mem
   actors::send(r.replicator, wanted);
   r.t.run();
   REQUIRE(r.jobs->size() == 1);
-  CHECK(r.jobs->front().group == group);
+  CHECK(r.jobs->front().group == our_group);
   CHECK(r.jobs->front().request.first == raft::log_index{3});
   CHECK(r.jobs->front().request.last == raft::log_index{9});
   CHECK(r.jobs->front().member.address() == r.member.address());
