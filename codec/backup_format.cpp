@@ -42,7 +42,7 @@ class backup_fields {
   template <class Number>
   Number number() {
     const auto bytes = take(sizeof(Number));
-    return ok_ ? load_big_endian<Number>(bytes.data()) : Number{};
+    return ok_ ? load_big_endian<Number>(&bytes.front()) : Number{};
   }
   std::string_view text() { return take(number<std::uint32_t>()); }
   [[nodiscard]] bool ok() const { return ok_; }

@@ -3,6 +3,8 @@
 
 # A translation unit over CAF or Beast takes more than a gigabyte.
 GIBIBYTES_PER_JOB=1
+# With these in its heap a compiler takes some 7% less time.
+HUGE_PAGES=glibc.malloc.hugetlb=1
 
 job_count() {
   local processors gibibytes
@@ -57,5 +59,5 @@ configure_and_build() {
   shift
   [ $# -eq 0 ] || targets=(--target "$@")
   cmake --preset "$preset" &&
-    cmake --build --preset "$preset" -j "$(job_count)" "${targets[@]}"
+    GLIBC_TUNABLES=$HUGE_PAGES cmake --build --preset "$preset" -j "$(job_count)" "${targets[@]}"
 }

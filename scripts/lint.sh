@@ -5,7 +5,7 @@
 prepare_tool() {
   case $1 in
     eslint | typescript) install_packages_for npm packages-npm.txt ;;
-    clang-tidy-14)
+    clang-tidy-22)
       install_packages packages-lint.txt "$1"
       # It needs the flags of the build, not the build.
       [ -s build/release/compile_commands.json ] || cmake --preset release >build/lint.log 2>&1 ||
@@ -22,7 +22,7 @@ test_lint() {
   for tool in $(python3 scripts/lint/lint.py --tools); do
     prepare_tool "$tool"
   done
-  python3 scripts/lint/lint.py --counts "$counts"
+  GLIBC_TUNABLES=$HUGE_PAGES python3 scripts/lint/lint.py --counts "$counts"
   if [ -s "$counts" ]; then
     count $(cat "$counts")
   else

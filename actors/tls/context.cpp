@@ -147,7 +147,7 @@ class tls_context::loaded {
   std::optional<tls_file_failure> verify(int purpose) {
     auto* const own = SSL_CTX_get0_certificate(openssl.get());
     STACK_OF(X509)* between = nullptr;
-    SSL_CTX_get0_chain_certs(openssl.get(), &between);
+    SSL_CTX_get0_chain_certs(openssl.get(), static_cast<void*>(&between));
     const pem::owned<X509_STORE_CTX> check(X509_STORE_CTX_new());
     auto* const store = SSL_CTX_get_cert_store(openssl.get());
     if (!check || X509_STORE_CTX_init(check.get(), store, own, between) != 1) {

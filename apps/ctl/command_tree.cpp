@@ -98,6 +98,7 @@ std::string unknown_word(const described_command& program, const std::vector<std
                                     [&word](const auto& each) { return name_of(each) == word; });
     if (below == at->commands.end()) {
       std::vector<std::string> known;
+      known.reserve(at->commands.size());
       for (const auto& each : at->commands) known.push_back(name_of(each));
       return unknown(at->path.empty() ? "command" : at->path + " command", word, known);
     }

@@ -45,6 +45,7 @@ struct proposal {
 std::vector<proposal> proposals_of(const described_command& program,
                                    const described_command& which) {
   std::vector<proposal> all;
+  all.reserve(which.commands.size());
   for (const auto& below : which.commands) all.push_back({name_of(below), below.help});
   for (const auto& argument : which.arguments) {
     for (const auto& choice : argument.choices) all.push_back({choice, argument.help});

@@ -56,7 +56,7 @@ std::optional<story_line> leadership_story::changed(const raft::soft_state& now_
   const bool has_leader = !now_is.leader.is_none();
   if (!has_leader && !without_since_) without_since_ = now;
   if (before.leader == self_ && now_is.leader != self_) {
-    const auto line = lost_by_us(before, now_is, votes);
+    auto line = lost_by_us(before, now_is, votes);
     is_loss_told_ = line.is_warning && !has_leader;
     return line;
   }

@@ -24,6 +24,7 @@ class conflicts {
     std::lock_guard lock(guard_);
     forget_old(now);
     std::vector<std::string> all;
+    all.reserve(said_.size());
     for (const auto& [why, at] : said_) all.push_back(why);
     return all;
   }

@@ -25,6 +25,7 @@ void heard_nodes::meet(const std::vector<raft::node_id>& others) {
 
 std::vector<raft::node_id> heard_nodes::all() const {
   std::vector<raft::node_id> out;
+  out.reserve(others_.size());
   for (const auto& [node, o] : others_) out.push_back(node);
   return out;
 }

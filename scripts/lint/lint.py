@@ -43,7 +43,7 @@ def work(root: pathlib.Path) -> list[Tool]:
         Tool("shellcheck", tools.shellcheck, new.get("shell", [])),
         Tool("eslint", tools.eslint, javascript),
         Tool("typescript", tools.typescript, [path for path in javascript if of_console(path)]),
-        Tool("clang-tidy-14", tools.clang_tidy, new.get("c++", [])),
+        Tool("clang-tidy-22", tools.clang_tidy, new.get("c++", [])),
     ]
     return [tool for tool in every if tool.files]
 

@@ -83,12 +83,11 @@ def clang_tidy_unit(root: pathlib.Path, paths: list[str],
     unit.write_text("".join(f'#include "{root / path}"\n' for path in paths), encoding="utf-8")
     flags = dict.fromkeys(flag for path in paths for flag in compile_flags.flags_of(path, known))
     judged = "|".join(re.escape(path) for path in paths)
-    # The static analyzer would more than triple the time.
-    checks = "-clang-analyzer-*,-bugprone-suspicious-include"
-    checks += ",-modernize-use-nullptr"  # version 14 finds a null pointer in each <=>
+    checks = "-bugprone-suspicious-include"
     if paths[0].startswith("tests/"):
         checks += ",-bugprone-exception-escape"  # an exception ends the test, which is right
-    code, output = run(root, ["clang-tidy-14", "--quiet", "--warnings-as-errors=*",
+        checks += ",-bugprone-chained-comparison"  # how Catch takes an assertion apart
+    code, output = run(root, ["clang-tidy-22", "--quiet", "--warnings-as-errors=*",
                               f"--checks={checks}",
                               f"--header-filter=^{re.escape(str(root))}/({judged})$", str(unit),
                               "--", *flags, "-Wall", "-Wextra", f"-I{root}", f"-I{include}"])
@@ -97,7 +96,7 @@ def clang_tidy_unit(root: pathlib.Path, paths: list[str],
         return "".join(clang_tidy_unit(root, part, known, include)
                        for part in (paths[:half], paths[half:]))
     found = re.sub(r"^\d+ (?:warning|error).* generated\.\n", "", output, flags=re.M)
-    return found or f"clang-tidy-14 ended with {code}\n" if code else ""
+    return found or f"clang-tidy-22 ended with {code}\n" if code else ""
 
 
 def npm_packages(root: pathlib.Path) -> pathlib.Path:

@@ -103,7 +103,7 @@ class ToolsTest(TreeTest):
         self.finds(tools.shellcheck, "a.sh", "#!/bin/sh\ncd /a || exit\n", "#!/bin/sh\ncd /a\n",
                    "SC2164")
 
-    @unittest.skipUnless(shutil.which("clang-tidy-14"), "no clang-tidy-14")
+    @unittest.skipUnless(shutil.which("clang-tidy-22"), "no clang-tidy-22")
     def test_clang_tidy_finds_faults_in_new_sources_and_headers_alone(self):
         self.put(".clang-tidy", "Checks: bugprone-integer-division\n")
         self.put_database("raft/known.cpp")

@@ -30,7 +30,8 @@ std::int64_t time_at(const json& object, const char* name) {
   if (rest == nullptr) return unknown_time_ms;
   std::int64_t ms = 0;
   if (*rest == '.') {
-    for (std::int64_t unit = 100; *++rest >= '0' && *rest <= '9'; unit /= 10) {
+    ++rest;
+    for (std::int64_t unit = 100; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest) {
       ms += (*rest - '0') * unit;
     }
   }
