@@ -13,10 +13,15 @@ option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_BENCH "Build the load generators" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_APPS "Build trouped, troupectl and the HTTP interface" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_FUZZ "Build the fuzzing harnesses and nothing else" OFF)
+option(TROUPE_LINE_NUMBERS "Line numbers for stacks and profiles" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for every target, as -fsanitize takes them")
 
-# Line numbers for stacks and profiles; full debugging data would double the time to compile.
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+# Stacks and profiles have the names of functions in any case, and the code is the same.
+if(TROUPE_LINE_NUMBERS)
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+else()
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -DNDEBUG")
+endif()
 # GCC collects its garbage from 128 MiB on, again and again in units that need a gigabyte anyway.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 
@@ -43,6 +48,9 @@ find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 
+# In actors/links/asio.cpp, which relies on how GCC emits inline functions.
+add_compile_definitions($<$<CXX_COMPILER_ID:GNU>:BOOST_ASIO_SEPARATE_COMPILATION>)
+
 # The arrow of the design: a folder may include only what stands left of it.
 #   raft <- codec <- persistence <- actors <- groups <- processors <- naming <- http <- grpc <- apps
 add_subdirectory(raft)
@@ -53,8 +61,8 @@ add_subdirectory(groups)
 add_subdirectory(processors)
 if(TROUPE_APPS)
   include(ServerDependencies)
-  troupe_precompile(json HEADERS <nlohmann/json.hpp> ${troupe_socket_headers}
-                    DEPENDS nlohmann_json::nlohmann_json Boost::headers)
+  troupe_precompile(json HEADERS "\"http/wire/json_instances.hpp\"" ${troupe_socket_headers}
+                    DEPENDS troupe::raft nlohmann_json::nlohmann_json Boost::headers)
   add_subdirectory(naming)
   add_subdirectory(http)
   add_subdirectory(grpc)

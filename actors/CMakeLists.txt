@@ -1,13 +1,20 @@
-# TLS needs no actors, and troupectl takes the same objects.
-file(GLOB tls_sources CONFIGURE_DEPENDS tls/*.cpp)
-add_library(troupe_tls OBJECT ${tls_sources})
-troupe_compile_together(troupe_tls ${tls_sources})
-target_link_libraries(troupe_tls PUBLIC troupe::raft Boost::headers OpenSSL::SSL)
-target_compile_options(troupe_tls PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
+# Sockets, names and TLS need no actors, and troupectl takes the same objects.
+file(GLOB socket_sources CONFIGURE_DEPENDS tls/*.cpp links/asio.cpp links/name_lookup.cpp)
+add_library(troupe_sockets OBJECT ${socket_sources})
+troupe_unit(asio links/asio)
+troupe_unit(tls tls/* links/name_lookup)
+troupe_compile_together(troupe_sockets ${socket_sources})
+target_link_libraries(troupe_sockets PUBLIC troupe::raft Boost::headers OpenSSL::SSL)
+target_compile_options(troupe_sockets PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
-troupe_folder(actors APART DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog
-              PRIVATE_DEPENDS OpenSSL::SSL WITHOUT ${tls_sources})
-target_sources(troupe_actors PRIVATE $<TARGET_OBJECTS:troupe_tls>)
+# Units of about ten seconds, so that a change is tried soon.
+troupe_unit(messages messages)
+troupe_unit(log log_reader log_writer replicator)
+troupe_unit(applying apply_command fsm_caller)
+troupe_unit(listener links/frame_connection links/listening links/peer_listener)
+troupe_folder(actors DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog
+              PRIVATE_DEPENDS OpenSSL::SSL WITHOUT ${socket_sources})
+target_sources(troupe_actors PRIVATE $<TARGET_OBJECTS:troupe_sockets>)
 troupe_precompile(actors HEADERS "\"actors/messages.hpp\"" ${troupe_socket_headers} <future> <fmt/core.h>
                   DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog)
 troupe_use_precompiled(actors troupe_actors)

@@ -3,7 +3,6 @@
 #include <spdlog/spdlog.h>
 
 #include <atomic>
-#include <iterator>
 #include <mutex>
 
 #include "actors/log_flood.hpp"
@@ -68,7 +67,9 @@ void tell_of_left_out_lines() {
     const std::lock_guard lock(all.guard);
     told = all.lines.left_out(clock::now());
   }
-  for (const auto& line : told) spdlog::default_logger_raw()->info(line);
+  for (const auto& line : told) {
+    spdlog::default_logger_raw()->log(spdlog::level::info, spdlog::string_view_t(line));
+  }
 }
 
 void log_line(severity how, fmt::string_view format, fmt::format_args values) {
@@ -76,10 +77,8 @@ void log_line(severity how, fmt::string_view format, fmt::format_args values) {
   const auto level = level_of(how);
   if (!logger->should_log(level) && !logger->should_backtrace()) return;
   if (!is_wanted(*logger)) return;
-  fmt::memory_buffer line;
-  fmt::vformat_to(std::back_inserter(line), format, values);
-  const std::string_view text(line.data(), line.size());
-  if (is_left_out(*logger, how, {format.data(), format.size()}, text)) return;
+  const auto line = fmt::vformat(format, values);
+  if (is_left_out(*logger, how, {format.data(), format.size()}, line)) return;
   logger->log(level, spdlog::string_view_t(line.data(), line.size()));
 }
 

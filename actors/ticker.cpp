@@ -13,7 +13,7 @@ struct ticker_state {
   clock::time_point armed = clock::time_point::max();
 };
 
-using self_pointer = ticker_actor::stateful_pointer<ticker_state>;
+using ticker_self = ticker_actor::stateful_pointer<ticker_state>;
 
 clock::time_point boundary_after(clock::time_point when, std::chrono::milliseconds tick) {
   const auto since = when.time_since_epoch();
@@ -21,7 +21,7 @@ clock::time_point boundary_after(clock::time_point when, std::chrono::millisecon
   return clock::time_point{ticks * clock::duration{tick}};
 }
 
-void arm_for_first(self_pointer self) {
+void arm_for_first(ticker_self self) {
   auto& state = self->state;
   if (state.waiting.empty() || state.waiting.begin()->first >= state.armed) return;
   state.armed = state.waiting.begin()->first;
@@ -30,7 +30,7 @@ void arm_for_first(self_pointer self) {
   self->delayed_send(ticker_actor(self), wait, woken{});
 }
 
-void wake_due(self_pointer self) {
+void wake_due(ticker_self self) {
   auto& state = self->state;
   const auto now = self->clock().now();
   // A timer that was overtaken by an earlier one still fires: it then finds nothing due.
@@ -42,7 +42,7 @@ void wake_due(self_pointer self) {
   arm_for_first(self);
 }
 
-ticker_actor::behavior_type make_ticker(self_pointer self, std::chrono::milliseconds tick) {
+ticker_actor::behavior_type make_ticker(ticker_self self, std::chrono::milliseconds tick) {
   self->state.tick = tick;
   return {
       [=](const wake_request& request) {

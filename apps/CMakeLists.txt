@@ -21,16 +21,20 @@ endif()
 troupe_app_part(troupe_typed_text SOURCES nearest_name.cpp saved_text.cpp DEPENDS troupe::raft)
 
 file(GLOB options_sources CONFIGURE_DEPENDS trouped_options*.cpp)
+troupe_unit(options COLD trouped_options*)
 troupe_app_part(trouped_options
   SOURCES ${options_sources}
   DEPENDS troupe_typed_text troupe::raft CLI11::CLI11)
 
 file(GLOB_RECURSE troupectl_sources CONFIGURE_DEPENDS ctl/*.cpp)
+troupe_unit(ctl ctl/* ctl/*/*)
+# First in its unit: GCC takes the `log_format::json` that it includes to shadow the `json` of others.
+list(PREPEND troupectl_sources "${CMAKE_CURRENT_SOURCE_DIR}/ctl/manual.cpp")
+list(REMOVE_DUPLICATES troupectl_sources)
 troupe_app_part(troupectl_commands
-  SOURCES ${troupectl_sources} "${PROJECT_SOURCE_DIR}/actors/links/name_lookup.cpp"
-          "${PROJECT_SOURCE_DIR}/http/wire/client_call.cpp"
+  SOURCES ${troupectl_sources}
   DEPENDS trouped_options troupe_typed_text troupe::codec CLI11::CLI11 nlohmann_json::nlohmann_json
-          Boost::headers Threads::Threads troupe_tls)
+          Boost::headers Threads::Threads troupe_sockets troupe_http_client)
 
 add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
@@ -38,14 +42,9 @@ target_link_libraries(troupectl PRIVATE troupectl_commands)
 
 # What reads a command line and waits for answers gains nothing by more. Not so any part of the
 # server: the linker might take its slow copy of a template for everybody.
-set(command_line_targets troupectl_commands troupectl)
-foreach(target IN LISTS command_line_targets)
+foreach(target troupectl_commands troupectl)
   target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
 endforeach()
-troupe_precompile(command_line HEADERS <CLI/CLI.hpp> <nlohmann/json.hpp>
-                  DEPENDS CLI11::CLI11 nlohmann_json::nlohmann_json
-                  OPTIONS $<$<CONFIG:RelWithDebInfo>:-Og>)
-troupe_use_precompiled(command_line ${command_line_targets})
 
 file(GLOB server_sources CONFIGURE_DEPENDS server.cpp trouped_*.cpp)
 list(FILTER server_sources EXCLUDE REGEX "/trouped_(options|main)[^/]*$")

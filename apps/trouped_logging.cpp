@@ -10,6 +10,8 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
+#include "actors/logging.hpp"
+
 namespace troupe::apps {
 namespace {
 
@@ -103,7 +105,7 @@ void reopen_log() {
     try {
       file->reopen();
     } catch (const spdlog::spdlog_ex& e) {
-      spdlog::warn("the log goes on in the old file: {}", e.what());
+      actors::log_warning("the log goes on in the old file: {}", e.what());
     }
   }
 }

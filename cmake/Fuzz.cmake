@@ -8,6 +8,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   message(FATAL_ERROR "TROUPE_FUZZ needs clang: libFuzzer comes with it")
 endif()
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1 -DNDEBUG")
 # Coverage in everything; the harnesses alone get libFuzzer's main.
 add_compile_options(-fsanitize=fuzzer-no-link)
 add_compile_definitions(_GLIBCXX_ASSERTIONS)

@@ -1,2 +1,10 @@
-troupe_folder(groups APART DEPENDS troupe::actors)
+# Units of about ten seconds, so that a change is tried soon.
+troupe_unit(messages messages tables/*)
+troupe_unit(node node node_hand_over backup/*)
+troupe_unit(node_internals node_internals)
+troupe_unit(group_actor member/group_actor)
+troupe_unit(member member/member member/member_snapshots)
+troupe_unit(registry registry/registry)
+troupe_unit(routing requests/client_router requests/forwarder)
+troupe_folder(groups DEPENDS troupe::actors)
 troupe_use_precompiled(actors troupe_groups)

@@ -160,7 +160,7 @@ class client::internals {
     auto link = actors::spawn_peer_link(*system_, std::move(l));
     std::lock_guard lock(guard_);
     std::erase_if(
-        links_, [](const auto& l) { return caf::actor_cast<caf::strong_actor_ptr>(l) == nullptr; });
+        links_, [](const auto& a) { return caf::actor_cast<caf::strong_actor_ptr>(a) == nullptr; });
     links_.push_back(caf::actor_cast<caf::weak_actor_ptr>(link));
     return link;
   }

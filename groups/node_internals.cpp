@@ -294,7 +294,7 @@ std::optional<start_failure> node::internals::listen() {
                 at_start = nodes_->remembered()](raft::node_id n) {
     std::vector<std::string> hosts;
     if (!nodes->contains(n)) return hosts;
-    if (const auto at = split_address(nodes->address_of(n))) hosts.push_back(at->host);
+    if (const auto its = split_address(nodes->address_of(n))) hosts.push_back(its->host);
     // Not once the node has been replaced: its former host is no longer trusted.
     if (last_met_at.contains(n) && nodes->remembered()[n].added == at_start.at(n).added) {
       hosts.push_back(last_met_at.at(n).host);

@@ -9,6 +9,7 @@ if(NOT TROUPE_NGHTTP2_LIMITS_RESETS)
                       "install 1.57 or later, or Debian's 1.52.0-1+deb12u3")
 endif()
 
+troupe_unit(grpc * */*)
 troupe_folder(grpc DEPENDS troupe::http nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2)
 troupe_use_precompiled(json troupe_grpc)

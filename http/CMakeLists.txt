@@ -1,6 +1,18 @@
+# troupectl takes the same object.
+set(client_source "${CMAKE_CURRENT_SOURCE_DIR}/wire/client_call.cpp")
+add_library(troupe_http_client OBJECT ${client_source})
+target_link_libraries(troupe_http_client PRIVATE troupe::raft Boost::headers)
+target_compile_options(troupe_http_client PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
+
+troupe_unit(services * nacos/* naming/*)
+troupe_unit(configurations access/* config/*)
+troupe_unit(operating COLD administration/* cluster/* metrics/* transfer/* access/*_routes
+            naming/naming_catalog_routes)
 troupe_folder(http DEPENDS troupe::naming nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads OpenSSL::Crypto PkgConfig::LIBJWT PkgConfig::PROMETHEUS
-                              PkgConfig::LIBCRYPT ZLIB::ZLIB)
+                              PkgConfig::LIBCRYPT ZLIB::ZLIB
+              WITHOUT ${client_source})
+target_sources(troupe_http PRIVATE $<TARGET_OBJECTS:troupe_http_client>)
 troupe_use_precompiled(json troupe_http)
 target_compile_definitions(troupe_http PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
@@ -12,3 +24,4 @@ add_custom_command(OUTPUT "${embedded}"
           -P "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake"
   DEPENDS ${web_files} "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake" VERBATIM)
 target_sources(troupe_http PRIVATE "${embedded}")
+set_source_files_properties("${embedded}" PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

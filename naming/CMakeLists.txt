@@ -1,3 +1,5 @@
+troupe_unit(naming * copies/* push/*)
+troupe_unit(probes COLD probes/*)
 troupe_folder(naming DEPENDS troupe::processors
               PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
                               ZLIB::ZLIB PkgConfig::MARIADB)

@@ -18,7 +18,7 @@
 namespace troupe::persistence {
 namespace {
 
-constexpr std::size_t number_bytes = sizeof(std::uint64_t);
+constexpr std::size_t field_bytes = sizeof(std::uint64_t);
 constexpr std::string_view table_key = "st";
 /// At one command; more than one a command, so that they never pile up.
 constexpr std::size_t expired_at_once = 4;
@@ -44,13 +44,13 @@ std::string encode_answer(const session_answer& a) {
 
 session_answer decode_answer(std::string_view record) {
   session_answer a;
-  constexpr std::size_t fixed = 1 + 2 * number_bytes;
+  constexpr std::size_t fixed = 1 + 2 * field_bytes;
   if (record.size() < fixed) {
     return {session_answer::outcome::not_kept, "the stored answer is damaged", {}, {}};
   }
   a.how = static_cast<session_answer::outcome>(record[0]);
   a.index = raft::log_index{read_big_endian<std::uint64_t>(record, 1)};
-  a.term = raft::term{read_big_endian<std::uint64_t>(record, 1 + number_bytes)};
+  a.term = raft::term{read_big_endian<std::uint64_t>(record, 1 + field_bytes)};
   a.text = record.substr(fixed);
   return a;
 }
@@ -73,15 +73,15 @@ std::uint64_t sessions::record::expires_ms() const {
 sessions::table sessions::read_table() const {
   table t;
   const auto stored = records_.get(table_key);
-  const auto numbers = stored ? stored->size() / number_bytes : 0;
+  const auto numbers = stored ? stored->size() / field_bytes : 0;
   if (numbers >= 3) {
     t.clock.now_ms = read_big_endian<std::uint64_t>(*stored);
-    t.count = read_big_endian<std::uint64_t>(*stored, number_bytes);
-    t.due_ms = read_big_endian<std::uint64_t>(*stored, 2 * number_bytes);
+    t.count = read_big_endian<std::uint64_t>(*stored, field_bytes);
+    t.due_ms = read_big_endian<std::uint64_t>(*stored, 2 * field_bytes);
   }
   if (numbers >= 5) {
-    t.clock.term = raft::term{read_big_endian<std::uint64_t>(*stored, 3 * number_bytes)};
-    t.clock.stamp_ms = read_big_endian<std::uint64_t>(*stored, 4 * number_bytes);
+    t.clock.term = raft::term{read_big_endian<std::uint64_t>(*stored, 3 * field_bytes)};
+    t.clock.stamp_ms = read_big_endian<std::uint64_t>(*stored, 4 * field_bytes);
   }
   return t;
 }
@@ -100,14 +100,14 @@ void sessions::put(const table& t) {
 
 std::optional<sessions::record> sessions::find(std::uint64_t client) const {
   const auto stored = records_.get(key_of("ss", client));
-  if (!stored || stored->size() < 4 * number_bytes || stored->size() % number_bytes != 0) {
+  if (!stored || stored->size() < 4 * field_bytes || stored->size() % field_bytes != 0) {
     return std::nullopt;
   }
   const auto number = [&](std::size_t i) {
-    return read_big_endian<std::uint64_t>(*stored, i * number_bytes);
+    return read_big_endian<std::uint64_t>(*stored, i * field_bytes);
   };
   record r{number(0), number(1), number(2), number(3), {}};
-  for (std::size_t i = 4; i < stored->size() / number_bytes; ++i) {
+  for (std::size_t i = 4; i < stored->size() / field_bytes; ++i) {
     r.sequences.push_back(number(i));
   }
   return r;
@@ -158,7 +158,7 @@ void sessions::expire(table& t) {
   auto next_ms = UINT64_MAX;
   records_.scan("se", key_of("se", t.due_ms), [&](std::string_view key, std::string_view) {
     const place p{read_big_endian<std::uint64_t>(key, 2),
-                  read_big_endian<std::uint64_t>(key, 2 + number_bytes)};
+                  read_big_endian<std::uint64_t>(key, 2 + field_bytes)};
     if (p.due_ms >= t.clock.now_ms || due.size() == expired_at_once) {
       next_ms = p.due_ms;
       return false;

@@ -2,7 +2,7 @@
 # build.sh: configures and builds a preset. Sourced.
 
 # A translation unit over CAF or Beast takes more than a gigabyte.
-GIBIBYTES_PER_JOB=1
+GIBIBYTES_PER_JOB=2
 # With these in its heap a compiler takes some 7% less time.
 HUGE_PAGES=glibc.malloc.hugetlb=1
 

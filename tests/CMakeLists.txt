@@ -5,10 +5,13 @@ set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
 
 find_package(Catch2 2.13 REQUIRED)
 include(Catch)
+# No try block around each assertion: an exception fails the test case all the same.
+add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)
 
 add_library(catch_main OBJECT catch_main.cpp)
 target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 target_compile_definitions(catch_main PRIVATE CATCH_CONFIG_MAIN)
+target_compile_options(catch_main PRIVATE -O0)
 
 # troupe_tests(NAME [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the tests
 # of one folder, with what it borrows from others. Its own code is optimized only where it COUNTS_MUCH: that would double the time to compile it.
@@ -24,7 +27,9 @@ function(troupe_tests name)
   troupe_compile_together(${name}_tests ${sources})
   target_link_libraries(${name}_tests PRIVATE catch_main Catch2::Catch2 ${arg_DEPENDS})
   target_compile_options(${name}_tests PRIVATE -Wall -Wextra)
-  if(NOT arg_COUNTS_MUCH)
+  if(arg_COUNTS_MUCH)
+    target_compile_options(${name}_tests PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
+  else()
     target_compile_options(${name}_tests PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
   endif()
   catch_discover_tests(${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST)
@@ -38,6 +43,9 @@ file(GLOB raft_script_sources CONFIGURE_DEPENDS
 list(APPEND raft_script_sources "${CMAKE_CURRENT_SOURCE_DIR}/raft/host.cpp")
 list(FILTER raft_script_sources EXCLUDE REGEX "_test\\.cpp$|/raft_script\\.cpp$")
 add_library(troupe_raft_script STATIC ${raft_script_sources})
+set(shared_sources ${raft_script_sources})
+list(FILTER shared_sources EXCLUDE REGEX "_verbs")  # each has a table of the same name
+troupe_compile_together(troupe_raft_script ${shared_sources})
 target_link_libraries(troupe_raft_script PUBLIC troupe::raft)
 target_compile_options(troupe_raft_script PRIVATE -Wall -Wextra)
 add_executable(raft_script ${raft_script_main})
@@ -146,7 +154,7 @@ add_executable(linearizability_tests ${linearizability_sources})
 troupe_compile_together(linearizability_tests ${linearizability_sources})
 target_link_libraries(linearizability_tests PRIVATE catch_main Catch2::Catch2
                       troupe_linearizability)
-target_compile_options(linearizability_tests PRIVATE -Wall -Wextra)
+target_compile_options(linearizability_tests PRIVATE -Wall -Wextra -Og)
 catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
 

@@ -8,13 +8,12 @@
 namespace troupe::actors {
 
 using boost::asio::ip::tcp;
-using boost::system::error_code;
 
 namespace {
 
 /// `alone`: no other address of the same name is listened at, so that [::] may take IPv4, too.
-error_code open(tcp::acceptor& socket, const tcp::endpoint& at, bool alone) {
-  error_code failed;
+boost::system::error_code open(tcp::acceptor& socket, const tcp::endpoint& at, bool alone) {
+  boost::system::error_code failed;
   socket.open(at.protocol(), failed);
   // A listener that was just stopped must not block the port for minutes.
   if (!failed) socket.set_option(tcp::acceptor::reuse_address(true), failed);
@@ -27,7 +26,7 @@ error_code open(tcp::acceptor& socket, const tcp::endpoint& at, bool alone) {
 }
 
 /// A name may stand for more than a machine has: containers often lack IPv6.
-bool is_not_ours(const error_code& failed) {
+bool is_not_ours(const boost::system::error_code& failed) {
   return failed == boost::system::errc::address_not_available ||
          failed == boost::asio::error::address_family_not_supported;
 }
@@ -35,7 +34,7 @@ bool is_not_ours(const error_code& failed) {
 raft::expected<listening_sockets, not_listening> open_all(
     const boost::asio::any_io_executor& executor, const host_addresses& host, std::uint16_t port) {
   listening_sockets all;
-  error_code last;
+  boost::system::error_code last;
   for (const auto& address : host.found) {
     tcp::acceptor socket(executor);
     const auto failed = open(socket, {address, port}, host.found.size() == 1);

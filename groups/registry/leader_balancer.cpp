@@ -19,7 +19,7 @@ struct balancer_state {
   std::shared_ptr<std::atomic<std::size_t>> away = std::make_shared<std::atomic<std::size_t>>(0);
 };
 
-using self_pointer = actors::woken_actor::stateful_pointer<balancer_state>;
+using balancer_self = actors::woken_actor::stateful_pointer<balancer_state>;
 
 /// Led by another node, though we should lead it and, as far as we know, hold its log.
 bool should_come_here(const group_status& s, raft::group_id group) {
@@ -52,11 +52,11 @@ void look_at(const balancer_state& state, const group_entry_ptr& entry,
 }
 
 /// Without the ticker, which may be replaced meanwhile: one timer a second is no load.
-void wake_after(self_pointer self, std::chrono::milliseconds pause) {
+void wake_after(balancer_self self, std::chrono::milliseconds pause) {
   self->delayed_send(actors::woken_actor(self), pause, actors::woken{});
 }
 
-void look_on(self_pointer self) {
+void look_on(balancer_self self) {
   auto& state = self->state;
   const auto& o = state.options;
   if (state.left.empty()) {
@@ -74,7 +74,7 @@ void look_on(self_pointer self) {
   wake_after(self, o.interval);
 }
 
-actors::woken_actor::behavior_type make_balancer(self_pointer self, balancer_options options) {
+actors::woken_actor::behavior_type make_balancer(balancer_self self, balancer_options options) {
   self->state.options = std::move(options);
   // A node that is to lead last takes nothing from others.
   if (self->state.options.facts->election_priority == priority_of_leaders) {

@@ -19,9 +19,9 @@ struct keeper_state {
   codec::lineage written_lineage;
 };
 
-using self_pointer = roster_keeper_actor::stateful_pointer<keeper_state>;
+using keeper_self = roster_keeper_actor::stateful_pointer<keeper_state>;
 
-void keep_nodes(self_pointer self, const std::string& path, const roster& nodes) {
+void keep_nodes(keeper_self self, const std::string& path, const roster& nodes) {
   auto known = nodes.remembered();
   if (known == self->state.written) return;
   const auto done =
@@ -30,7 +30,7 @@ void keep_nodes(self_pointer self, const std::string& path, const roster& nodes)
   self->state.written = std::move(known);
 }
 
-void keep_lineage(self_pointer self, const std::string& path, const lineages& known) {
+void keep_lineage(keeper_self self, const std::string& path, const lineages& known) {
   const auto own = known.own();
   if (own == self->state.written_lineage) return;
   const auto done = write_lineage(path, own);
@@ -38,7 +38,7 @@ void keep_lineage(self_pointer self, const std::string& path, const lineages& kn
   self->state.written_lineage = own;
 }
 
-roster_keeper_actor::behavior_type make_keeper(self_pointer self, const roster_files& files,
+roster_keeper_actor::behavior_type make_keeper(keeper_self self, const roster_files& files,
                                                const std::shared_ptr<const roster>& nodes,
                                                const std::shared_ptr<const lineages>& known) {
   return {[=](nodes_changed) {

@@ -13,7 +13,7 @@ using actors::send;
 
 namespace {
 
-constexpr std::chrono::milliseconds pause{20};
+constexpr std::chrono::milliseconds router_pause{20};
 
 /// A node that was not given, but learnt of, is let go when it has not been asked for so long. The
 /// few that were asked last stay: they may be all that is left when the given ones are replaced.
@@ -24,7 +24,7 @@ struct known_node {
   std::string address;
   actors::peer_link_actor link;
   bool is_given = false;
-  clock::time_point asked;
+  clock::time_point asked{};
   /// Held by each request that it has not answered.
   std::shared_ptr<const bool> under_way = std::make_shared<const bool>(true);
 
@@ -45,7 +45,7 @@ struct router_state {
   actors::alarm next;
 };
 
-using self_pointer = client_router_actor::stateful_pointer<router_state>;
+using router_self = client_router_actor::stateful_pointer<router_state>;
 
 std::size_t node_at(router_state& state, const std::string& address) {
   const auto known = std::find_if(state.nodes.begin(), state.nodes.end(),
@@ -69,7 +69,7 @@ void let_go(router_state& state, std::size_t node) {
   std::erase_if(state.leaders, [node](const auto& l) { return l.second == node; });
 }
 
-void let_idle_nodes_go(self_pointer self) {
+void let_idle_nodes_go(router_self self) {
   auto& state = self->state;
   const auto now = self->clock().now();
   std::multimap<clock::time_point, std::size_t> learnt;
@@ -101,7 +101,7 @@ const actors::shared_error& lost(bool changes) {
   return changes ? change : query;
 }
 
-void ask(self_pointer self, client_request& r) {
+void ask(router_self self, client_request& r) {
   auto& state = self->state;
   const auto left_ms = milliseconds_left(self->clock().now(), r.deadline);
   if (left_ms == 0) return give_up(state, r);
@@ -126,15 +126,15 @@ void ask(self_pointer self, client_request& r) {
                                std::make_shared<actors::promise>(std::move(done), lost(changes))});
 }
 
-void wait(self_pointer self, client_request r) {
+void wait(router_self self, client_request r) {
   auto& state = self->state;
-  const auto again = self->clock().now() + pause;
+  const auto again = self->clock().now() + router_pause;
   if (r.deadline <= again) return give_up(state, r);
   state.waiting.emplace(again, std::move(r));
   state.next.set(self, state.options.ticker, again);
 }
 
-void try_elsewhere(self_pointer self, client_answer& a) {
+void try_elsewhere(router_self self, client_answer& a) {
   auto& state = self->state;
   auto& leaders = state.leaders;
   const auto& group = a.asked.request.group;
@@ -150,7 +150,7 @@ void try_elsewhere(self_pointer self, client_answer& a) {
   wait(self, std::move(a.asked));
 }
 
-void wake(self_pointer self) {
+void wake(router_self self) {
   auto& state = self->state;
   state.next.rang();
   const auto now = self->clock().now();
@@ -163,7 +163,7 @@ void wake(self_pointer self) {
   state.next.set(self, state.options.ticker, state.waiting.begin()->first);
 }
 
-client_router_actor::behavior_type make_router(self_pointer self, client_router_options options) {
+client_router_actor::behavior_type make_router(router_self self, client_router_options options) {
   self->state.options = std::move(options);
   for (const auto& address : self->state.options.endpoints) {
     self->state.nodes.at(node_at(self->state, address)).is_given = true;

@@ -88,7 +88,7 @@ void answer(const exchange_ptr& call, const error& e) {
 
 /// Disks may take their time.
 template <class Work>
-handler aside(Work work) {
+handler aside(const Work& work) {
   return [work](const exchange_ptr& call, const std::string& captured) {
     post_aside(call, [work, call, captured] { work(call, captured); });
   };

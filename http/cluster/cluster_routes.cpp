@@ -69,8 +69,8 @@ std::string parameter(const exchange_ptr& call, std::string_view name) {
   return p ? std::string(p->find(name).value_or("")) : std::string();
 }
 
-json described(const std::vector<cluster_member>& members,
-               const std::function<bool(const cluster_member&)>& wanted) {
+json members_json(const std::vector<cluster_member>& members,
+                  const std::function<bool(const cluster_member&)>& wanted) {
   json all = json::array();
   for (const auto& m : members) {
     if (wanted(m)) all.push_back(m.describe());
@@ -105,10 +105,9 @@ void cluster_api::add_v1(router& routes) {
              }));
   routes.add("GET", base + "/nodes", with_own_view([self_ptr](const auto& call, const auto& own) {
                const auto keyword = parameter(call, "keyword");
-               call->respond(
-                   rest_result_ok(described(self_ptr->members(own), [&](const cluster_member& m) {
-                     return begins_with(m.address(), keyword);
-                   })));
+               call->respond(rest_result_ok(members_json(
+                   self_ptr->members(own),
+                   [&](const cluster_member& m) { return begins_with(m.address(), keyword); })));
              }));
   routes.add("GET", base + "/simple/nodes",
              with_own_view([self_ptr](const auto& call, const auto& own) {
@@ -157,7 +156,7 @@ void cluster_api::add_v2(router& routes) {
           return call->respond(
               result_error(400, nacos_code::illegal_state, "Illegal state: " + state));
         }
-        call->respond(result_ok(described(self_ptr->members(own), [&](const cluster_member& m) {
+        call->respond(result_ok(members_json(self_ptr->members(own), [&](const cluster_member& m) {
           return begins_with(m.address(), address) && (state.empty() || name_of(m.state) == state);
         })));
       }));

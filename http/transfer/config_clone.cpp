@@ -44,11 +44,11 @@ std::optional<wanted_copies> read_copies(std::string_view body) {
   for (const auto& one : list) {
     if (one.is_null()) continue;
     if (!one.is_object()) return std::nullopt;
-    const auto v1 = id_at(one, "cfgId");
-    const auto id = v1 ? v1 : id_at(one, "configId");
+    const auto v1_id = id_at(one, "cfgId");
+    const auto id = v1_id ? v1_id : id_at(one, "configId");
     if (!id) return std::nullopt;
-    all[*id] = v1 ? new_names{text_at(one, "group"), text_at(one, "dataId")}
-                  : new_names{text_at(one, "targetGroupName"), text_at(one, "targetDataId")};
+    all[*id] = v1_id ? new_names{text_at(one, "group"), text_at(one, "dataId")}
+                     : new_names{text_at(one, "targetGroupName"), text_at(one, "targetDataId")};
   }
   return all;
 }

@@ -2,12 +2,11 @@
 // Knows nothing of what bodies and parameters say.
 #pragma once
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
-#include "codec/bounded_json.hpp"
+#include "http/wire/json_instances.hpp"
 
 namespace troupe::http {
 
@@ -18,51 +17,14 @@ Json parse_json(std::string_view text) {
 }
 
 /// Puts each number into quotation marks; `json` is valid.
-inline std::string with_numbers_as_texts(std::string_view json) {
-  std::string out;
-  out.reserve(json.size() + json.size() / 4);
-  bool in_text = false, in_number = false;
-  for (std::size_t at = 0; at < json.size(); ++at) {
-    const char c = json[at];
-    const bool is_digit = c == '-' || (c >= '0' && c <= '9');
-    const bool goes_on = in_number && (is_digit || c == '.' || c == '+' || c == 'e' || c == 'E');
-    if (!in_text && (in_number ? !goes_on : is_digit)) {
-      out += '"';
-      in_number = !in_number;
-    }
-    if (c == '"') in_text = !in_text;
-    out += c;
-    if (in_text && c == '\\') out += json[++at];
-  }
-  if (in_number) out += '"';
-  return out;
-}
+std::string with_numbers_as_texts(std::string_view json);
 
 /// As parse_json(), but each number is a text, digit for digit: 1.10 is a version, and ids may have
 /// more digits than numbers keep.
-inline nlohmann::json parse_json_as_written(std::string_view text) {
-  auto parsed = parse_json(text);
-  return parsed.is_structured() ? parse_json(with_numbers_as_texts(text)) : parsed;
-}
+nlohmann::json parse_json_as_written(std::string_view text);
 
 /// Keeps nothing of what it reads: a parsed text takes twenty times its length.
-inline bool nests_too_deep(std::string_view text) {
-  // Most texts hold too few brackets to be worth reading.
-  const auto opened =
-      std::count_if(text.begin(), text.end(), [](char c) { return c == '[' || c == '{'; });
-  if (opened <= json_depth_max) return false;
-  struct too_deep {};
-  const auto watch = [](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    if (depth > json_depth_max) throw too_deep{};
-    return false;
-  };
-  try {
-    [[maybe_unused]] const auto nothing = nlohmann::json::parse(text, watch, false);
-    return false;
-  } catch (const too_deep&) {
-    return true;
-  }
-}
+bool nests_too_deep(std::string_view text);
 
 /// "healthChecker: nests deeper than 8 levels"; `name` is a parameter's, or "body".
 inline std::string too_deep_text(std::string_view name) {

@@ -41,9 +41,9 @@ struct pusher_state {
   wake_timer timer;
 };
 
-using self_pointer = pusher_actor::stateful_pointer<pusher_state>;
+using pusher_self = pusher_actor::stateful_pointer<pusher_state>;
 
-void arm(self_pointer self) {
+void arm(pusher_self self) {
   auto& s = self->state;
   auto next = s.expire_at;
   if (!s.due.empty() && (!next || s.due.front().when < *next)) next = s.due.front().when;
@@ -72,7 +72,7 @@ made_packet make_packet(pusher_state& s, const service_key& key, const service_p
   return {reference, std::make_shared<const std::string>(make_push_packet(info, reference))};
 }
 
-void push_service(self_pointer self, const service_key& key) {
+void push_service(pusher_self self, const service_key& key) {
   auto& s = self->state;
   const auto receivers = s.table->receivers(key);
   // nacos-interfaces#pushes: a node that does not know everything yet would show half of a service.
@@ -93,7 +93,7 @@ void push_service(self_pointer self, const service_key& key) {
   }
 }
 
-void push_due(self_pointer self) {
+void push_due(pusher_self self) {
   auto& s = self->state;
   const auto now = self->clock().now();
   for (std::size_t n = 0; n < services_per_turn; ++n) {
@@ -105,7 +105,7 @@ void push_due(self_pointer self) {
   }
 }
 
-void expire(self_pointer self) {
+void expire(pusher_self self) {
   auto& s = self->state;
   for (const auto& again : s.table->expire(s.options.now())) {
     s.options.socket->send(again.to, again.packet);
@@ -114,7 +114,7 @@ void expire(self_pointer self) {
   if (!s.table->is_idle()) s.expire_at = self->clock().now() + expiry_pause;
 }
 
-void look(self_pointer self) {
+void look(pusher_self self) {
   auto& s = self->state;
   const auto when = self->clock().now() + s.options.merged;
   const auto changed = s.changed->take(services_per_turn);
@@ -126,7 +126,7 @@ void look(self_pointer self) {
   arm(self);
 }
 
-void on_woken(self_pointer self) {
+void on_woken(pusher_self self) {
   auto& s = self->state;
   const auto now = self->clock().now();
   s.timer.woken(now);
@@ -135,7 +135,7 @@ void on_woken(self_pointer self) {
   arm(self);
 }
 
-pusher_actor::behavior_type make_pusher(self_pointer self, const push_options& options,
+pusher_actor::behavior_type make_pusher(pusher_self self, const push_options& options,
                                         const std::shared_ptr<subscriber_table>& table,
                                         const std::shared_ptr<changed_services>& changed) {
   auto& s = self->state;

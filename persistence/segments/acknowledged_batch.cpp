@@ -17,18 +17,18 @@
 namespace troupe::persistence {
 namespace {
 
-constexpr std::string_view seal_key = "acknowledged";
+constexpr std::string_view batch_seal_key = "acknowledged";
 constexpr std::uint64_t page_bytes = 4096;
 constexpr std::size_t slot_bytes = 16;
 
 std::string encode_slot(std::uint64_t number) {
   std::string body;
   append_big_endian(body, number);
-  return seal(seal_key, std::move(body));
+  return seal(batch_seal_key, std::move(body));
 }
 
 std::optional<std::uint64_t> decode_slot(std::string_view slot) {
-  const auto body = unseal(seal_key, slot);
+  const auto body = unseal(batch_seal_key, slot);
   return body && body->size() == sizeof(std::uint64_t)
              ? std::optional(read_big_endian<std::uint64_t>(*body))
              : std::nullopt;

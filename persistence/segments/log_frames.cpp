@@ -10,10 +10,10 @@ namespace troupe::persistence {
 namespace {
 
 constexpr std::size_t version_bytes = 16;
-constexpr std::size_t number_bytes = sizeof(std::uint64_t);
-constexpr std::size_t length_at = number_bytes;
+constexpr std::size_t frame_number_bytes = sizeof(std::uint64_t);
+constexpr std::size_t length_at = frame_number_bytes;
 constexpr std::size_t number_at = length_at + sizeof(std::uint32_t);
-static_assert(number_at + number_bytes == frame_header_bytes);
+static_assert(number_at + frame_number_bytes == frame_header_bytes);
 
 std::uint64_t checksum_of(std::string_view sealed, segment_salt salt) {
   if (salt == 0) return codec::checksum64(sealed);
@@ -42,7 +42,7 @@ std::string encode_segment_header(const segment_header& header) {
 
 segment_header_view decode_segment_header(std::string_view segment) {
   if (segment.size() < segment_header_bytes) return {};
-  const auto sealed = segment.substr(0, segment_header_bytes - number_bytes);
+  const auto sealed = segment.substr(0, segment_header_bytes - frame_number_bytes);
   if (codec::checksum64(sealed) != read_big_endian<std::uint64_t>(segment, sealed.size())) {
     return {};
   }
@@ -51,7 +51,8 @@ segment_header_view decode_segment_header(std::string_view segment) {
   if (!is_salted && version != log_version) return {std::nullopt, version};
   const auto salt = read_big_endian<segment_salt>(sealed, version_bytes);
   const auto number = read_big_endian<segment_number>(sealed, version_bytes + sizeof salt);
-  const auto first_batch = read_big_endian<std::uint64_t>(sealed, version_bytes + number_bytes);
+  const auto first_batch =
+      read_big_endian<std::uint64_t>(sealed, version_bytes + frame_number_bytes);
   if (is_salted != (salt != 0)) return {};
   return {segment_header{number, first_batch, salt}, {}};
 }

@@ -50,6 +50,8 @@ set(fuzz_target_sources
   ${root}/http/transfer/zip_reader.cpp
   ${root}/http/transfer/zip_writer.cpp
   ${root}/http/wire/exchange.cpp
+  ${root}/http/wire/json_body.cpp
+  ${root}/http/wire/json_instances.cpp
   ${root}/http/wire/multipart_form.cpp
   ${root}/http/wire/text_forms.cpp
   ${root}/grpc/wire/message_framing.cpp

@@ -31,8 +31,7 @@ check() {
 # Copied away, so that nothing but the installed package can be found.
 build_with_cmake() {
   cp -r "$ROOT/examples/$1" "$WORK/$1" &&
-    cmake -S "$WORK/$1" -B "$WORK/$1/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo \
-      -DCMAKE_PREFIX_PATH="$PREFIX" &&
+    cmake -S "$WORK/$1" -B "$WORK/$1/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" &&
     cmake --build "$WORK/$1/build" -j "$JOBS"
 }
 

@@ -26,9 +26,9 @@ struct watch_arguments {
 
 /// What there is now; null when there is nothing.
 using state_or_failure = raft::expected<json, failure>;
-using look = state_or_failure (*)(session&, const watch_arguments&);
+using state_reader = state_or_failure (*)(session&, const watch_arguments&);
 /// What is to be said of a change, a line each.
-using tell = std::vector<std::string> (*)(const json& before, const json& now);
+using change_teller = std::vector<std::string> (*)(const json& before, const json& now);
 
 std::string time_now() {
   const std::time_t now = std::time(nullptr);
@@ -113,7 +113,7 @@ std::vector<std::string> tell_service(const json& before, const json& now) {
   return lines;
 }
 
-void print_change(const session& s, const json& before, const json& now, tell how) {
+void print_change(const session& s, const json& before, const json& now, change_teller how) {
   const auto time = time_now();
   if (s.output == output_format::json) {
     std::cout << json{{"time", time}, {"now", now}} << std::endl;
@@ -123,7 +123,7 @@ void print_change(const session& s, const json& before, const json& now, tell ho
   std::cout << std::flush;
 }
 
-outcome watch(session& s, const watch_arguments& arguments, look at, tell how) {
+outcome watch(session& s, const watch_arguments& arguments, state_reader at, change_teller how) {
   json before;
   bool is_first = true;
   bool is_waiting = false;
