@@ -123,13 +123,34 @@ test_install() {
   )
 }
 
+# timed KIND: its tests, and how long they took.
+timed() {
+  local begin=$SECONDS
+  "test_$1"
+  say "$1 took $((SECONDS - begin)) s"
+}
+
+# Builds for the last tests with the processor time that nobody else wants. What fails here fails
+# again when those tests build, and is reported there.
+build_ahead() {
+  chrt --idle -p 0 "$BASHPID"
+  configure_and_build asan $(printf '%s_tests ' $ASAN_TESTS) && configure_and_build fuzz
+}
+
 test_all() {
-  test_lint
-  test_unit
-  test_process
-  test_install
-  test_asan
-  test_fuzz
+  local ahead
+  timed lint
+  timed unit
+  install_packages packages-fuzz.txt
+  # Nodes and clients mostly wait.
+  build_ahead >build/ahead.log 2>&1 &
+  ahead=$!
+  timed process
+  timed clients
+  timed install
+  wait "$ahead"
+  timed asan
+  timed fuzz
 }
 
 report() {
