@@ -34,6 +34,8 @@ GRPC_OFFSET = 1000
 # "1/3": another process has the first third of them, and one more the last.
 SHARE, SHARES = map(int, os.environ.get("TROUPE_PORTS_SHARE", "0/1").split("/"))
 LOOPBACK = "127.0.0.1"
+# For tests that place leaders: other nodes take their share of groups 10 s after their start.
+TAKES_NO_SHARE = ("--election-priority", "3")
 _taken = set()
 
 

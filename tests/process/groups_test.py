@@ -3,7 +3,7 @@
 import unittest
 
 from catalogue import instances, register, switch_off_probes
-from cluster import KV, NAMING, Cluster
+from cluster import KV, NAMING, TAKES_NO_SHARE, Cluster
 from http_client import kv_target
 from waiting import wait_until
 
@@ -31,7 +31,7 @@ def write_everywhere(test, cluster, round_number):
 
 class GroupsTest(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster())
+        self.cluster = self.enterContext(Cluster(flags=TAKES_NO_SHARE))
         self.cluster.start()
         switch_off_probes(self.cluster.nodes[0])
 

@@ -5,7 +5,7 @@ import unittest
 
 import history
 from clients import Clients
-from cluster import KV, Cluster
+from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
 from load import Puts, Registrations
 from waiting import PATIENCE_S, wait_until
@@ -47,7 +47,7 @@ class Load:
 
 class MembersTest(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster())
+        self.cluster = self.enterContext(Cluster(flags=TAKES_NO_SHARE))
         self.cluster.start()
         self.endpoints = self.cluster.endpoints()
         shown = self.cluster.nodes[0].get_json("/admin/v1/groups")["groups"]
@@ -82,7 +82,7 @@ class MembersTest(unittest.TestCase):
         asked = list(self.cluster.nodes)  # grows and shrinks under the clients' hands
         with Load(asked) as load:
             for _ in range(2):
-                node = self.cluster.add_node()
+                node = self.cluster.add_node(*TAKES_NO_SHARE)
                 load.go_on()
                 self.add(node)
                 asked.append(node)
