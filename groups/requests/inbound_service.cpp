@@ -42,7 +42,9 @@ trace_ptr continue_trace(codec::request& r, completion& done) {
   r.group = std::move(traced->group);
   auto trace = std::make_shared<write_trace>(traced->parent, "forwarded write", clock::now());
   done = [trace, reply = std::move(done)](result answered) {
-    trace->answered(name_of(answered ? error_code::ok : answered.error().code));
+    const auto code = answered ? error_code::ok : answered.error().code;
+    // The forwarding node retries every 20 ms, and its own line shows that.
+    if (!is_retriable(code) || is_full(code)) trace->answered(name_of(code));
     reply(std::move(answered));
   };
   return trace;
