@@ -76,7 +76,7 @@ class turns {
 };
 
 struct shared_load {
-  shared_load(asio::io_context& io, const load_options& o, clock::time_point begin)
+  shared_load(asio::io_context& io, const load_options& o)
       : options(o),
         value(sample_value(o.value_bytes)),
         recorder(o, begin),
@@ -84,6 +84,7 @@ struct shared_load {
 
   const load_options& options;
   const std::string value;
+  const clock::time_point begin = clock::now();  ///< after `value`: making a large one takes time
   load_recorder recorder;
   turns turn;
 };
@@ -300,8 +301,7 @@ raft::expected<load_result, std::string> load_http(const load_options& options) 
     return raft::unexpected("no endpoint says that it leads group '" + options.group + "'");
   }
   asio::io_context io(1);
-  const auto begin = clock::now();
-  shared_load load(io, options, begin);
+  shared_load load(io, options);
   std::deque<caller> callers;
   {
     load_watch watch(options, load.recorder);
