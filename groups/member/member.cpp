@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/aside.hpp"
 #include "actors/fsm_caller.hpp"
 #include "actors/logging.hpp"
 #include "actors/replicator.hpp"
@@ -334,7 +335,10 @@ void member::flush(clock::time_point now) {
     if (!traced_.empty()) traced_.follow(core_->status());
     if (!carry_out(now)) return;
   } while (!wait_for_storage());
-  fresh_snapshot_.reset();
+  if (fresh_snapshot_) {
+    // Its last owner deletes the files, which can take a second.
+    actors::do_aside(*host_->system, [files = std::move(fresh_snapshot_)] {});
+  }
   measure(now);
   rearm();
 }
