@@ -47,8 +47,9 @@ class restore_run {
   outcome carry_out() {
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
     struct stat found {};
-    if (input_ < 0 || ::fstat(input_, &found) != 0)
+    if (input_ < 0 || ::fstat(input_, &found) != 0) {
       return file_fails(given_.file, "cannot be read");
+    }
     if (S_ISDIR(found.st_mode)) {
       return backup_fails(exit_refused,
                           given_.file +
