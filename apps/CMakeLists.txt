@@ -40,8 +40,8 @@ add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
-# What reads a command line and waits for answers gains nothing by more. Not so any part of the
-# server: the linker might take its slow copy of a template for everybody.
+# What reads a command line and waits for answers gains nothing by more. No part of the server
+# goes below -O1: the linker might take its slow copy of a template for everybody.
 foreach(target troupectl_commands troupectl)
   target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
 endforeach()
