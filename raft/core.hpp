@@ -302,6 +302,7 @@ class core {
   // ---- remembering.cpp --------------------------------------------------------------------
   [[nodiscard]] bool is_remembering() const;
   void ask_what_is_committed(node_id peer);
+  void probe_anew(progress& p);
   void receive(const message& m, commit_request& r);
   void receive(const message& m, commit_response& r);
   /// Another member has entered `t`: we may have voted in it, and forgotten.

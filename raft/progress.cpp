@@ -37,7 +37,7 @@ void progress::become_probe() {
 
 void progress::begin_anew(log_index first) {
   enter(progress_state::probe);
-  match_ = log_index{};
+  forget_match();
   next_ = first;
 }
 

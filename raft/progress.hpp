@@ -81,6 +81,7 @@ class progress {
   void become_probe();
   /// The follower may hold less than it acknowledged: it is asked from `first` on.
   void begin_anew(log_index first);
+  void forget_match() { match_ = log_index{}; }
   void become_replicate();
   /// Until the host has one, the snapshot's index is not known and none.
   void become_snapshot(log_index snapshot);

@@ -27,12 +27,24 @@ void core::ask_what_is_committed(node_id peer) {
   }
 }
 
+// A snapshot under way holds whatever the follower has forgotten, and the host reports its end: to
+// give it up would mean a second export beside it, as often as the question is repeated.
+void core::probe_anew(progress& p) {
+  if (p.state() != progress_state::snapshot) {
+    p.begin_anew(next(log_.last()));
+    send_append(p, true);
+    return;
+  }
+  p.forget_match();
+  // It may have started again with this snapshot or an earlier one. Whoever can do without accepts
+  // a probe at the base of our log; the refusal of anybody else is ignored in this state.
+  post_append(p, {log_.base(), *log_.term_at(log_.base()), log_.commit(), {}}, 0);
+}
+
 void core::receive(const message& m, commit_request&) {
   const log_index index = log_.commit();
   if (auto* l = leading(); l != nullptr && find(*l, m.from) != nullptr) {
-    auto& p = *find(*l, m.from);
-    p.begin_anew(next(log_.last()));
-    send_append(p, true);
+    probe_anew(*find(*l, m.from));
   }
   send(m.from, commit_response{.index = index, .term = log_.term_at(index).value_or(raft::term{})});
 }

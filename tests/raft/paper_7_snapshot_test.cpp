@@ -161,6 +161,48 @@ TEST_CASE("7: nothing is sent to a follower while its snapshot travels") {
   }
 }
 
+TEST_CASE("7: a follower that asks what is committed gets no second snapshot beside its first") {
+  auto c = with_a_lagging_member();
+  c[1].sends_snapshots = false;
+  c.heal();
+  c.tick(2);
+  const auto follower = [&] { return c[1]->status().progress.at(2); };
+  const auto ask = [&] {
+    c[1].receive(3, 1, commit_request{});
+    c.tick(2);
+  };
+  REQUIRE(follower().match == log_index{1});
+  ask();  // during the export
+  CHECK(follower().match.is_none());
+  c[1]->snapshot_ready(node_id{3}, snapshot_at(6, 1));
+  REQUIRE(c[1].take_one());
+  REQUIRE(c[1].take_sent<install_snapshot>().size() == 1);
+  ask();  // during the transfer
+  CHECK(follower().pending_snapshot == log_index{6});
+  CHECK(c[1].snapshots_wanted == ids({3}));
+
+  SECTION("if it has installed it, it goes on although every answer was lost") {
+    c[3].receive(1, 1, snapshot_at(6, 1));
+    c[3].outbox.clear();
+    ask();
+    c[1]->snapshot_finished(node_id{3}, false);
+    CHECK(follower().state == progress_state::replicate);
+    CHECK(follower().match == log_index{6});
+  }
+  SECTION("if it has installed an earlier one that the log continues, it does not wait") {
+    c[3].receive(1, 1, snapshot_at(5, 1));
+    c[3].outbox.clear();
+    ask();
+    CHECK(follower().match == log_index{6});
+  }
+  SECTION("if its restart broke the transfer, it gets another") {
+    c[1].sends_snapshots = true;
+    c[1]->snapshot_finished(node_id{3}, GENERATE(false, true));
+    c.tick(15);
+    CHECK(c[3]->commit() == log_index{6});
+  }
+}
+
 TEST_CASE("7: entries that left memory are read from disk for a follower that lags") {
   cluster c(3, [](core_options& o) {
     o.cached_bytes_max = 1;
