@@ -155,8 +155,6 @@ struct received_part {
   promise_ptr done;
 };
 
-using snapshot_intake_actor = caf::typed_actor<caf::reacts_to<received_part>>;
-
 // ---- log writer and log reader -----------------------------------------------------------------
 
 struct append_job {
@@ -201,6 +199,8 @@ using woken_actor = caf::typed_actor<caf::reacts_to<woken>>;
 
 using snapshot_sender_actor =
     caf::typed_actor<caf::reacts_to<part_answered>, caf::reacts_to<woken>>;
+using snapshot_intake_actor =
+    caf::typed_actor<caf::reacts_to<received_part>, caf::reacts_to<woken>>;
 
 struct wake_request {
   clock::time_point when;

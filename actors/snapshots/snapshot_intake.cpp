@@ -1,8 +1,10 @@
 #include "actors/snapshots/snapshot_intake.hpp"
 
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "actors/logging.hpp"
@@ -14,11 +16,16 @@
 namespace troupe::actors {
 namespace {
 
+constexpr std::chrono::seconds sweep_interval{1};
+/// A sender that has lost its leadership or its node does not say so.
+constexpr auto idle_sweeps_max = std::chrono::minutes(10) / sweep_interval;
+
 struct incoming {
   std::uint64_t transfer = 0;
   std::string directory;
   raft::snapshot_point point;
   persistence::snapshot_receiver files;
+  int idle_sweeps = 0;  ///< since its last part
 };
 
 /// A complete snapshot, with its member. Whoever still needs the files holds the name of their
@@ -34,7 +41,10 @@ struct intake_state {
   snapshot_intake_options options;
   std::map<raft::group_id, incoming> transfers;
   std::vector<handed_snapshot> handed_over;
+  bool wake_asked = false;
 };
+
+using intake_pointer = snapshot_intake_actor::stateful_pointer<intake_state>;
 
 error refuse(const std::string& why) {
   return {error_code::invalid_argument, why, {}};
@@ -63,6 +73,22 @@ void remove_unneeded(intake_state& state) {
     if (is_over) remove_files(d.directory);
     return is_over;
   });
+}
+
+void sweep(intake_state& state) {
+  remove_unneeded(state);
+  std::vector<raft::group_id> abandoned;
+  for (auto& [group, transfer] : state.transfers) {
+    if (++transfer.idle_sweeps >= idle_sweeps_max) abandoned.push_back(group);
+  }
+  for (const auto group : abandoned) forget(state, group);
+}
+
+void sweep_later(intake_pointer self) {
+  auto& state = self->state;
+  const bool has_files = !state.transfers.empty() || !state.handed_over.empty();
+  if (!has_files || std::exchange(state.wake_asked, true)) return;
+  self->delayed_send(snapshot_intake_actor(self), sweep_interval, woken{});
 }
 
 error begin(intake_state& state, const received_part& arrived) {
@@ -112,22 +138,31 @@ error take(intake_state& state, const received_part& arrived) {
     return refuse("snapshot: no such transfer is under way");
   }
   auto& transfer = found->second;
+  transfer.idle_sweeps = 0;
   auto why = part.step == codec::snapshot_step::chunk ? take_chunk(transfer, part)
                                                       : finish(state, transfer, arrived);
   if (why.code != error_code::ok) forget(state, arrived.group);
   return why;
 }
 
-snapshot_intake_actor::behavior_type make_intake(
-    snapshot_intake_actor::stateful_pointer<intake_state> self, snapshot_intake_options options) {
+snapshot_intake_actor::behavior_type make_intake(intake_pointer self,
+                                                 snapshot_intake_options options) {
   persistence::name_this_thread(intake_state::name);
   self->state.options = std::move(options);
-  return {[=](const received_part& arrived) {
-    const auto why = take(self->state, arrived);
-    if (why.code == error_code::ok) return arrived.done->answer(response{});
-    log_warning("a part of a snapshot is refused: {}", why.message);
-    arrived.done->fail(why.code, why.message);
-  }};
+  return {
+      [=](const received_part& arrived) {
+        const auto why = take(self->state, arrived);
+        sweep_later(self);
+        if (why.code == error_code::ok) return arrived.done->answer(response{});
+        log_warning("a part of a snapshot is refused: {}", why.message);
+        arrived.done->fail(why.code, why.message);
+      },
+      [=](woken) {
+        self->state.wake_asked = false;
+        sweep(self->state);
+        sweep_later(self);
+      },
+  };
 }
 
 }  // namespace

@@ -2,10 +2,12 @@
 // to its member once it is complete and checked.
 //
 //   accepts  received_part   answered through its promise: taken, or why not
+//            woken           from itself, every second while it has files: deletes unneeded ones
 //   blocks   yes: detached; writes files
 //   bound    one transfer a group; a new one takes the place of the last, but not the files of one
 //            that is complete: they stay as long as the member holds their name
-//   fails    a part that does not fit, or whose checksum is wrong, ends its transfer
+//   fails    a part that does not fit, or whose checksum is wrong, ends its transfer; so do ten
+//            minutes without a part
 #pragma once
 
 #include <functional>

@@ -132,6 +132,32 @@ TEST_CASE("what a member installs from stays, whatever is sent next") {
   CHECK(*r.heard == answers(8, ""));
 }
 
+TEST_CASE("a snapshot that its member does not need is deleted although no other follows") {
+  intake_rig r;
+  r.receive(1);
+  const auto files = r.newest();
+  r.t.pass(1h);
+  CHECK(persistence::snapshot_reader::open(files)->verify().ok());
+  r.delivered.clear();
+  r.t.pass(1s);
+  CHECK_FALSE(std::filesystem::exists(files));
+  CHECK(r.t.timers() == 0);
+}
+
+TEST_CASE("half a snapshot is deleted ten minutes after its last part") {
+  intake_rig r;
+  const auto incoming = r.directory.path() + "/incoming";
+  r.begin(1);
+  r.t.pass(599s);
+  r.take(1, snapshot_step::chunk, content.substr(0, 500));
+  r.t.pass(599s);
+  CHECK(*r.heard == answers(2, ""));
+  CHECK_FALSE(std::filesystem::is_empty(incoming));
+  r.t.pass(1s);
+  CHECK(std::filesystem::is_empty(incoming));
+  CHECK(r.t.timers() == 0);
+}
+
 TEST_CASE("the last part of a snapshot may take as long as checking all of it") {
   sender_rig r;
   CHECK(r.last().deadline - r.t.now() == 10s);
