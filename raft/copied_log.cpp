@@ -3,8 +3,9 @@
 // (remembering.cpp) no timeout ends the doubt.
 //
 // It asks where the logs of the others end. It votes once every voter has answered, and only for a
-// log that is as complete as all of theirs: that one holds each committed entry that is left on any
-// of their disks. Meanwhile members with their own logs elect without it, if they are a majority.
+// log that is as complete as all of theirs: that one holds each entry that any of their disks
+// shows to be committed. Meanwhile members with their own logs elect without it, if they are a
+// majority.
 //
 // The log becomes its own when it leads, or durably holds what its leader had when asked.
 #include <algorithm>
