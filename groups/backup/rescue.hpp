@@ -31,6 +31,7 @@ struct rescue_view {
   std::vector<raft::node_id> reached;  ///< members, this one included
   std::vector<raft::node_id> lost;     ///< the other members
   std::string plan;                    ///< changes with the end of the log and with who is lost
+  bool is_copy = false;                ///< its vote waits for all voters, the lost ones too
 };
 
 using rescue_result = raft::expected<rescue_view, error>;

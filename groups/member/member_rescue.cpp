@@ -12,6 +12,7 @@ rescue_view member::what_is_left() const {
   view.self = known.self;
   view.last_index = known.last;
   view.last_term = last_term_;
+  view.is_copy = core_->is_copy();
   view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
   for (const auto id : known.peers.members()) {
     const bool is_reached = id == known.self || node_.levels->is_connected(id);

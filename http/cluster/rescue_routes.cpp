@@ -33,6 +33,7 @@ response rescue_answer(const rescue_result& view) {
                       {"last_term", view->last_term.value()},
                       {"reached", numbers(view->reached)},
                       {"lost", numbers(view->lost)},
+                      {"copy", view->is_copy},
                       {"plan", view->plan}});
 }
 

@@ -204,6 +204,25 @@ class NoticedCopiesTest(unittest.TestCase):
         self.assertEqual(ctl(node.http_address, "rescue", "--yes").returncode, 0)
         self.assertEqual(shown(node), 1)
 
+    def test_a_rescue_names_a_copy_among_the_survivors_before_it_changes_anything(self):
+        own, moved = self.killed_cluster(4).nodes[:2]
+        moved.data = shutil.copytree(f"{moved.data}-copy", moved.data.with_suffix(".moved"))
+
+        def rescue():
+            for node in (own, moved):
+                node.kill()
+                node.log.unlink()
+                node.start()
+            for node in (own, moved):
+                wait_for_line(node, "quorum lost")
+            return ctl(f"{own.http_address},{moved.http_address}", "rescue", "--yes")
+
+        self.assertRegex(rescue().stderr, b"node 2 runs on a copy.*accept-copy")
+        self.assertEqual(len(own.group(KV)["members"]), 4)
+        (moved.data / "accept-copy").touch()
+        self.assertEqual(rescue().returncode, 0)
+        put(moved, 0, 1)
+
     def test_a_node_alone_does_not_start_on_a_copy_that_was_put_back(self):
         node, = self.killed_cluster(1).nodes
         put_back(node)

@@ -32,6 +32,7 @@ struct remnant {
   node_numbers reached;
   node_numbers lost;
   std::string plan;
+  bool is_copy = false;
 
   friend bool operator==(const remnant&, const remnant&) = default;
 };
@@ -64,6 +65,11 @@ raft::expected<remnant, failure> best_remnant(const remnants& all) {
   for (const auto& each : all) {
     const auto who = each.group + ": node " + std::to_string(each.node);
     if (each.quorum == "fading") return not_yet(who + " still knows a leader");
+    if (each.is_copy && heard.size() > 1) {
+      return raft::unexpected<failure>(
+          {exit_refused, who + " runs on a copy of its data directory, and would wait for the lost "
+                               "nodes: create the file accept-copy in it and restart the node"});
+    }
     if (best.lost.contains(each.node)) {
       return not_yet(who + " runs, but node " + std::to_string(best.node) +
                      " does not reach it: look at the network, and at --members");
@@ -159,6 +165,7 @@ class rescue_run {
       view->at("reached").get_to(each.reached);
       view->at("lost").get_to(each.lost);
       view->at("plan").get_to(each.plan);
+      each.is_copy = view->value("copy", false);
     }
     if (!all.empty()) return best_remnant(all);
     return raft::unexpected<failure>(
