@@ -137,7 +137,8 @@ class Node:
 
     def is_ready(self):
         if not self.is_running():
-            raise AssertionError(f"node {self.id} ended by itself with {self.process.returncode}")
+            raise AssertionError(f"node {self.id} ended by itself with {self.process.returncode}\n"
+                                 + self.log_tail())
         return self.get_json("/health/ready") is not None
 
     def group(self, name):
