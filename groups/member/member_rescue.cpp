@@ -12,7 +12,6 @@ rescue_view member::what_is_left() const {
   view.self = known.self;
   view.last_index = known.last;
   view.last_term = last_term_;
-  view.is_copy = core_->is_copy();
   view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
   for (const auto id : known.peers.members()) {
     const bool is_reached = id == known.self || node_.levels->is_connected(id);
@@ -24,6 +23,8 @@ rescue_view member::what_is_left() const {
   // A learner never gives up on a silent leader.
   const bool is_led =
       known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;
+  // With a leader it catches up by itself.
+  view.is_copy = core_->is_copy() && !is_led;
   if (standing_ != standing::belongs || !known.peers.contains(known.self) || has_no_data) {
     view.quorum = quorum_state::outside;
   } else if (raft::has_quorum_without(known.peers, view.lost)) {

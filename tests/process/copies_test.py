@@ -208,20 +208,35 @@ class NoticedCopiesTest(unittest.TestCase):
         own, moved = self.killed_cluster(4).nodes[:2]
         moved.data = shutil.copytree(f"{moved.data}-copy", moved.data.with_suffix(".moved"))
 
-        def rescue():
+        def rescue(**how):
             for node in (own, moved):
                 node.kill()
                 node.log.unlink()
                 node.start()
             for node in (own, moved):
                 wait_for_line(node, "quorum lost")
-            return ctl(f"{own.http_address},{moved.http_address}", "rescue", "--yes")
+            return ctl(f"{own.http_address},{moved.http_address}", "rescue", "--yes", **how)
 
-        self.assertRegex(rescue().stderr, b"node 2 runs on a copy.*accept-copy")
+        self.assertRegex(rescue(timeout="2").stderr, b"node 2 runs on a copy.*accept-copy")
         self.assertEqual(len(own.group(KV)["members"]), 4)
         (moved.data / "accept-copy").touch()
         self.assertEqual(rescue().returncode, 0)
         put(moved, 0, 1)
+
+    def test_a_rescue_names_a_copy_that_keeps_a_majority_from_electing(self):
+        own, moved, _ = self.killed_cluster(3).nodes
+        moved.data = shutil.copytree(moved.data, moved.data.with_suffix(".moved"))
+        own.start()
+        moved.start()
+        for node in (own, moved):
+            wait_for_line(node, "no leader")
+        done = ctl(f"{own.http_address},{moved.http_address}", "rescue", "--yes", timeout="2")
+        self.assertEqual(done.returncode, 3, done.stdout)
+        self.assertRegex(done.stderr, b"node 2 runs on a copy.*accept-copy")
+        moved.kill()
+        (moved.data / "accept-copy").touch()
+        moved.start()
+        self.assertEqual(shown(moved), 1 + WRITES)
 
     def test_a_node_alone_does_not_start_on_a_copy_that_was_put_back(self):
         node, = self.killed_cluster(1).nodes

@@ -59,17 +59,21 @@ raft::expected<remnant, failure> best_remnant(const remnants& all) {
     return not_yet(each.group + ": node " + std::to_string(each.node) +
                    " was given up and runs in a second cluster: stop it");
   }
-  if (best.quorum == "present") return best;
   node_numbers heard;
   for (const auto& each : all) heard.insert(each.node);
+  // A copy votes only once it has heard every voter. The last survivor needs no vote but its own.
+  const bool is_last = heard.size() == 1 && best.quorum != "present";
+  for (const auto& each : all) {
+    if (!each.is_copy || is_last) continue;
+    return not_yet(each.group + ": node " + std::to_string(each.node) +
+                   " runs on a copy of its data directory and has no leader. If no other node can "
+                   "be started, create the file accept-copy in it and restart the node, or use "
+                   "troupectl restore");
+  }
+  if (best.quorum == "present") return best;
   for (const auto& each : all) {
     const auto who = each.group + ": node " + std::to_string(each.node);
     if (each.quorum == "fading") return not_yet(who + " still knows a leader");
-    if (each.is_copy && heard.size() > 1) {
-      return raft::unexpected<failure>(
-          {exit_refused, who + " runs on a copy of its data directory, and would wait for the lost "
-                               "nodes: create the file accept-copy in it and restart the node"});
-    }
     if (best.lost.contains(each.node)) {
       return not_yet(who + " runs, but node " + std::to_string(best.node) +
                      " does not reach it: look at the network, and at --members");
