@@ -2,6 +2,7 @@
 // alike. Knows nothing of what commands mean.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,10 @@
 #include "raft/types.hpp"
 
 namespace troupe {
+
+namespace actors {
+class apply_monitor;
+}
 
 /// What a processor may know of the member it serves. For display and for decisions outside apply
 /// only: apply must give the same result on every node.
@@ -27,6 +32,10 @@ struct command {
   raft::term term;
   raft::bytes data;
   bool in_session = false;  ///< data begins with a session header; see apply_command.hpp
+  /// The processor version that is active at this entry.
+  std::uint32_t version = 1;
+  /// Internal: apply_command reports to it. Valid while the command's batch is being applied.
+  actors::apply_monitor* monitor = nullptr;
 };
 
 /// The answer of a processor. `success = false` is a business refusal: it reaches the caller as

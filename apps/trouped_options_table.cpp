@@ -86,8 +86,8 @@ const setting settings[] = {
     {node,
      "level-max",
      "N",
-     "1",
-     "groups agree on nothing that is newer than this; 0: nodes can go back to the first release",
+     "2",
+     "highest feature level that groups may use; keep the old one while a rollback must work",
      number<&o::level_max>,
      {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},
 

@@ -17,9 +17,10 @@ namespace troupe::codec {
 enum class group_level : std::uint32_t {
   first = 0,   ///< as released first; no entry says so
   second = 1,  ///< see docs/wire-format.md
+  third = 2,   ///< see docs/wire-format.md
 };
 
-constexpr group_level newest_group_level = group_level::second;
+constexpr group_level newest_group_level = group_level::third;
 
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {

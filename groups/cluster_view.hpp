@@ -13,6 +13,7 @@
 #include "codec/group_level.hpp"
 #include "codec/membership.hpp"
 #include "groups/group.hpp"
+#include "groups/group_problem.hpp"
 #include "raft/core.hpp"
 #include "raft/expected.hpp"
 
@@ -31,6 +32,9 @@ struct group_status {
   std::chrono::nanoseconds leaderless{};     ///< for how long no leader has been known here
   bool replicas_differ = false;              ///< another node holds other data at the same entry
   std::vector<actors::queue_fill> queues{};  ///< that its requests pass
+  std::vector<group_problem> problems{};
+  group_versions versions{};
+  std::uint64_t processor_exceptions = 0;  ///< thrown by apply, queries and hooks since the start
 };
 
 /// What a replica has made of the entries that it applied: equal hashes at equal points.

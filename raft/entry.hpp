@@ -20,6 +20,8 @@ enum class entry_type : std::uint8_t {
   configuration = 3,  ///< a membership change; takes effect when appended (thesis §4.1)
   session = 4,        ///< a command in a client's session, applied once (thesis §6.3)
   level = 5,          ///< what the members may use from here on; see codec/group_level.hpp
+  control = 6,        ///< changes how commands are applied; from level 2
+  founding = 7,       ///< fixes the initial voters of another group; from level 2
 };
 
 /// What an entry counts for beside its data.

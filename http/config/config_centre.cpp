@@ -73,7 +73,7 @@ void config_centre::when_agreed(const exchange_ptr& call, config_dialect d,
 void config_centre::when_level_known(const exchange_ptr& call,
                                      std::function<void(codec::group_level)> then) {
   const auto known = level_.load();
-  if (known == codec::newest_group_level) return then(known);
+  if (known >= codec::group_level::second) return then(known);
   view_->status([self = shared_from_this(), call, then = std::move(then)](const node_status& node) {
     for (const auto& g : node.groups) {
       if (g.name == group_name) self->level_ = g.level;

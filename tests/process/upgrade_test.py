@@ -39,7 +39,7 @@ class UpgradeTest(unittest.TestCase):
             for node in (second, third):
                 self.replace(node, None, puts)
             for node in cluster.nodes:
-                wait_until(lambda seen=node: seen.group(KV)["level"] == 1, "the next level")
+                wait_until(lambda seen=node: seen.group(KV)["level"] == 2, "the next level")
             self.go_on(puts)
             puts.stop()
             for node in cluster.nodes:
