@@ -63,6 +63,17 @@ json leader_of(const group_status& g) {
   return {{"id", leader.value()}, {"address", g.leader_address}};
 }
 
+json problems_of(const group_status& g) {
+  auto all = json::array();
+  for (const auto& problem : g.problems) {
+    all.push_back({{"kind", troupe::name_of(problem.kind)},
+                   {"index", problem.index.value()},
+                   {"term", problem.term.value()},
+                   {"message", problem.message}});
+  }
+  return all;
+}
+
 /// How far a member is; only the leader knows.
 void add_progress(json& m, const raft::core_status& core, raft::node_id id) {
   m["match"] = nullptr;
@@ -105,6 +116,12 @@ json describe_group(const node_status& node, const group_status& g) {
            {"level", static_cast<std::uint32_t>(g.level)}};
   out["transferring_to"] =
       core.transferee.is_none() ? json(nullptr) : json(core.transferee.value());
+  out["problems"] = problems_of(g);
+  out["version"] = {{"active", g.versions.active},
+                    {"lowest", g.versions.lowest},
+                    {"highest", g.versions.highest},
+                    {"pinned", g.versions.pinned}};
+  out["processor_exceptions"] = g.processor_exceptions;
   out["members"] = json::array();
   for (const auto id : core.peers.members()) {
     json m{

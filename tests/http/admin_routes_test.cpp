@@ -37,6 +37,9 @@ group_status leader() {
   g.core.peers.learners = {node(3)};
   g.core.transferee = node(2);
   g.pending_proposals = 5;
+  g.problems = {{problem_kind::suspended, "crashed on 'secret'", at(7), raft::term{2}}};
+  g.versions = {2, 1, 3, 2};
+  g.processor_exceptions = 6;
   g.apply_longest = std::chrono::nanoseconds(1'250'900);
   raft::progress_status two;
   two.id = node(2);
@@ -65,7 +68,9 @@ const std::string follower_json =
     R"({"name":"kv","available":true,"leader":{"id":2,"address":"127.0.0.1:7102"},"term":4,)"
     R"("role":"follower","first":1,"commit":120,"applied":120,"stable":121,"last":121,)"
     R"("pending":0,"apply_longest_ms":0.0,"level":0,)"
-    R"("transferring_to":null,"members":[{"id":1,"address":"127.0.0.1:7101",)"
+    R"("transferring_to":null,"problems":[],)"
+    R"("version":{"active":1,"lowest":1,"highest":1,"pinned":0},"processor_exceptions":0,)"
+    R"("members":[{"id":1,"address":"127.0.0.1:7101",)"
     R"("voter":true,"match":null,"next":null,"state":"unknown","active":null},{"id":2,)"
     R"("address":"127.0.0.1:7102","voter":true,"match":null,"next":null,"state":"unknown",)"
     R"("active":null}]})";
@@ -74,7 +79,10 @@ const std::string leader_json =
     R"({"name":"orders","available":true,"leader":{"id":1,"address":"127.0.0.1:7101"},"term":4,)"
     R"("role":"leader","first":1,"commit":120,"applied":120,"stable":121,"last":121,)"
     R"("pending":5,"apply_longest_ms":1.25,"level":0,)"
-    R"("transferring_to":2,"members":[{"id":1,"address":"127.0.0.1:7101",)"
+    R"("transferring_to":2,)"
+    R"("problems":[{"kind":"suspended","index":7,"term":2,"message":"crashed on 'secret'"}],)"
+    R"("version":{"active":2,"lowest":1,"highest":3,"pinned":2},"processor_exceptions":6,)"
+    R"("members":[{"id":1,"address":"127.0.0.1:7101",)"
     R"("voter":true,"match":121,"next":122,"state":"leader","active":true},{"id":2,)"
     R"("address":"127.0.0.1:7102","voter":true,"match":119,"next":122,"state":"replicate",)"
     R"("active":true},{"id":3,"address":"","voter":false,"match":0,"next":1,)"
