@@ -4,20 +4,11 @@
 #include <limits>
 
 #include "raft/invariant.hpp"
+#include "raft/validation.hpp"
 
 namespace troupe::raft {
 
 namespace {
-
-/// The end of remembering, until any other member is heard: see remembering.cpp.
-constexpr std::uint64_t nobody_heard = std::numeric_limits<std::uint64_t>::max();
-
-/// A member that stays cut off asks no more often than it would campaign.
-std::uint32_t ticks_between_questions(const core_options& o, std::uint64_t now,
-                                      std::uint64_t until) {
-  const bool is_cut_off = until == nobody_heard && now >= o.election_timeout_ticks;
-  return is_cut_off ? o.election_timeout_ticks : o.heartbeat_ticks;
-}
 
 log_limits limits_of(const core_options& o) {
   return {.cached_bytes_max = o.cached_bytes_max,
@@ -40,6 +31,7 @@ std::uint32_t remaining(std::uint32_t timeout, std::uint32_t elapsed) {
 
 core::core(core_options options, restored_state state)
     : options_(options),
+      guard_(options, state),
       chance_(options.seed, options.self),
       hard_(state.hard),
       log_(state, limits_of(options)),
@@ -61,20 +53,10 @@ core::core(core_options options, restored_state state)
   if (trusts_leases() && options_.restart_grace && !hard_.term.is_none()) {
     promised_until_ = options_.election_timeout_ticks;
   }
-  if (options_.pre_vote && !hard_.vote.is_none()) {
-    options_.may_have_lost_all = false;  // as before the restart, when it cast that vote
-  }
   enter_role(role::follower, node_id{});
   told_soft_ = soft_;
-  if (options_.asks_what_is_committed && !hard_.term.is_none()) {
-    // The only voter has nobody to wait for, also when others join later.
-    const bool is_alone = remembered_by_.has_all(peers(), options_.self);
-    remembers_until_ = is_alone ? options_.election_timeout_ticks : nobody_heard;
-    for (const node_id id : peers().members()) {
-      ask_what_is_committed(id);
-    }
-  } else {
-    options_.origin = log_origin::own;
+  for (const node_id id : peers().members()) {
+    ask_what_is_committed(id);
   }
 }
 
@@ -85,11 +67,10 @@ core& core::operator=(core&&) noexcept = default;
 // ---- messages -------------------------------------------------------------------------------
 
 void core::step(message m) {
-  const bool is_foreign = m.to != options_.self || m.from == options_.self || m.from.is_none();
-  if (is_foreign || !differs_at_.is_none()) {
+  if (m.to != options_.self || conflict_ || !is_valid(m)) {
     return;
   }
-  remembers_until_ = std::min(remembers_until_, now_ + options_.election_timeout_ticks);
+  guard_.peer_heard(now_);
   // From any term: whoever asks may have forgotten in which it was.
   if (auto* asked = std::get_if<commit_request>(&m.body)) {
     return receive(m, *asked);
@@ -183,7 +164,7 @@ void core::set_leader(node_id leader) {
 // ---- time -----------------------------------------------------------------------------------
 
 void core::tick(std::uint32_t count) {
-  if (count == 0 || !differs_at_.is_none()) {
+  if (count == 0 || conflict_) {
     return;
   }
   now_ += count;
@@ -192,8 +173,8 @@ void core::tick(std::uint32_t count) {
   }
   election_elapsed_ = saturating_add(election_elapsed_, count);
   // The answer may have been lost: the link back is often later than ours.
-  const auto pause = ticks_between_questions(options_, now_, remembers_until_);
-  if (is_remembering() && now_ / pause != (now_ - count) / pause) {
+  const auto pause = guard_.request_interval_ticks(now_);
+  if (guard_.is_checking(guarded()) && now_ / pause != (now_ - count) / pause) {
     for (const node_id id : peers().members()) {
       ask_what_is_committed(id);
     }
@@ -280,8 +261,8 @@ std::uint32_t core::ticks_until_due() const {
   if (is_promotable()) {
     due = remaining(randomised_timeout_, election_elapsed_);
   }
-  if (is_remembering()) {
-    const auto pause = ticks_between_questions(options_, now_, remembers_until_);
+  if (guard_.is_checking(guarded())) {
+    const auto pause = guard_.request_interval_ticks(now_);
     due = std::min(due, remaining(pause, static_cast<std::uint32_t>(now_ % pause)));
   }
   const auto* f = std::get_if<follower_state>(&role_);
@@ -307,8 +288,9 @@ core_status core::status() const {
   s.peers_committed = configurations_.latest_index() <= log_.commit();
   s.peers_applied = configurations_.latest_index() <= log_.applied();
   s.quiesced = is_quiesced_;
-  s.is_first_election = is_first_election();
-  s.differs_at = differs_at_;
+  s.is_first_election = guard_.needs_all_voters(guarded());
+  s.differs_at = conflict_ ? conflict_->index : log_index{};
+  s.conflict = conflict_;
   s.hears_leader = hears_leader();
   s.uncommitted_bytes = log_.uncommitted_bytes();
   s.unapplied_bytes = log_.unapplied_bytes();

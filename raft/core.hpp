@@ -19,9 +19,11 @@
 #include "raft/configuration.hpp"
 #include "raft/configuration_change.hpp"
 #include "raft/configuration_history.hpp"
+#include "raft/conflict.hpp"
 #include "raft/entry.hpp"
 #include "raft/expected.hpp"
 #include "raft/log.hpp"
+#include "raft/majority_check.hpp"
 #include "raft/message.hpp"
 #include "raft/output.hpp"
 #include "raft/progress.hpp"
@@ -30,6 +32,7 @@
 #include "raft/roles.hpp"
 #include "raft/seed.hpp"
 #include "raft/types.hpp"
+#include "raft/vote_guard.hpp"
 
 namespace troupe::raft {
 
@@ -144,12 +147,13 @@ struct core_status {
   bool peers_applied = true;  ///< the entry that brought them is
   node_id transferee;         ///< none unless leadership is being handed over
   bool quiesced = false;
-  bool is_first_election = false;  ///< nobody has ever led; see first_election_needs_all
-  log_index differs_at;            ///< none unless the log contradicts the leader's; see output
+  bool is_first_election = false;         ///< nobody has ever led; see first_election_needs_all
+  log_index differs_at;                   ///< the index of `conflict`; none without one
   std::vector<progress_status> progress;  ///< leader only; sorted by id
   bool hears_leader = false;  ///< one is known, and was heard within an election timeout
   std::uint64_t uncommitted_bytes = 0;
-  std::uint64_t unapplied_bytes = 0;  ///< handed out and not yet applied
+  std::uint64_t unapplied_bytes = 0;         ///< handed out and not yet applied
+  std::optional<raft::conflict> conflict{};  ///< why the replica has stopped, if it has
 };
 
 class core {
@@ -173,7 +177,8 @@ class core {
   void fix_election_timeout(std::uint32_t ticks) { randomised_timeout_ = ticks; }
 
   // ---- peers ------------------------------------------------------------------------------
-  /// A message from another member. Stale or foreign messages are dropped.
+  /// A message from another member. Stale, foreign and invalid messages are dropped; one that
+  /// contradicts this replica's history stops it (conflict.hpp). No message fails an assertion.
   void step(message m);
   /// The link to `peer` lost messages: replication to it falls back to probing.
   void unreachable(node_id peer);
@@ -188,13 +193,22 @@ class core {
   /// could decide without its voters.
   expected<proposed, refusal> propose_configuration(
       const configuration_change& change, std::optional<term> expected_term = std::nullopt);
+  /// Why propose_configuration() would reject `change` now, apart from its being invalid.
+  [[nodiscard]] std::optional<refusal> refuse_change(
+      const configuration_change& change, std::optional<term> expected_term = std::nullopt) const;
+  /// Leader only: sends heartbeats now, also in a quiesced group, to learn which members respond.
+  member_poll poll_members();
+  /// Leader only: check_majority() with the members that have responded since `poll` began. Pending
+  /// instead of lost for one election timeout. The host proposes a change only once this is won.
+  [[nodiscard]] majority_check check_poll(const member_poll& poll,
+                                          const configuration& target) const;
   /// Asks for a linearizable read (Thesis §6.4). Answered by output.reads or reads_failed. On a
   /// follower the leader is asked; refused when no leader is known.
   expected<void, refusal> read(read_id id);
   /// Hands leadership to `to` (Thesis §3.10); given up after one election timeout.
   expected<void, refusal> transfer_leadership(node_id to);
   /// The cluster has begun elsewhere: first_election_needs_all has had its use.
-  void begin_with_majority() { options_.first_election_needs_all = false; }
+  void begin_with_majority() { guard_.allow_majority(); }
   /// Starts an election now, as if the election timer had run out.
   void campaign() { start_campaign(false); }
   /// Forgets the leader without waiting for the timeout; used when it is known to be gone.
@@ -240,7 +254,9 @@ class core {
   [[nodiscard]] log_index commit() const { return log_.commit(); }
   /// Whether its log is still a copy that may lack what it has acknowledged. Once it is not, the
   /// host starts it as log_origin::own.
-  [[nodiscard]] bool is_copy() const { return options_.origin != log_origin::own; }
+  [[nodiscard]] bool is_copy() const { return guard_.is_copy(); }
+  /// Why the replica has stopped, if it has.
+  [[nodiscard]] const std::optional<raft::conflict>& conflict() const { return conflict_; }
   /// The first index that the log holds, or would hold next.
   [[nodiscard]] log_index first() const { return log_.first(); }
   /// The configuration in force.
@@ -287,7 +303,6 @@ class core {
   // ---- election.cpp -----------------------------------------------------------------------
   [[nodiscard]] bool is_promotable() const;
   [[nodiscard]] bool hears_leader() const;
-  [[nodiscard]] bool is_first_election() const;
   [[nodiscard]] bool is_sticky() const;
   void enter_role(role r, node_id leader);
   void become_follower(raft::term t, node_id leader);
@@ -299,30 +314,25 @@ class core {
   void receive(const message& m, vote_request& r);
   void receive(const message& m, vote_response& r);
 
-  // ---- remembering.cpp --------------------------------------------------------------------
-  [[nodiscard]] bool is_remembering() const;
+  // ---- guard_messages.cpp -----------------------------------------------------------------
+  [[nodiscard]] vote_guard::replica guarded() const;
+  void adopt_reported_term();
   void ask_what_is_committed(node_id peer);
   void probe_anew(progress& p);
   void receive(const message& m, commit_request& r);
   void receive(const message& m, commit_response& r);
-  /// Another member has entered `t`: we may have voted in it, and forgotten.
-  void abstain_in(raft::term t);
-  /// Whether a log that ends like this may lead, for all that we know to be committed.
-  [[nodiscard]] bool holds_what_is_committed(log_index last_index, raft::term last_term) const;
-
-  // ---- copied_log.cpp ---------------------------------------------------------------------
   void ask_where_logs_end();
   void receive(const message& m, log_end_request& r);
   void receive(const message& m, log_end_response& r);
-  /// False also while a voter has not told where its log ends.
-  [[nodiscard]] bool holds_what_voters_hold(log_index last_index, raft::term last_term) const;
-  [[nodiscard]] bool may_lead_with_copy() const;
   void compare_copy_with_leader();
 
   // ---- following.cpp ----------------------------------------------------------------------
   /// True when an entry that we have applied, or may have, is another one in the leader's log.
   [[nodiscard]] bool contradicts(const append_request& r) const;
-  void follow(node_id leader);
+  [[nodiscard]] bool contradicts(const snapshot_point& point) const;
+  void stop(conflict_kind kind, const message& m, log_index index);
+  /// False if the term has another leader: the replica has then stopped.
+  [[nodiscard]] bool follow(const message& m);
   void receive(const message& m, append_request& r);
   void receive(const message& m, heartbeat_request& r);
   void receive(const message& m, install_snapshot& r);
@@ -370,7 +380,6 @@ class core {
   void append_entry(entry_ptr e);
 
   // ---- reconfiguring.cpp ------------------------------------------------------------------
-  [[nodiscard]] std::optional<refusal> refuse_change(const configuration_change& change);
   void configuration_changed();
   void leave_joint_phase(leader_state& l);
 
@@ -410,7 +419,8 @@ class core {
   /// Leadership should end, as storage stalls.
   void make_way(leader_state& l);
 
-  core_options options_;
+  core_options options_;  ///< never changed after construction
+  vote_guard guard_;
   chance chance_;
   hard_state hard_;
   soft_state soft_;
@@ -424,13 +434,9 @@ class core {
   std::uint32_t randomised_timeout_ = 0;
   bool is_quiesced_ = false;
   bool is_storage_stalled_ = false;
-  std::uint64_t promised_until_ = 0;   ///< lease reads: until then no election of ours, no vote
-  std::uint64_t remembers_until_ = 0;  ///< in ticks, at the latest; 0: not needed
-  votes remembered_by_;                ///< who has told us what is committed
-  commit_response remembered_;         ///< the most that anybody told
-  term abstains_in_;                   ///< may have voted in it, and does not know
-  log_index differs_at_;               ///< from then on this member does nothing any more
-  std::map<node_id, log_end_response> log_ends_;  ///< of the others, while ours is a copy
+  std::uint64_t promised_until_ = 0;  ///< lease reads: until then no election of ours, no vote
+  std::uint64_t polls_ = 0;           ///< the number of the newest member_poll
+  std::optional<raft::conflict> conflict_;  ///< once set, this replica takes no further part
 
   output out_;  ///< gathers until it is taken; `write`, `committed` and `soft` are made last
   std::uint64_t output_epoch_ = 1;

@@ -14,10 +14,6 @@ bool core::is_promotable() const {
   return configurations_.may_have_voter(options_.self) && log_.stable() >= log_.base();
 }
 
-bool core::is_first_election() const {
-  return options_.first_election_needs_all && log_.last().is_none();
-}
-
 bool core::is_sticky() const {
   if (!options_.check_quorum) {
     return false;
@@ -68,7 +64,7 @@ void core::become_leader() {
     }
   }
   role_ = std::move(l);
-  options_.origin = log_origin::own;
+  guard_.elected();
   enter_role(role::leader, options_.self);
   // Thesis §6.4: only an entry of its own term tells a leader what is committed.
   append_own(entry_type::no_op, {}, std::nullopt);
@@ -78,16 +74,13 @@ void core::become_leader() {
 // ---- campaigns ------------------------------------------------------------------------------
 
 void core::start_campaign(bool forced) {
-  if (is_leader() || !is_promotable() || !differs_at_.is_none()) {
+  if (is_leader() || !is_promotable() || conflict_) {
     return;
   }
   if (is_copy()) {
     ask_where_logs_end();
   }
-  const bool may_lead = !is_remembering() &&
-                        holds_what_is_committed(log_.last(), log_.last_term()) &&
-                        (!is_copy() || may_lead_with_copy());
-  if (is_storage_stalled_ || !may_lead) {
+  if (is_storage_stalled_ || !guard_.may_lead(guarded())) {
     // Whoever can win finds no voter here that still trusts the leader that is silent.
     if (!forced) {
       set_leader(node_id{});
@@ -140,13 +133,13 @@ void core::count_votes() {
   const auto* pre = std::get_if<pre_candidate_state>(&role_);
   const auto* real = std::get_if<candidate_state>(&role_);
   const auto result = (pre != nullptr ? pre->answers : real->answers).result(peers());
-  if (pre != nullptr && is_first_election() && !pre->answers.is_unanimous(peers())) {
+  if (pre != nullptr && guard_.needs_all_voters(guarded()) && !pre->answers.is_unanimous(peers())) {
     return;
   }
   if (result == vote_result::lost) {
     become_follower(hard_.term, node_id{});
   } else if (result == vote_result::won && pre != nullptr) {
-    options_.may_have_lost_all = false;  // as for those who vote for it
+    guard_.joined_election();
     start_election(false);
   } else if (result == vote_result::won) {
     become_leader();
@@ -160,23 +153,17 @@ void core::count_votes() {
 void core::receive(const message& m, vote_request& r) {
   const bool is_free = hard_.vote == m.from || (hard_.vote.is_none() && soft_.leader.is_none()) ||
                        (r.pre_vote && m.term > hard_.term);
-  const bool may_have_voted = hard_.vote.is_none() && m.term <= abstains_in_;
-  const bool may_have_acknowledged =
-      options_.may_have_lost_all && log_.last().is_none() && !r.last_index.is_none();
-  const bool others_may_hold_more = is_copy() && !holds_what_voters_hold(r.last_index, r.last_term);
-  if (others_may_hold_more) {
+  const log_position candidate{.term = r.last_term, .index = r.last_index};
+  if (guard_.voters_may_exceed(guarded(), candidate)) {
     ask_where_logs_end();
   }
-  const bool granted = is_free && !is_remembering() && !may_have_voted && !may_have_acknowledged &&
-                       !others_may_hold_more && log_.is_matched_by(r.last_index, r.last_term) &&
-                       holds_what_is_committed(r.last_index, r.last_term);
+  const bool granted = is_free && log_.is_matched_by(r.last_index, r.last_term) &&
+                       guard_.may_vote(guarded(), m.term, candidate);
   if (granted && !r.pre_vote) {
     hard_.vote = m.from;
     election_elapsed_ = 0;
-    // A candidate without entries has found a quorum without any: the group begins here. Its voters
-    // must be able to elect it again if it loses its term before its first entry reaches them.
     if (options_.pre_vote && !r.forced) {
-      options_.may_have_lost_all = false;
+      guard_.joined_election();
     }
   }
   // A granted pre-vote speaks of the term asked about, a refusal tells our own.

@@ -2,28 +2,8 @@
 #include <algorithm>
 
 #include "raft/core.hpp"
-#include "raft/invariant.hpp"
 
 namespace troupe::raft {
-
-namespace {
-
-/// Whether the entries follow on each other and on the previous one, as any leader sends them.
-bool is_well_formed(const append_request& r, raft::term sender_term) {
-  log_index index = r.previous_index;
-  raft::term t = r.previous_term;
-  for (const auto& e : r.entries) {
-    const bool has_peers = e != nullptr && (e->type != entry_type::configuration || e->peers);
-    if (!has_peers || e->index != next(index) || e->term < t) {
-      return false;
-    }
-    index = e->index;
-    t = e->term;
-  }
-  return t <= sender_term;
-}
-
-}  // namespace
 
 bool core::contradicts(const append_request& r) const {
   const auto differs = [this](log_index index, raft::term t) {
@@ -40,8 +20,28 @@ bool core::contradicts(const append_request& r) const {
                      [&](const auto& e) { return differs(e->index, e->term); });
 }
 
-void core::follow(node_id leader) {
-  RAFT_CHECK(!is_leader(), "two leaders in one term");
+bool core::contradicts(const snapshot_point& point) const {
+  if (point.index > log_.commit()) {
+    return point.term < log_.term_at(log_.commit());
+  }
+  const auto ours = log_.term_at(point.index);
+  return ours && *ours != point.term;
+}
+
+void core::stop(conflict_kind kind, const message& m, log_index index) {
+  become_follower(hard_.term, node_id{});
+  conflict_ = raft::conflict{
+      .kind = kind, .peer = m.from, .term = m.term, .index = std::max(index, log_index{1})};
+  out_.differs_at = conflict_->index;
+}
+
+bool core::follow(const message& m) {
+  const node_id leader = m.from;
+  if (!soft_.leader.is_none() && soft_.leader != leader) {
+    // Raft §5.2. Entries of the two leaders could not be told apart by index and term.
+    stop(conflict_kind::two_leaders, m, next(log_.commit()));
+    return false;
+  }
   if (!std::holds_alternative<follower_state>(role_)) {
     become_follower(hard_.term, leader);
   }
@@ -50,6 +50,7 @@ void core::follow(node_id leader) {
   if (trusts_leases()) {
     promised_until_ = now_ + options_.election_timeout_ticks;
   }
+  return true;
 }
 
 void core::commit_to(log_index index) {
@@ -65,17 +66,14 @@ void core::truncate_from(log_index index) {
 }
 
 void core::receive(const message& m, append_request& r) {
-  if (!is_well_formed(r, m.term)) {
+  if (!follow(m)) {
     return;
   }
   if (contradicts(r)) {
     // What is committed is the same in every log (Raft §5.4.3): one of the two is not what it was.
-    become_follower(hard_.term, node_id{});
-    differs_at_ = std::min(log_.commit(), next(r.previous_index));
-    out_.differs_at = differs_at_;
+    stop(conflict_kind::entries_differ, m, std::min(log_.commit(), next(r.previous_index)));
     return;
   }
-  follow(m.from);
   if (r.previous_index < log_.commit()) {
     // Late or repeated. What is committed is the same in every log.
     accept(m.from, log_.commit());
@@ -123,11 +121,13 @@ void core::append_from_leader(append_request& r) {
 }
 
 void core::receive(const message& m, heartbeat_request& r) {
-  follow(m.from);
+  if (!follow(m)) {
+    return;
+  }
   // The leader says no more than it knows us to have. If we have less, our log was lost: then what
   // we hold at that index, if anything, is not verified.
   // Nor is it before the leader knows that we began anew.
-  if (!is_remembering() && r.commit <= log_.last()) {
+  if (!guard_.is_checking(guarded()) && r.commit <= log_.last()) {
     commit_to(r.commit);
   }
   if (is_copy()) {
@@ -138,8 +138,14 @@ void core::receive(const message& m, heartbeat_request& r) {
 }
 
 void core::receive(const message& m, install_snapshot& r) {
-  follow(m.from);
+  if (!follow(m)) {
+    return;
+  }
   const auto& point = r.point;
+  if (contradicts(point)) {
+    stop(conflict_kind::snapshot_differs, m, std::min(log_.commit(), point.index));
+    return;
+  }
   if (point.index > log_.commit()) {
     if (log_.holds(point.index, point.term)) {
       // All that the snapshot covers is here: the log is worth more.

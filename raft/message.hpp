@@ -96,7 +96,7 @@ struct read_index_response {
 };
 
 /// What does the receiver know to be committed? Asked by a member that has started again; see
-/// raft/remembering.cpp.
+/// raft/vote_guard.hpp.
 struct commit_request {
   friend bool operator==(const commit_request&, const commit_request&) = default;
 };
@@ -109,7 +109,7 @@ struct commit_response {
 };
 
 /// Where does the receiver's log end? Asked by a member whose own is a copy; see
-/// raft/copied_log.cpp.
+/// raft/vote_guard.hpp.
 struct log_end_request {
   friend bool operator==(const log_end_request&, const log_end_request&) = default;
 };

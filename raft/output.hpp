@@ -76,8 +76,8 @@ struct output {
   std::vector<read_id> reads_failed;     ///< leadership or contact lost: retry is safe
   std::optional<raft::soft_state> soft;  ///< present when it changed
   std::optional<node_id> makes_way_to;   ///< leadership is handed over as our storage stalls
-  /// A committed entry at or behind this index is another one in the leader's log: a directory was
-  /// put back to a state that others went on without. This member takes no part any more.
+  /// The replica has just stopped: its log may differ from a peer's from this index on.
+  /// core::conflict() has the reason.
   std::optional<log_index> differs_at;
 
   [[nodiscard]] bool empty() const {

@@ -54,18 +54,19 @@ class progress {
 
   node_id id;
   bool is_learner = false;
-  bool recently_active = false;    ///< answered since the last quorum check
-  bool has_quiesced = false;       ///< took up the silence that was offered
-  std::uint64_t heard_at = 0;      ///< when it last answered, in ticks
-  std::uint64_t asked_at = 0;      ///< when the newest append left for it, in ticks
-  log_index retained_from;         ///< what comes behind its snapshot; none: no snapshot
-  std::uint64_t resend_after = 0;  ///< no other snapshot before, in ticks
-  log_index fetching_from;         ///< the host reads entries from here on for it; none: no fetch
-  read_round acked_round;          ///< newest heartbeat round that it answered
-  log_index told_commit;           ///< the one that its newest append carried
-  std::uint64_t outbox_epoch = 0;  ///< the output that its newest append is still part of
-  std::size_t outbox_at = 0;       ///< where in that output
-  std::uint64_t outbox_bytes = 0;  ///< and how much it holds
+  bool recently_active = false;     ///< answered since the last quorum check
+  bool has_quiesced = false;        ///< took up the silence that was offered
+  std::uint64_t heard_at = 0;       ///< when it last answered, in ticks
+  std::uint64_t asked_at = 0;       ///< when the newest append left for it, in ticks
+  log_index retained_from;          ///< what comes behind its snapshot; none: no snapshot
+  std::uint64_t resend_after = 0;   ///< no other snapshot before, in ticks
+  log_index fetching_from;          ///< the host reads entries from here on for it; none: no fetch
+  read_round acked_round;           ///< newest heartbeat round that it answered
+  std::uint64_t answered_poll = 0;  ///< the newest member_poll when it last responded
+  log_index told_commit;            ///< the one that its newest append carried
+  std::uint64_t outbox_epoch = 0;   ///< the output that its newest append is still part of
+  std::size_t outbox_at = 0;        ///< where in that output
+  std::uint64_t outbox_bytes = 0;   ///< and how much it holds
 
   [[nodiscard]] progress_state state() const { return state_; }
   [[nodiscard]] log_index match() const { return match_; }

@@ -6,8 +6,12 @@
 
 namespace troupe::raft {
 
-std::optional<refusal> core::refuse_change(const configuration_change& change) {
-  auto& l = *leading();
+std::optional<refusal> core::refuse_change(const configuration_change& change,
+                                           std::optional<term> expected) const {
+  if (auto refused = refuse_proposal(expected)) {
+    return refused;
+  }
+  const auto& l = std::get<leader_state>(role_);
   // Thesis §4.1, corrected in 2015: without the first condition two leaders, each unaware of the
   // other's uncommitted change, could decide by majorities that do not meet.
   if (!l.has_committed || configurations_.latest_index() > log_.commit()) {
@@ -20,7 +24,7 @@ std::optional<refusal> core::refuse_change(const configuration_change& change) {
     }
     // Thesis §4.2.1: a voter that lags far behind could hold up every commit; in a short log, one
     // that never answered does.
-    const log_index match = find(l, c.id)->match();
+    const log_index match = match_of(l, c.id);
     if (match.is_none() || match + options_.promotion_lag_max < log_.commit()) {
       return refuse(refusal_code::not_caught_up);
     }
@@ -30,11 +34,7 @@ std::optional<refusal> core::refuse_change(const configuration_change& change) {
 
 expected<proposed, refusal> core::propose_configuration(const configuration_change& change,
                                                         std::optional<term> expected) {
-  auto refused = refuse_proposal(expected);
-  if (!refused) {
-    refused = refuse_change(change);
-  }
-  if (refused) {
+  if (auto refused = refuse_change(change, expected)) {
     return unexpected{std::move(*refused)};
   }
   auto target = next_configuration(peers(), change);
@@ -47,6 +47,33 @@ expected<proposed, refusal> core::propose_configuration(const configuration_chan
   append_own(entry_type::configuration, change.context, std::move(*target));
   broadcast_append(*leading());
   return proposed{.term = hard_.term, .first = log_.last(), .last = log_.last()};
+}
+
+// Earlier responses prove nothing: a quiesced group has had none for a long time, a new leader none
+// at all, and a node may have gone down since its last one.
+member_poll core::poll_members() {
+  if (auto* l = leading()) {
+    disturb();
+    broadcast_heartbeat(*l, reads_.newest());
+  }
+  return {.number = ++polls_, .ends_at_ticks = now_ + options_.election_timeout_ticks};
+}
+
+majority_check core::check_poll(const member_poll& poll, const configuration& target) const {
+  std::vector<node_id> responding{options_.self};
+  if (const auto* l = std::get_if<leader_state>(&role_)) {
+    for (const auto& p : l->followers) {
+      if (p.answered_poll >= poll.number) {
+        responding.push_back(p.id);
+      }
+    }
+  }
+  auto check = check_majority(peers(), target, responding);
+  // A group quiesces only after every member has responded.
+  if (check.result == vote_result::lost && now_ < poll.ends_at_ticks && !is_quiesced_) {
+    check.result = vote_result::pending;
+  }
+  return check;
 }
 
 // Thesis §4.3: once the joint configuration is committed, the one that follows it may be proposed.

@@ -48,6 +48,7 @@ void core::receive(const message& m, append_response& r) {
     return;
   }
   p->heard(now_);
+  p->answered_poll = polls_;
   if (r.accepted) {
     accepted(*l, *p, r.matched);
   } else {
@@ -138,6 +139,7 @@ void core::receive(const message& m, heartbeat_response& r) {
     return;
   }
   p->heard(now_);
+  p->answered_poll = polls_;
   if (!is_probe_under_way(*p)) {
     p->resume();
   }

@@ -12,7 +12,7 @@
 
 namespace troupe::raft {
 
-/// Whether a log is the one that its member last wrote to; see raft/copied_log.cpp.
+/// Whether a log is the one that its member last wrote to; see raft/vote_guard.hpp.
 enum class log_origin : std::uint8_t {
   own,       ///< as far as the host can tell
   moved,     ///< a copy that may be complete: it may lead if no voter has more

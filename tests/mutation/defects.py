@@ -157,21 +157,21 @@ DEFECTS = [
         ("tests/simulation/replicated_state.cpp", "  while (!text.empty()) {\n",
          "  while (!PLANTED && !text.empty()) {\n")]),
     Defect("old_copy_votes", "a member whose disks were put back votes for whom it should not", [
-        ("raft/remembering.cpp", "  return std::tuple(last_term, last_index) >=",
-         "  return PLANTED || std::tuple(last_term, last_index) >=")]),
+        ("raft/vote_guard.cpp", "&& end >= committed_ &&",
+         "&& (PLANTED || end >= committed_) &&")]),
     Defect("forgotten_vote_given_again", "a member votes in a term in which it may have voted", [
-        ("raft/remembering.cpp", "  if (is_remembering()) {\n",
-         "  if (!PLANTED && is_remembering()) {\n")]),
+        ("raft/vote_guard.cpp", "  if (is_checking(r)) {\n",
+         "  if (!PLANTED && is_checking(r)) {\n")]),
     Defect("copy_stops_asking", "a member that nobody has heard stops asking what is committed", [
-        ("raft/core.cpp", "remembers_until_ = is_alone ?",
-         "remembers_until_ = PLANTED || is_alone ?")]),
+        ("raft/vote_guard.cpp", "checks_until_ticks_ = is_alone ?",
+         "checks_until_ticks_ = PLANTED || is_alone ?")]),
     Defect("copy_waits_for_nobody", "a known copy votes although a voter has not answered", [
-        ("raft/copied_log.cpp", "    return id == options_.self ||",
-         "    return (PLANTED && end == log_ends_.end()) || id == options_.self ||")]),
+        ("raft/vote_guard.cpp", "known == log_ends_.end() || known->second > end;",
+         "known == log_ends_.end() ? !PLANTED : known->second > end;")]),
     Defect("copy_cleared_early", "a known copy trusts itself before it has caught up", [
-        ("raft/copied_log.cpp", "  if (log_.holds(log_.stable(), hard_.term) &&",
-         "  if (PLANTED) options_.origin = log_origin::own;\n"
-         "  if (log_.holds(log_.stable(), hard_.term) &&")]),
+        ("raft/guard_messages.cpp", "  } else if (log_.holds(log_.stable(), hard_.term)) {",
+         "  } else if (PLANTED) {\n    guard_.elected();\n"
+         "  } else if (log_.holds(log_.stable(), hard_.term)) {")]),
     Defect("wiped_node_accepted", "a node that lost its disks takes part under its old id", [
         ("tests/simulation/carrying.cpp", "  return disk_marks_[from.id.value()] !=",
          "  if (PLANTED) return false;\n  return disk_marks_[from.id.value()] !=")]),

@@ -184,13 +184,6 @@ TEST_CASE("5.4.3: a follower drops no committed entry, whoever asks") {
   CHECK(h.durable.at(log_index{1})->term == term{1});
 }
 
-TEST_CASE("5.4.3: two leaders in one term are an invariant broken: the member stops") {
-  CHECK(aborts([] {
-    auto h = leader_with(disk_of({1, 2, 3}));
-    h.receive(2, 1, append_of(0, 0, 0, {make_entry(1, 1)}));
-  }));
-}
-
 TEST_CASE("5.4.3: a log with entries newer than the durable term is not started from") {
   CHECK(aborts([] { follower_with(disk_with({1, 2, 3}, {1, 9}, 1)); }));
 }

@@ -1,6 +1,6 @@
 // Disks that somebody puts back to an earlier copy, as from a backup: the node has forgotten what
 // it acknowledged since. It finds out as long as one who knows of it can be asked
-// (raft/remembering.cpp); so there is one here, and no other trouble until the node has caught up.
+// (raft/vote_guard.hpp); so there is one here, and no other trouble until the node has caught up.
 #include <algorithm>
 
 #include "tests/simulation/world.hpp"
