@@ -1,0 +1,150 @@
+// founder: one node's part in fixing the initial members of each group, once. A pure state machine:
+// independent of actors, clocks, locks, files and links.
+//
+// Nodes exchange their whole founding_state, so each learns of every group, and a group that any
+// peer knows is never founded again. A new group gets the members of the *electorate*:
+//
+//   - while no group exists, the nodes of --members;
+//   - afterwards, the members of the *anchor*: the oldest group whose processor is registered;
+//   - if no such group is left, the nodes in the peer table.
+//
+// Every member must report the same electorate and have the group's processor. Then each confirms
+// durably, and the group is founded once all have. At level 2 the anchor's leader commits an entry
+// instead, for which a majority is enough. Both are Paxos with the electorate as the ballot: a
+// value that an earlier electorate may have chosen is always carried over.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "codec/founding.hpp"
+#include "raft/configuration.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::groups {
+
+/// In a founding: the node's data directory has been replaced since.
+inline constexpr std::uint64_t replaced_storage = UINT64_MAX;
+
+/// What a replica without a configuration of its own starts with.
+struct replica_start {
+  /// Empty: this data directory is not an initial member, and the replica waits for a leader.
+  raft::configuration initial;
+  /// The founding does not name this data directory, so an earlier one may have held entries.
+  bool may_have_lost_all = true;
+  /// Other nodes may rely on their flags instead of this founding.
+  bool first_election_needs_all = false;
+  friend bool operator==(const replica_start&, const replica_start&) = default;
+};
+
+replica_start start_of(const std::optional<codec::founding>& founded, raft::node_id self,
+                       std::uint64_t storage);
+
+/// Whether two nodes hold replicas of different groups with one name. They must not exchange
+/// Raft messages.
+bool are_different_foundings(const codec::group_record& a, const codec::group_record& b);
+
+/// The members of a stable configuration, without storage IDs.
+codec::initial_members initial_members_of(const raft::configuration& peers);
+
+/// The anchor's applied state. Valid only once the replica has caught up since the node started.
+struct anchor_view {
+  raft::configuration peers;
+  raft::log_index index;
+  bool uses_entries = false;  ///< it is at level 2
+  bool leads = false;
+  friend bool operator==(const anchor_view&, const anchor_view&) = default;
+};
+
+struct founding_inputs {
+  std::vector<raft::node_id> listed;  ///< --members; empty with --join
+  bool may_skip = false;              ///< --begin-incomplete, and peers have had time to respond
+  std::map<raft::node_id, std::uint64_t> storage_ids;  ///< of the peers that were ever connected
+  std::optional<anchor_view> anchor;                   ///< of the group founder::anchor()
+};
+
+/// Why a member of the electorate has not agreed.
+enum class obstacle : std::uint8_t {
+  no_report,      ///< it has not been tried yet, or is connected and has not reported yet
+  unreachable,    ///< it does not respond
+  rejection,      ///< it responds, but one side rejects the other
+  has_history,    ///< it rejected this node, and has data
+  other_members,  ///< it reports another electorate, or none
+};
+
+class founder {
+ public:
+  founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored);
+
+  // ---- events on this node ----------------------------------------------------------------------
+
+  void registered(raft::group_id group);
+  /// The replica has entries. `derived` is what its log shows, for a group without a record.
+  void holds(raft::group_id group, const codec::founding& derived, std::uint64_t lineage);
+  /// An operator removed the group. Its name may be founded again.
+  void removed(raft::group_id group);
+  /// The first committed founding entry for each of these groups has been applied.
+  void committed(const codec::founding_state& entry);
+
+  // ---- events of peers --------------------------------------------------------------------------
+
+  void connected(raft::node_id peer);
+  void unreachable(raft::node_id peer);
+  void rejected(raft::node_id peer, bool has_history);
+  void receive(raft::node_id peer, codec::founding_state state);
+  /// A peer without this protocol has these processors, and founds their groups with `members`.
+  void receive_legacy(raft::node_id peer, const std::vector<raft::node_id>& members,
+                      const std::set<raft::group_id>& registered);
+
+  /// Confirms and founds what the events allow. Returns the entry that the anchor's leader should
+  /// propose, which is usually empty.
+  codec::founding_state step(const founding_inputs& inputs);
+
+  // ---- results ----------------------------------------------------------------------------------
+
+  /// Must be durable before it is sent to a peer and before a replica starts from it.
+  [[nodiscard]] const codec::founding_state& state() const { return state_; }
+  /// Increases whenever state() changes.
+  [[nodiscard]] std::uint64_t version() const { return version_; }
+  /// None while no registered group is founded.
+  [[nodiscard]] raft::group_id anchor() const;
+  [[nodiscard]] replica_start start_of(raft::group_id group) const;
+  /// The groups in which `peer` holds a replica from another founding.
+  [[nodiscard]] std::set<raft::group_id> conflicts_with(raft::node_id peer) const;
+  [[nodiscard]] std::map<raft::node_id, obstacle> obstacles() const;
+  /// For a group that is newer than the cluster: the nodes that are not known to have its
+  /// processor. While there are any, the group does not count for readiness.
+  [[nodiscard]] std::vector<raft::node_id> without_processor(raft::group_id group) const;
+
+ private:
+  struct peer_state {
+    std::optional<obstacle> link = obstacle::no_report;  ///< none: `reported` is current
+    codec::founding_state reported;
+    bool is_legacy = false;
+  };
+
+  void merge(const codec::founding_state& other);
+  void learn(raft::group_id group, const codec::group_record& other);
+  void found(codec::group_record& record, const codec::founding& value);
+  [[nodiscard]] std::optional<codec::electorate> electorate_for(const founding_inputs& in) const;
+  [[nodiscard]] const codec::group_record* record_of(raft::node_id node, raft::group_id id) const;
+  [[nodiscard]] bool is_skipped_by_peer(raft::node_id node) const;
+  [[nodiscard]] std::optional<std::vector<raft::node_id>> quorum(const codec::electorate& deciders,
+                                                                 bool may_skip) const;
+  [[nodiscard]] codec::founding fresh_value(const codec::electorate& deciders,
+                                            const std::vector<raft::node_id>& present,
+                                            const founding_inputs& inputs) const;
+  void confirm(raft::group_id group, const codec::confirmation& own,
+               const std::vector<raft::node_id>& present);
+
+  raft::node_id self_;
+  std::uint64_t storage_;
+  codec::founding_state state_;
+  std::uint64_t version_ = 1;
+  std::map<raft::node_id, peer_state> peers_;
+};
+
+}  // namespace troupe::groups
