@@ -46,10 +46,57 @@ raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
   return names;
 }
 
-bool is_done_already(session& s, const std::string& group, const member_changes& changes,
-                     const std::string& transition) {
+evidence is_done_already(session& s, const std::string& group, const member_changes& changes,
+                         const std::string& transition) {
   const auto shown = best_view(s, group_target(group) + "/members");
-  return shown && shown->at("role") == "leader" && is_done(*shown, changes, transition);
+  if (!shown || !is_done(*shown, changes, transition)) return evidence::none;
+  return shown->at("role") == "leader" ? evidence::certain : evidence::likely;
+}
+
+bool may_mean_done(const failure& failed) {
+  return failed.code == "unknown_peer" || failed.code == "invalid_argument";
+}
+
+outcome check_all_groups(session& s, const member_changes& changes, const std::string& transition) {
+  const http_request request{"POST",
+                             "/admin/v1/members/check",
+                             body_of(changes, transition).dump(),
+                             {{"Content-Type", "application/json"}}};
+  const auto deadline = clock::now() + s.client.timeout();
+  for (;;) {
+    const auto answer = send_for_json(s, request);
+    if (answer) return {};
+    auto failed = answer.error();
+    if (failed.code == "not_caught_up") {
+      if (clock::now() + pause_between_tries < deadline) {
+        std::this_thread::sleep_for(pause_between_tries);
+        continue;
+      }
+      failed.exit_code = exit_unreachable;
+    } else if (failed.code != "refused" && failed.code != "invalid_argument") {
+      return {};  // an older node has no such check; any other error recurs with the first group
+    }
+    failed.message = "no group was changed: " + failed.message;
+    return raft::unexpected<failure>(std::move(failed));
+  }
+}
+
+std::optional<failure> rejection_of(const session& s, std::uint64_t id) {
+  const auto who = "node " + std::to_string(id) + " ";
+  std::optional<failure> found;
+  for (const auto& endpoint : s.client.endpoints()) {
+    const auto shown = ask_for_json(s, endpoint, "/admin/v1/conflicts");
+    if (!shown.contains("conflicts")) continue;
+    for (const std::string line : shown.at("conflicts")) {
+      if (!line.starts_with(who)) continue;
+      // The new node's own advice is addressed to the cluster, and must not be passed on.
+      if (line.find(" this node: ") == std::string::npos) {
+        return failure{exit_refused, who + "is rejected by the cluster: " + line};
+      }
+      found = failure{exit_refused, who + "rejects the cluster's nodes; its log has the reason"};
+    }
+  }
+  return found;
 }
 
 raft::expected<group_outcome, failure> change_group(session& s, const std::string& group,
@@ -62,14 +109,17 @@ raft::expected<group_outcome, failure> change_group(session& s, const std::strin
   const auto deadline = clock::now() + s.client.timeout();
   bool is_unsure = false;
   for (;;) {
-    if (is_done_already(s, group, changes, transition)) {
+    const auto seen = is_done_already(s, group, changes, transition);
+    if (seen == evidence::certain) {
       return is_unsure ? group_outcome::done : group_outcome::already;
     }
     const auto answer = send_for_json(s, request);
     if (answer) return group_outcome::done;
     auto failed = answer.error();
-    if (is_unsure && is_removal(changes) && failed.code == "unknown_peer") {
-      return group_outcome::done;
+    // A repeated command must succeed also when the leader is not among the endpoints.
+    if ((is_removal(changes) && failed.code == "unknown_peer") ||
+        (seen == evidence::likely && may_mean_done(failed))) {
+      return is_unsure ? group_outcome::done : group_outcome::already;
     }
     is_unsure = is_unsure || failed.exit_code == exit_outcome_unknown;
     if (!is_worth_another_try(failed)) return raft::unexpected<failure>(failed);

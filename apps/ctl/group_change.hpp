@@ -2,6 +2,7 @@
 // may help. Prints nothing.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,9 +17,24 @@ enum class group_outcome { done, already };
 raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
                                                                const std::string& group);
 
-/// Only the leader's view proves anything: another node's may be old.
-bool is_done_already(session& s, const std::string& group, const member_changes& changes,
-                     const std::string& transition);
+enum class evidence {
+  none,
+  likely,  ///< in a follower's view, which may be old
+  certain  ///< in the leader's view
+};
+
+/// Whether the group has these changes already.
+evidence is_done_already(session& s, const std::string& group, const member_changes& changes,
+                         const std::string& transition);
+
+/// Whether the leader's rejection is the one that it gives for a change that has been made.
+bool may_mean_done(const failure& failed);
+
+/// Asks a node whether every group would keep a responding majority. Changes nothing.
+outcome check_all_groups(session& s, const member_changes& changes, const std::string& transition);
+
+/// The error for node `id` if an endpoint rejects it or is rejected by it.
+std::optional<failure> rejection_of(const session& s, std::uint64_t id);
 
 /// Looks before each try what has happened already, so that a try whose outcome is unknown may be
 /// followed by another one. `transition` may be empty.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "actors/tls/settings.hpp"
 #include "http/cluster/server_directory.hpp"
@@ -13,13 +14,17 @@
 
 namespace troupe::http {
 
+/// Finds out which other nodes respond, and calls its argument once, on any thread.
+using node_poller = std::function<void(std::function<void(std::vector<raft::node_id>)>)>;
+
 struct cluster_services {
   std::shared_ptr<server_directory> servers;  ///< never null
   std::string http_address;                   ///< host:port at which others reach this node
   std::function<std::uint64_t()> now_ms;
   /// Null: no client keeps a connection.
   std::shared_ptr<connected_clients> clients;
-  actors::tls_ptr tls{};  ///< of this node; null: no TLS
+  actors::tls_ptr tls{};     ///< of this node; null: no TLS
+  node_poller poll_nodes{};  ///< empty: all nodes count as responding
 };
 
 }  // namespace troupe::http

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "http/access/access_services.hpp"
+#include "http/cluster/change_check.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/cluster/member_routes.hpp"
 #include "http/cluster/raft_operations.hpp"
@@ -52,15 +53,16 @@ operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_ser
   };
 }
 
-handler carried_out(const view_ptr& view, operation_forwarder forward) {
-  return [view, forward = std::move(forward)](const exchange_ptr& call, const std::string&) {
+handler carried_out(const view_ptr& view, operation_forwarder forward, const node_poller& poll) {
+  return [view, poll, forward = std::move(forward)](const exchange_ptr& call, const std::string&) {
     if (nests_too_deep(call->request().body)) {
       return call->respond(plain_text(400, too_deep_text("body")));
     }
     const auto operation = read_operation(call->request().body);
     if (!operation) return call->respond(told(operation.error()));
-    perform(view, *operation, forward,
-            [call](const std::string& failure) { call->respond(told(failure)); });
+    perform(
+        view, *operation, forward,
+        [call](const std::string& failure) { call->respond(told(failure)); }, poll);
   };
 }
 
@@ -105,8 +107,9 @@ handler answering(response with) {
 void add_raft_operation_routes(router& routes, const view_ptr& view, boost::asio::io_context& io,
                                const cluster_services& cluster, const access_services& access) {
   const auto forward = forwarding_to(io, cluster, access);
-  routes.add("POST", path_v1, carried_out(view, forward));
-  routes.add("POST", "/nacos/v2/core/ops/raft", carried_out(view, forward));
+  routes.add("POST", path_v1, carried_out(view, forward, cluster.poll_nodes));
+  routes.add("POST", "/nacos/v2/core/ops/raft", carried_out(view, forward, cluster.poll_nodes));
+  add_change_check_route(routes, view, cluster.poll_nodes);
   // Ids come from the log, not from generators that could be shown.
   routes.add("GET", "/nacos/v1/core/ops/idInfo", answering(rest_result_ok(json::object())));
   routes.add("GET", "/nacos/v2/core/ops/ids", answering(rest_result_ok(json::array())));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "groups/address.hpp"
+#include "http/cluster/change_check.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -129,14 +130,27 @@ class operation_run : public std::enable_shared_from_this<operation_run> {
         forward_(std::move(forward)),
         done_(std::move(done)) {}
 
-  void start(node_status status) {
+  void start(node_status status, const node_poller& poll) {
     status_ = std::move(status);
     if (operation_.command == "doSnapshot" && !is_mine()) return send_on();
     for (const auto& g : status_.groups) {
       if (operation_.group.empty() || g.name == operation_.group) groups_.push_back(g);
     }
     if (groups_.empty()) return done_("not this raft group : " + operation_.group);
-    next();
+    if (operation_.command == "transferLeader" || operation_.command == "doSnapshot") return next();
+    std::vector<group_change> changes;
+    for (const auto& g : groups_) {
+      auto p = planned(g);
+      if (!p.failure.empty()) return done_(std::move(p.failure));
+      if (p.change) changes.push_back({g.name, g.core.peers, std::move(*p.change)});
+    }
+    // A single group is left to its leader.
+    if (changes.size() < 2) return next();
+    poll_and_check(poll, status_.id, std::move(changes),
+                   [self = shared_from_this()](const error& e) {
+                     if (e.code == error_code::ok) return self->next();
+                     self->done_(e.message);
+                   });
   }
 
  private:
@@ -272,10 +286,11 @@ std::string write_forwarded(const raft_operation& operation) {
 }
 
 void perform(const std::shared_ptr<cluster_view>& view, const raft_operation& operation,
-             const operation_forwarder& forward, const operation_done& done) {
+             const operation_forwarder& forward, const operation_done& done,
+             const node_poller& poll) {
   if (auto why = refusal_of(operation.command); !why.empty()) return done(std::move(why));
   const auto run = std::make_shared<operation_run>(view, operation, forward, done);
-  view->status([run](node_status status) { run->start(std::move(status)); });
+  view->status([run, poll](node_status status) { run->start(std::move(status), poll); });
 }
 
 }  // namespace troupe::http

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "groups/cluster_view.hpp"
+#include "http/cluster/cluster_services.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {
@@ -35,7 +36,9 @@ using operation_done = std::function<void(std::string failure)>;
 using operation_forwarder =
     std::function<void(raft::node_id to, const raft_operation&, const operation_done&)>;
 
+/// With `poll`, a membership change is checked for all groups before any is changed.
 void perform(const std::shared_ptr<cluster_view>& view, const raft_operation& operation,
-             const operation_forwarder& forward, const operation_done& done);
+             const operation_forwarder& forward, const operation_done& done,
+             const node_poller& poll = {});
 
 }  // namespace troupe::http

@@ -37,6 +37,8 @@ def has_3_in(*names):
 
 VOTERS = shown("voter", "voter", "voter")
 GROUPS = (200, b'{"node":1,"groups":[{"name":"kv"},{"name":"strings"}]}')
+POSSIBLE = (200, b'{"possible":true}')
+CHECK = "/admin/v1/members/check"
 
 
 class Member(unittest.TestCase):
@@ -47,7 +49,8 @@ class Member(unittest.TestCase):
         self.assertEqual(done.returncode, code, done.stderr.decode())
         self.stderr = done.stderr.decode()
         self.targets = [path for _, path, _, _ in node.requests]
-        posted = [json.loads(body) for method, _, body, _ in node.requests if method == "POST"]
+        posted = [json.loads(body) for method, path, body, _ in node.requests
+                  if method == "POST" and path != CHECK]
         return done.stdout.decode(), posted
 
     def test_a_node_is_added_as_a_learner(self):
@@ -63,7 +66,7 @@ class Member(unittest.TestCase):
         self.assertTrue(posted[0]["changes"][0]["voter"])
 
     def test_all_groups_are_changed_when_none_is_named(self):
-        answers = [GROUPS, VOTERS, COMMITTED, VOTERS, COMMITTED]
+        answers = [GROUPS, POSSIBLE, VOTERS, COMMITTED, VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "remove", "1")
         self.assertEqual(said, "kv: removed 1\nstrings: removed 1\n")
         self.assertEqual(posted, [{"changes": [{"op": "remove", "id": 1}]}] * 2)
@@ -77,8 +80,30 @@ class Member(unittest.TestCase):
             self.assertEqual((len(self.targets), self.stderr), (2 + len(views), ""))
 
     def test_an_endpoint_that_does_not_apply_a_removal_is_named(self):
-        self.run_ctl([GROUPS, *2 * [VOTERS, COMMITTED], knows(3)], "member", "remove", "3")
+        self.run_ctl([GROUPS, POSSIBLE, *2 * [VOTERS, COMMITTED], knows(3)],
+                     "member", "remove", "3")
         self.assertRegex(self.stderr, r"127.0.0.1:\d+ has not applied the removal of node 3")
+
+    def test_no_group_is_changed_when_the_check_fails(self):
+        _, posted = self.run_ctl([GROUPS, error(422, "refused")], "member", "remove", "3", code=1)
+        self.assertEqual((self.targets[1:], posted), ([CHECK], []))
+
+    def test_the_check_waits_for_a_learner_and_is_skipped_on_an_older_node(self):
+        learner = shown("voter", "learner")
+        for check in ([error(409, "not_caught_up"), POSSIBLE], [error(404, "not_found")]):
+            _, posted = self.run_ctl([GROUPS, *check, *2 * [learner, COMMITTED]],
+                                     "member", "promote", "2")
+            self.assertEqual(len(posted), 2)
+
+    def test_a_repeated_command_succeeds_without_the_leader_among_the_endpoints(self):
+        follower = shown(None, "voter", "voter", role="follower")
+        for command, views, rejection in (
+                (("remove", "1"), 2, error(404, "unknown_peer")),
+                (("change", "remove:1", "promote:3"), 2, error(404, "unknown_peer")),
+                (("add", "3", "h:3", "--promote"), 4, error(400, "invalid_argument"))):
+            said, _ = self.run_ctl([*views * [follower], rejection, knows(2, 3)],
+                                   "member", *command, "--group", "kv")
+            self.assertEqual(said, "kv: nothing to do\n")
 
     def test_a_change_under_way_is_waited_for(self):
         answers = [VOTERS, error(409, "change_pending"), VOTERS, error(503, "no_leader", True),
@@ -143,14 +168,14 @@ class Member(unittest.TestCase):
         self.assertEqual(len(posted), 1)
 
     def test_a_refusal_is_final_and_the_other_groups_go_on(self):
-        answers = [GROUPS, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
+        answers = [GROUPS, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "remove", "1", code=1)
         self.assertEqual(said, "kv: failed: invalid_argument: so it is\nstrings: removed 1\n")
         self.assertIn("not done in every group: invalid_argument", self.stderr)
         self.assertEqual(len(posted), 2)
 
     def test_json_has_a_result_for_each_group(self):
-        answers = [GROUPS, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
+        answers = [GROUPS, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
         said, _ = self.run_ctl(answers, "--output", "json", "member", "remove", "1", code=1)
         self.assertEqual(json.loads(said), {"groups": [
             {"group": "kv", "result": "failed", "error": "invalid_argument: so it is"},

@@ -39,12 +39,12 @@ class OutputTest(unittest.TestCase):
             self.assertEqual(len(node.requests), 1)
 
     def test_what_was_begun_is_finished_when_the_reader_leaves(self):
-        with FakeNode([GROUPS, WITH, DONE, WITH, DONE]) as node:
+        with FakeNode([GROUPS, DONE, WITH, DONE, WITH, DONE]) as node:
             removal = start_ctl(node.address, "member", "remove", "2")
             removal.stdout.close()
             self.assertEqual(removal.wait(PATIENCE_S), 0)
             posted = [path for method, path, *_ in node.requests if method == "POST"]
-        self.assertEqual(posted, ["/admin/v1/groups/kv/members",
+        self.assertEqual(posted, ["/admin/v1/members/check", "/admin/v1/groups/kv/members",
                                   "/admin/v1/groups/strings/members"])
 
     def test_types_and_actions_are_taken_in_capitals(self):

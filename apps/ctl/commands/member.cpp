@@ -20,26 +20,51 @@ struct wanted_members {
 raft::expected<group_outcome, failure> take_steps(session& s, const std::string& group,
                                                   const wanted_members& wanted) {
   // What the last step leads to may be there, and steps before it would undo it.
-  const bool has_several = wanted.steps.size() > 1;
-  if (has_several && is_done_already(s, group, wanted.steps.back(), wanted.transition)) {
-    return group_outcome::already;
-  }
+  const auto seen = wanted.steps.size() > 1
+                        ? is_done_already(s, group, wanted.steps.back(), wanted.transition)
+                        : evidence::none;
+  if (seen == evidence::certain) return group_outcome::already;
   auto done = raft::expected<group_outcome, failure>(group_outcome::already);
   for (const auto& step : wanted.steps) {
     done = change_group(s, group, step, wanted.transition);
     if (!done) break;
   }
+  if (!done && seen == evidence::likely && may_mean_done(done.error()))
+    return group_outcome::already;
   return done;
 }
 
-/// Goes on with the other groups when one fails, and ends with its code.
+/// If `failed` is about a learner that cannot catch up because it is rejected, the rejection.
+std::optional<failure> rejection_behind(const session& s, const failure& failed,
+                                        const wanted_members& wanted) {
+  if (failed.code != "not_caught_up") return std::nullopt;
+  for (const auto& change : wanted.steps.back()) {
+    if (change.op != member_op::add && change.op != member_op::promote) continue;
+    if (auto rejection = rejection_of(s, change.id)) return rejection;
+  }
+  return std::nullopt;
+}
+
+/// Checks all groups first. Goes on with the other groups when one fails, unless a new node is
+/// rejected, and ends with the first failure's code.
 outcome change_members(session& s, const wanted_members& wanted) {
   const auto groups = groups_meant(s, wanted.group);
   if (!groups) return raft::unexpected<failure>(groups.error());
+  if (wanted.group.empty()) {
+    if (const auto checked = check_all_groups(s, wanted.steps.front(), wanted.transition);
+        !checked) {
+      return raft::unexpected<failure>(
+          rejection_behind(s, checked.error(), wanted).value_or(checked.error()));
+    }
+  }
   auto report = json::array();
+  std::optional<failure> rejection;
   std::optional<failure> first_failure;
   for (const auto& group : *groups) {
-    const auto done = take_steps(s, group, wanted);
+    if (rejection) break;
+    auto done = take_steps(s, group, wanted);
+    if (!done) rejection = rejection_behind(s, done.error(), wanted);
+    if (rejection) done = raft::unexpected<failure>(*rejection);
     std::string result = "failed";
     if (done) result = *done == group_outcome::done ? "done" : "already";
     report.push_back({{"group", group},
@@ -59,7 +84,8 @@ outcome change_members(session& s, const wanted_members& wanted) {
     }
     return {};
   }
-  first_failure->message = "not done in every group: " + first_failure->message;
+  first_failure->message = "not done in every group: " + first_failure->message +
+                           ". Run the same command again to resume";
   return raft::unexpected<failure>(*first_failure);
 }
 
@@ -199,7 +225,9 @@ void add_member_commands(CLI::App& app, command& selected) {
   auto* member = app.add_subcommand("member", "members of groups")->require_subcommand(1);
   member->footer(
       "A change is tried again until --timeout, for each group, while another one is under way,\n"
-      "there is no leader, or the learner to promote has not caught up.");
+      "there is no leader, or the learner to promote has not caught up. A change that would leave\n"
+      "no responding majority is rejected; all groups are checked first. Repeat an interrupted\n"
+      "command to resume it.");
   auto* list = member->add_subcommand("list", "who takes part in which group, and how far it is");
   const auto group = std::make_shared<std::string>();
   list->add_option("--group", *group, "only this group (default: all groups)");

@@ -41,6 +41,8 @@ class replacement {
     }
     // Out of all groups first: until then its old data directory is the one that counts.
     if (!is_let_in(*found)) {
+      const member_changes removal{{member_op::remove, given_.id, {}, false}};
+      if (auto checked = check_all_groups(session_, removal, {}); !checked) return checked;
       if (auto done = remove_from_each(*found); !done) return done;
       await_removal(session_, given_.id);
     }
