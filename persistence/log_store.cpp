@@ -81,6 +81,7 @@ class log_store::impl {
   raft::expected<raft::entries, status> read(raft::group_id group, log_index first, log_index last,
                                              std::uint64_t bytes_max);
   status compact(raft::group_id group, log_index index);
+  status erase(raft::group_id group, const raft::configuration& initial);
   [[nodiscard]] std::uint64_t bytes(raft::group_id group);
   [[nodiscard]] std::set<raft::group_id> groups_with_history() {
     std::lock_guard lock(write_mutex_);
@@ -108,6 +109,10 @@ class log_store::impl {
   status write_frame(std::uint64_t number);
   void note_written() noexcept;
   status make_room(std::uint64_t bytes, std::uint64_t number);
+  /// Calls `write` with the write lock held, then deletes the segments that became unneeded.
+  template <class Write>
+  status shrink(const Write& write);
+  status commit_shrinking();
   status write_compaction(raft::group_id group, log_index index);
   void forget_segments(segment_number first_needed);
   status delete_files(doomed_segments segments);
@@ -249,12 +254,13 @@ status log_store::impl::delete_files(doomed_segments segments) {
   return {};
 }
 
-status log_store::impl::compact(raft::group_id group, log_index index) {
+template <class Write>
+status log_store::impl::shrink(const Write& write) {
   doomed_segments doomed;
   {
     const std::lock_guard guard(write_mutex_);
     if (!failed_.ok()) return failed_;
-    if (auto done = write_compaction(group, index); !done.ok()) return done;
+    if (auto done = write(); !done.ok()) return done;
     doomed.swap(doomed_);
   }
   // Appends need not wait for it.
@@ -265,12 +271,29 @@ status log_store::impl::compact(raft::group_id group, log_index index) {
   return deleted;
 }
 
+status log_store::impl::compact(raft::group_id group, log_index index) {
+  return shrink([&] { return write_compaction(group, index); });
+}
+
+status log_store::impl::erase(raft::group_id group, const raft::configuration& initial) {
+  return shrink([&]() -> status {
+    if (contents_.find(group) == nullptr) return {};
+    if (auto begun = start_frame(0); !begun.ok()) return begun;
+    staging_.add_erasure(group, initial);
+    return commit_shrinking();
+  });
+}
+
 status log_store::impl::write_compaction(raft::group_id group, log_index index) {
   auto& log = log_of(group);
   if (index <= log.point.index) return {};
   if (auto begun = start_frame(0); !begun.ok()) return begun;
   const raft::snapshot_point point{index, log.term_at(index), log.configuration_at(index)};
   if (auto added = staging_.add_compaction(group, log, point); !added.ok()) return added;
+  return commit_shrinking();
+}
+
+status log_store::impl::commit_shrinking() {
   if (auto done = commit(); !done.ok()) return done;
   // What was forgotten may have been all that old segments held. The next write may be far away.
   if (log_reclaiming::first_needed(contents_, writer_->number()) == 0) return {};
@@ -383,6 +406,10 @@ raft::expected<raft::entries, status> log_store::read(raft::group_id group, log_
 
 status log_store::compact(raft::group_id group, log_index index) {
   return impl_->compact(group, index);
+}
+
+status log_store::erase(raft::group_id group, const raft::configuration& initial) {
+  return impl_->erase(group, initial);
 }
 
 std::set<raft::group_id> log_store::groups_with_history() const {

@@ -66,6 +66,10 @@ class log_store {
   /// Forgets entries up to and including `index`, which must be in the durable state. Nothing to do
   /// when they are forgotten already; corrupt behind the end of the log.
   status compact(raft::group_id group, raft::log_index index);
+  /// Forgets the group's entries and hard state, durably: it counts as never written. The group
+  /// must not be running. Releases without this function read an empty log that begins with
+  /// `initial`.
+  status erase(raft::group_id group, const raft::configuration& initial);
   /// Those that have, or had, an entry.
   [[nodiscard]] std::set<raft::group_id> groups_with_history() const;
   [[nodiscard]] bool has_history() const { return !groups_with_history().empty(); }

@@ -122,6 +122,7 @@ class state_store::impl {
   raft::expected<snapshot_manifest, status> export_snapshot(raft::group_id group,
                                                             const std::string& directory);
   void distrust(raft::group_id group);
+  status erase(raft::group_id group);
   status install_snapshot(raft::group_id group, const std::string& directory);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
 
@@ -182,12 +183,12 @@ raft::expected<state_generation, status> state_store::impl::written_generation(
 }
 
 status state_store::impl::flush() {
-  std::map<raft::group_id, raft::log_index> before;
+  std::map<raft::group_id, std::pair<std::shared_ptr<group_ownership>, raft::log_index>> before;
   {
     const std::lock_guard guard(mutex_);
     for (const auto& [group, owner] : groups_) {
       const std::lock_guard turn(owner->mutex);
-      before[group] = owner->point.index;
+      before[group] = {owner, owner->point.index};
     }
   }
   auto done = writer_->write_all();
@@ -197,7 +198,11 @@ status state_store::impl::flush() {
   damage_->note(done);
   if (done.ok()) {
     const std::lock_guard guard(mutex_);
-    for (const auto& [group, index] : before) {
+    for (const auto& [group, flushed] : before) {
+      const auto& [owner, index] = flushed;
+      // The group may have been erased, and opened again, during the flush.
+      const auto now = groups_.find(group);
+      if (now == groups_.end() || now->second != owner) continue;
       durable_[group] = std::max(durable_[group], index);
     }
   }
@@ -261,6 +266,34 @@ void state_store::impl::distrust(raft::group_id group) {
   if (!owner) return;
   const std::lock_guard guard(owner->mutex);
   owner->is_wrong = true;
+}
+
+status state_store::impl::erase(raft::group_id group) {
+  if (const auto owner = find(group)) {
+    const std::lock_guard turn(owner->mutex);
+    ++owner->epoch;
+  }
+  if (auto written = writer_->write_all(); !written.ok()) return written;
+  const auto begin = generation_key(group);
+  const auto end = generation_prefix({group, raft::log_index{UINT64_MAX}});
+  rocksdb::WriteOptions writes;
+  writes.sync = true;
+  auto erased = to_status(db_->DeleteRange(writes, db_->DefaultColumnFamily(), begin, end),
+                          "write state in", db_->GetName());
+  if (!erased.ok()) return erased;
+  {
+    const std::lock_guard guard(mutex_);
+    groups_.erase(group);
+    durable_.erase(group);
+  }
+  rocksdb::CompactRangeOptions how;
+  how.exclusive_manual_compaction = false;
+  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  const rocksdb::Slice from(begin);
+  const rocksdb::Slice to(end);
+  // If this fails, a later compaction frees the space.
+  db_->CompactRange(how, &from, &to).PermitUncheckedError();
+  return {};
 }
 
 bool state_store::impl::may_replace(const group_ownership& owner, raft::log_index snapshot) {
@@ -357,6 +390,10 @@ raft::expected<snapshot_manifest, status> state_store::export_snapshot(
 
 void state_store::distrust(raft::group_id group) {
   impl_->distrust(group);
+}
+
+status state_store::erase(raft::group_id group) {
+  return impl_->erase(group);
 }
 
 status state_store::install_snapshot(raft::group_id group, const std::string& directory) {

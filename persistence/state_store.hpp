@@ -74,6 +74,9 @@ class state_store {
   /// What the group holds is not what its entries make: the next snapshot that is installed may be
   /// of the very entry that was applied last.
   void distrust(raft::group_id group);
+  /// Deletes all of the group's state in one synced write, and compacts its key range to free the
+  /// space. The group must not be running; it counts as new when it is next opened.
+  status erase(raft::group_id group);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
   /// Applied changes that the database does not have yet, and their limit.

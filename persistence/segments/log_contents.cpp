@@ -97,6 +97,14 @@ void log_contents::move(group_log& log, log_index first, std::span<const entry_p
   }
 }
 
+void log_contents::erase(raft::group_id group) {
+  const auto& log = groups.at(group);
+  remove_entries(log, next(log.point.index), log.last());
+  if (log.hard_segment != 0) remove(log.hard_segment, hard_state_record_bytes);
+  if (log.point_segment != 0) remove(log.point_segment, log.point_bytes);
+  groups.erase(group);
+}
+
 void log_contents::count(const group_log& log) {
   if (log.hard_segment != 0) add(log.hard_segment, hard_state_record_bytes);
   if (log.point_segment != 0) add(log.point_segment, log.point_bytes);

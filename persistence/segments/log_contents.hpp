@@ -20,7 +20,7 @@ struct held_segment {
 
 class log_contents {
  public:
-  // References to groups keep: none is ever forgotten.
+  // References to groups stay valid until erase().
   std::map<raft::group_id, group_log> groups;
   std::map<segment_number, held_segment> segments;
 
@@ -39,6 +39,9 @@ class log_contents {
               std::span<const entry_place> places, std::span<const raft::entry_ptr> entries);
   /// Entries that now stand elsewhere.
   void move(group_log& log, raft::log_index first, std::span<const entry_place> places);
+  /// None of the group's records is needed any more. Nor is the record of the erasure: segments
+  /// are deleted in order, so it outlasts those that it cancels.
+  void erase(raft::group_id group);
 
   /// Counts what a group that was read back holds.
   void count(const group_log& log);

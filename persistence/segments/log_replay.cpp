@@ -116,6 +116,10 @@ bool log_replay::add_record(segment_number segment, std::size_t body_at, log_rec
     begin_ = std::max(begin_, record.segment);
     return true;
   }
+  if (record.kind == log_record::install && record.index.is_none()) {
+    groups_.erase(record.group);
+    return true;
+  }
   auto& group = groups_[record.group];
   switch (record.kind) {
     case log_record::hard_state:

@@ -22,6 +22,7 @@ status broken(raft::group_id group, const std::string& what) {
 void log_staging::start() {
   ++attempt_;
   changes_.clear();
+  erased_ = {};
   places_.clear();
   if (frame_.capacity() > kept_bytes_max) {
     frame_ = {};
@@ -106,6 +107,12 @@ status log_staging::add_compaction(raft::group_id group, group_log& log,
   }
   add_point(log_record::point, group, log, point);
   return {};
+}
+
+void log_staging::add_erasure(raft::group_id group, const raft::configuration& initial) {
+  append_hard_state(group, {}, frame_);
+  append_point(log_record::install, group, {{}, {}, initial}, frame_);
+  erased_ = group;
 }
 
 void log_staging::add_hard_state(raft::group_id group, group_log& log,
@@ -207,6 +214,7 @@ void log_staging::apply(log_contents& to, segment_number segment, std::uint64_t 
         break;
     }
   }
+  if (!erased_.is_none()) to.erase(erased_);
 }
 
 }  // namespace troupe::persistence

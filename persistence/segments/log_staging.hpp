@@ -27,6 +27,8 @@ class log_staging {
   status add(raft::group_id group, group_log& log, const raft::write& w);
   /// `point` must lie in the log.
   status add_compaction(raft::group_id group, group_log& log, const raft::snapshot_point& point);
+  /// The last change of its frame: an empty hard state and an installation at index 0.
+  void add_erasure(raft::group_id group, const raft::configuration& initial);
 
   // ---- what an old segment still holds, once more; ahead of everything else ------------------
   void copy_hard_state(raft::group_id group, group_log& log);
@@ -68,6 +70,7 @@ class log_staging {
   std::uint64_t attempt_ = 0;
   std::string frame_;
   std::vector<change> changes_;
+  raft::group_id erased_;            ///< by this frame; none for most
   std::vector<entry_place> places_;  ///< of all runs, relative to the frame
 };
 
