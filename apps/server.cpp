@@ -218,6 +218,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   of_http.client_memory = client_memory;
   http::server web(running->io(), std::move(of_http), running, parts);
   auto started = add_own_groups(*running, groups);
+  if (started) running->finish_adding();
   if (started) started = web.start();
   if (started) started = grpc.start();
   if (!started) {

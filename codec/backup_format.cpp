@@ -112,7 +112,10 @@ std::string backup_writer::begin(const backup_head& head) {
   std::string body;
   add_number(body, head.made_ms);
   add_text(body, head.cluster);
-  add_text(body, head.program);
+  // Readers that do not know the list take it for part of the version, which they ignore.
+  auto program = head.program;
+  for (const auto& group : head.unregistered) program.append("\n").append(group);
+  add_text(body, program);
   add_number(body, static_cast<std::uint32_t>(head.groups.size()));
   for (const auto& group : head.groups) {
     add_text(body, group);
@@ -209,7 +212,14 @@ backup_reader::understood<backup_head> backup_reader::begin() {
   backup_fields fields(first->body);
   head_.made_ms = fields.number<std::uint64_t>();
   head_.cluster = fields.text();
-  head_.program = fields.text();
+  const auto program = fields.text();
+  head_.program = program.substr(0, program.find('\n'));
+  for (auto at = head_.program.size();
+       at < program.size() && head_.unregistered.size() < backup_groups_max;) {
+    const auto end = std::min(program.find('\n', at + 1), program.size());
+    head_.unregistered.emplace_back(program.substr(at + 1, end - at - 1));
+    at = end;
+  }
   const auto groups = fields.number<std::uint32_t>();
   for (std::uint32_t i = 0; fields.ok() && i < std::min(groups, backup_groups_max); ++i) {
     head_.groups.emplace_back(fields.text());

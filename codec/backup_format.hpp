@@ -23,8 +23,9 @@ constexpr std::size_t backup_frame_bytes = 1U << 20U;
 struct backup_head {
   std::uint64_t made_ms = 0;  ///< since 1970
   std::string cluster;
-  std::string program;              ///< version of the program that made it
-  std::vector<std::string> groups;  ///< in the order in which they follow
+  std::string program;                      ///< version of the program that made it
+  std::vector<std::string> groups;          ///< in the order in which they follow
+  std::vector<std::string> unregistered{};  ///< those of `groups` that had no processor
   friend bool operator==(const backup_head&, const backup_head&) = default;
 };
 

@@ -37,6 +37,13 @@ struct group_status {
   std::uint64_t processor_exceptions = 0;  ///< thrown by apply, queries and hooks since the start
 };
 
+/// A group that is on this node's disk although the program registers no processor for it.
+struct unregistered_group {
+  group_status stored;  ///< not available; has one problem, of kind unregistered
+  raft::group_id id;
+  raft::log_index last_command;  ///< in the log but not applied here; none if there is none
+};
+
 /// What a replica has made of the entries that it applied: equal hashes at equal points.
 struct group_content {
   raft::log_index index;
@@ -65,6 +72,7 @@ struct node_status {
   std::vector<stage_latencies> write_stages;
   std::uint64_t made_way = 0;                ///< leaderships that ended as the log's disk stalled
   std::vector<actors::queue_fill> queues{};  ///< beside those of the groups
+  std::vector<unregistered_group> unregistered{};  ///< sorted by name; not among `groups`
 };
 
 class cluster_view {

@@ -6,6 +6,7 @@
 #include "codec/group_name.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/registry/group_removal.hpp"
 
 namespace troupe {
 namespace {
@@ -70,6 +71,10 @@ content_result to_result(const raft::expected<persistence::content, persistence:
             {}});
 }
 
+groups::removal_parts removal_parts_of(const node::internals& node) {
+  return {node.facts->self, node.others, node.stored};
+}
+
 void collect(const groups::directory& all, status_collector::completed done) {
   const auto collector = std::make_shared<status_collector>(std::move(done));
   for (const auto& entry : all.all()) {
@@ -102,6 +107,9 @@ raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options opt
   actors::log_as_node();
   auto parts = std::make_shared<internals>(std::move(options));
   if (auto failed = parts->start()) return raft::unexpected(std::move(*failed));
+  parts->stored = std::make_shared<groups::stored_groups>(*parts->log, *parts->states,
+                                                          parts->options.data_directory);
+  groups::serve_removals(removal_parts_of(*parts));
   return std::unique_ptr<node>(new node(std::move(parts)));
 }
 
@@ -112,6 +120,14 @@ error node::add(std::shared_ptr<processor> p, bool needed) {
   return internals_->add({name, codec::group_id_of(name),
                           groups::host_maker(std::move(p), internals_->queries),
                           followers_may_lag});
+}
+
+void node::finish_adding() {
+  internals_->stored->finish_adding();
+}
+
+void node::remove_group(const std::string& group, std::function<void(error)> done) {
+  groups::remove_everywhere(removal_parts_of(*internals_), group, std::move(done));
 }
 
 troupe::group node::group(const std::string& name) {
@@ -129,6 +145,7 @@ void node::status(std::function<void(node_status)> done) {
   for (const auto& [id, address] : internals_->facts->nodes->addresses()) {
     s.members.push_back({id, address});
   }
+  s.unregistered = internals_->stored->unregistered();
   collect(*internals_->groups,
           [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
             s.groups = std::move(found);
@@ -212,6 +229,7 @@ void node::finish_requests(std::chrono::milliseconds patience) {
 }
 
 void node::stop() {
+  internals_->stored->stop();
   internals_->stop();
 }
 

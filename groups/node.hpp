@@ -98,6 +98,14 @@ class node : public cluster_view {
   /// Creates the processor's group on this node. Errors: duplicate_group, invalid_argument. The
   /// node is ready without one that is not `needed`: nodes of the version before do not have it.
   error add(std::shared_ptr<processor> p, bool needed = true);
+  /// Declares that the program has added its processors. From now on, stored groups without one
+  /// are reported as unregistered; without this call that begins 10 s after the last add(). Groups
+  /// may still be added later. Blocks while it reads the disk.
+  void finish_adding();
+  /// Erases the log and state of an unregistered group on every node. Errors: refused (a node
+  /// registers it or does not respond), unknown_group, invalid_argument: nothing was changed;
+  /// outcome_unknown: call it again. `done` is called once, from any thread.
+  void remove_group(const std::string& group, std::function<void(error)> done);
 
   [[nodiscard]] troupe::group group(const std::string& name) override;
   void status(std::function<void(node_status)> done) override;

@@ -374,6 +374,7 @@ std::optional<groups::registry_actor> node::internals::registry() {
 }
 
 error node::internals::add(groups::group_spec spec) {
+  stored->claim(spec.name);
   const auto keeper = registry();
   if (!keeper) return {error_code::shutting_down, "the node is stopping", {}};
   error why{error_code::shutting_down, "the node is stopping", {}};

@@ -14,6 +14,7 @@
 #include "groups/address.hpp"
 #include "groups/node.hpp"
 #include "groups/registry/registry.hpp"
+#include "groups/registry/stored_groups.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "persistence/data_directory.hpp"
 
@@ -41,6 +42,7 @@ class node::internals : public groups::registry_options,
   std::vector<std::string> dispensable;  ///< names of groups with a colon; see node::add
   std::shared_ptr<groups::local_backend> backend;
   std::shared_ptr<groups::neighbours> others;
+  std::shared_ptr<groups::stored_groups> stored;
   std::shared_ptr<groups::inbound_service> inbound;
   std::unique_ptr<actors::peer_listener> listener;
   const std::size_t threads;

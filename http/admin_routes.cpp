@@ -2,6 +2,7 @@
 #include <array>
 #include <cstdio>
 
+#include "codec/unnamed_group.hpp"
 #include "http/group_description.hpp"
 #include "http/membership_body.hpp"
 #include "http/routes.hpp"
@@ -30,7 +31,11 @@ response describe_node(const node_status& node) {
 response describe_groups(const node_status& node) {
   json groups = json::array();
   for (const auto& g : node.groups) groups.push_back(describe_group(node, g));
-  return json_answer({{"node", node.id.value()}, {"groups", groups}});
+  json all{{"node", node.id.value()}, {"groups", groups}};
+  for (const auto& g : node.unregistered) {
+    all["unregistered"].push_back(describe_unregistered(node, g));
+  }
+  return json_answer(all);
 }
 
 /// Finds the group among those of the node, and shows it as `shape` does.
@@ -40,6 +45,17 @@ auto one_group(std::string name, json (*shape)(const node_status&, const group_s
       if (g.name == name) return json_answer(shape(node, g));
     }
     return answer_of({error_code::unknown_group, "there is no group " + name, {}});
+  };
+}
+
+/// Like one_group, but also finds an unregistered group, by its name or its placeholder.
+auto any_group(const std::string& name) {
+  return [id = codec::stored_id_of(name),
+          registered = one_group(name, describe_group)](const node_status& node) {
+    for (const auto& g : node.unregistered) {
+      if (g.id == id) return json_answer(describe_unregistered(node, g));
+    }
+    return registered(node);
   };
 }
 
@@ -114,7 +130,7 @@ void add_admin_routes(router& routes, const view_ptr& view) {
   });
   routes.add("GET", "/admin/v1/groups/{group}",
              [view](const exchange_ptr& call, const std::string& group) {
-               with_status(call, *view, one_group(group, describe_group));
+               with_status(call, *view, any_group(group));
              });
   routes.add("GET", "/admin/v1/groups/{group}/content",
              [view](const exchange_ptr& call, const std::string& group) {

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "codec/unnamed_group.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -129,6 +131,14 @@ json describe_group(const node_status& node, const group_status& g) {
     add_progress(m, core, id);
     out["members"].push_back(std::move(m));
   }
+  return out;
+}
+
+json describe_unregistered(const node_status& node, const unregistered_group& group) {
+  auto out = describe_group(node, group.stored);
+  out["role"] = "unregistered";
+  out["id"] = codec::unnamed_group(group.id).substr(codec::unnamed_prefix.size());
+  out["last_command"] = group.last_command.value();
   return out;
 }
 

@@ -6,7 +6,58 @@
 
 namespace troupe::http {
 
-namespace {}  // namespace
+namespace {
+
+/// Readiness needs no authentication, and a problem's own message may quote data or paths.
+std::string_view public_summary(problem_kind kind) {
+  switch (kind) {
+    case problem_kind::not_founded:
+      return "waits until every node has its processor";
+    case problem_kind::conflict:
+      return "stopped: another node contradicts its log";
+    case problem_kind::diverged:
+      return "its data differs from the majority's";
+    case problem_kind::no_majority:
+      return "stopped: the replicas differ and no majority agrees";
+    case problem_kind::replies_differ:
+      return "the replicas return different responses";
+    case problem_kind::suspended:
+      return "suspended: applying an entry crashed the process";
+    case problem_kind::stuck:
+      return "the processor does not respond";
+    case problem_kind::unsupported_version:
+      return "the processor does not support the active version";
+    case problem_kind::unregistered:
+      break;
+  }
+  return "stored, but no processor is registered for it";
+}
+
+nlohmann::ordered_json public_problems(const node_status& node) {
+  auto all = nlohmann::ordered_json::array();
+  const auto add = [&all](const group_status& g) {
+    for (const auto& problem : g.problems) {
+      std::string message(public_summary(problem.kind));
+      if (!problem.index.is_none()) message += " (entry " + to_string(problem.index) + ")";
+      all.push_back(
+          {{"group", g.name}, {"kind", troupe::name_of(problem.kind)}, {"message", message}});
+    }
+  };
+  for (const auto& g : node.groups) add(g);
+  for (const auto& g : node.unregistered) add(g.stored);
+  return all;
+}
+
+response readiness_answer(const std::vector<std::string>& reasons, const node_status& node) {
+  nlohmann::ordered_json body{{"status", reasons.empty() ? "ready" : "not_ready"}};
+  if (!reasons.empty()) body["reasons"] = reasons;
+  if (auto problems = public_problems(node); !problems.empty()) {
+    body["problems"] = std::move(problems);
+  }
+  return json_answer(reasons.empty() ? 200 : 503, body);
+}
+
+}  // namespace
 
 void add_health_routes(router& routes, const view_ptr& view,
                        std::shared_ptr<const naming::catalogue> services) {
@@ -16,14 +67,16 @@ void add_health_routes(router& routes, const view_ptr& view,
   });
   routes.add("GET", "/health/ready",
              [view, services = std::move(services)](const exchange_ptr& call, const std::string&) {
-               view->readiness([call, services](std::vector<std::string> reasons) {
+               view->readiness([view, call, services](std::vector<std::string> reasons) {
                  // Groups may be ready before what they hold has been told to the naming API.
                  if (!services->is_loaded())
                    reasons.push_back(std::string(instances_group) + ": not loaded");
-                 call->post([call, reasons = std::move(reasons)] {
-                   call->respond(reasons.empty() ? json_answer(200, {{"status", "ready"}})
-                                                 : json_answer(503, {{"status", "not_ready"},
-                                                                     {"reasons", reasons}}));
+                 call->post([view, call, reasons = std::move(reasons)] {
+                   view->status([call, reasons](const node_status& node) {
+                     call->post([call, answer = readiness_answer(reasons, node)] {
+                       call->respond(answer);
+                     });
+                   });
                  });
                });
              });

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "actors/logging.hpp"
+#include "codec/unnamed_group.hpp"
 #include "groups/backup/prepared_state.hpp"
 #include "groups/node_internals.hpp"
 #include "persistence/durable_file.hpp"
@@ -18,16 +19,25 @@ error no_such_state(const std::string& group) {
   return {error_code::unknown_group, "there is no group " + group, {}};
 }
 
+/// Of a registered or an unregistered group; none if the node has no such group.
+raft::group_id stored_group_id(const node::internals& parts, const std::string& group) {
+  const auto id = codec::stored_id_of(group);
+  if (const auto entry = parts.groups->find(group)) return entry->id();
+  if (parts.groups->find(id)) return id;
+  const auto is_stored = parts.stored->check(id);
+  return is_stored && *is_stored ? id : raft::group_id{};
+}
+
 class copies_of_node final : public state_copies {
  public:
   explicit copies_of_node(std::shared_ptr<node> of) : node_(std::move(of)) {}
 
   raft::expected<state_copy_ptr, error> copy(const std::string& group) override {
     auto& parts = node_->inside();
-    const auto entry = parts.groups->find(group);
-    if (!entry) return raft::unexpected(no_such_state(group));
+    const auto id = stored_group_id(parts, group);
+    if (id.is_none()) return raft::unexpected(no_such_state(group));
     auto where = scratch_directory() + "/" + std::to_string(++copies_);
-    auto manifest = parts.states->export_snapshot(entry->id(), where);
+    auto manifest = parts.states->export_snapshot(id, where);
     if (manifest) return std::make_shared<const state_copy>(std::move(where), *std::move(manifest));
     if (manifest.error().code() == persistence::status_code::absent) return state_copy_ptr{};
     actors::log_warning("group {}: copying its state failed: {}", group,

@@ -68,8 +68,13 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
     return std::nullopt;
   }
   const auto replace = read.value("replace", nlohmann::json(false));
+  const auto optional = read.value("optional", nlohmann::json::array());
+  if (!optional.is_array() || !std::all_of(optional.begin(), optional.end(), is_text)) {
+    return std::nullopt;
+  }
   return wanted_restore{read["backup"].get<std::string>(),
-                        read["groups"].get<std::vector<std::string>>(), replace == true};
+                        read["groups"].get<std::vector<std::string>>(), replace == true,
+                        optional.get<std::vector<std::string>>()};
 }
 
 void begin_restore(const exchange_ptr& call, restorer& restorer) {
@@ -79,7 +84,17 @@ void begin_restore(const exchange_ptr& call, restorer& restorer) {
         invalid_argument("body: is not {\"backup\":\"…\",\"groups\":[\"…\"],\"replace\":false}"));
   }
   const auto begun = restorer.begin(*wanted);
-  call->respond(begun ? json_answer(shown(*begun)) : answer_of(begun.error()));
+  if (!begun) return call->respond(answer_of(begun.error()));
+  auto body = shown(*begun);
+  body["left_out"] = begun->left_out;
+  call->respond(json_answer(body));
+}
+
+response last_restore(const restorer& restorer) {
+  const auto plan = restorer.last_plan().value_or(restore_plan{});
+  auto groups = json::array();
+  for (const auto& g : plan.groups) groups.push_back({{"group", g.name}, {"index", g.at.value()}});
+  return json_answer({{"backup", plan.backup}, {"verified", std::move(groups)}});
 }
 
 void answer(const exchange_ptr& call, const error& e) {
@@ -106,6 +121,15 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   const auto states = copies_of(running);
   const auto copies = std::make_shared<offered_copies>(states);
   const auto restorer = std::make_shared<http::restorer>(view, states);
+  routes.add("DELETE", "/admin/v1/groups/{group}",
+             [running](const exchange_ptr& call, const std::string& group) {
+               running->remove_group(group, [call](const error& e) {
+                 call->post([call, e] {
+                   call->respond(e.code == error_code::ok ? json_answer({{"removed", true}})
+                                                          : answer_of(e));
+                 });
+               });
+             });
   routes.add("POST", "/admin/v1/groups/{group}/copies",
              [copies, &io](const exchange_ptr& call, const std::string& group) {
                const auto name = copies->offer(group);
@@ -124,6 +148,9 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
              });
   routes.add("POST", "/admin/v1/restore",
              aside([restorer](const auto& call, const auto&) { begin_restore(call, *restorer); }));
+  routes.add("GET", "/admin/v1/restore", aside([restorer](const auto& call, const auto&) {
+               call->respond(last_restore(*restorer));
+             }));
   routes.add("PUT", "/admin/v1/restore/backup", aside([restorer](const auto& call, const auto&) {
                const auto offset = number_in(call, "offset");
                if (!offset) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "codec/unnamed_group.hpp"
 #include "http/wire/json_body.hpp"
 
 namespace troupe::http {
@@ -18,6 +19,36 @@ const group_status* find_group(const node_status& in, const std::string& name) {
 }
 
 }  // namespace
+
+bool is_saved_as(const std::string& group, const std::string& saved) {
+  return group == saved || (saved.starts_with(codec::unnamed_prefix) &&
+                            codec::unnamed_group(codec::group_id_of(group)) == saved);
+}
+
+raft::expected<placed_groups, error> place_groups(const std::vector<std::string>& saved,
+                                                  const std::vector<std::string>& optional,
+                                                  const node_status& now) {
+  placed_groups placed;
+  bool lacks_required = false;
+  for (const auto& name : saved) {
+    const auto found = std::find_if(now.groups.begin(), now.groups.end(),
+                                    [&](const auto& g) { return is_saved_as(g.name, name); });
+    if (found != now.groups.end()) {
+      placed.groups.push_back(found->name);
+      continue;
+    }
+    placed.left_out.push_back(name);
+    if (std::find(optional.begin(), optional.end(), name) == optional.end()) lacks_required = true;
+  }
+  if (placed.left_out.empty() || (!lacks_required && !placed.groups.empty())) return placed;
+  std::string names;
+  for (const auto& name : placed.left_out) names += (names.empty() ? "" : ", ") + name;
+  return raft::unexpected(
+      error{error_code::unknown_group,
+            "the backup has groups that this cluster has no processor for: " + names +
+                ". Start the nodes with those processors, or choose other groups with --group",
+            {}});
+}
 
 std::string encode_plan(const restore_plan& plan) {
   auto groups = nlohmann::json::array();

@@ -34,6 +34,19 @@ struct restore_plan {
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
 
+/// Whether a backup's group `saved` is `group`; a backup may know a group only by its id.
+bool is_saved_as(const std::string& group, const std::string& saved);
+
+struct placed_groups {
+  std::vector<std::string> groups;    ///< by their names in the cluster
+  std::vector<std::string> left_out;  ///< by their names in the backup
+};
+/// Matches the groups of a backup with those that the node registers. Fails with unknown_group,
+/// naming all that have no place, unless those are optional and another one has a place.
+raft::expected<placed_groups, error> place_groups(const std::vector<std::string>& saved,
+                                                  const std::vector<std::string>& optional,
+                                                  const node_status& now);
+
 /// On disk; see docs/backup.md.
 std::string encode_plan(const restore_plan& plan);
 /// Nothing that was not written by encode_plan().

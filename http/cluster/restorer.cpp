@@ -45,6 +45,12 @@ std::optional<std::string> last_restored(const std::string& directory) {
   return name ? std::optional<std::string>(*name) : std::nullopt;
 }
 
+raft::expected<restore_plan, std::string> read_plan(const std::string& path) {
+  const auto text = persistence::read_file(path);
+  const auto body = text ? persistence::unseal(plan_key, *text) : std::nullopt;
+  return body ? decode_plan(*body) : raft::unexpected<std::string>("is damaged");
+}
+
 /// Outlives whoever waits for it.
 template <class T>
 class awaited {
@@ -145,6 +151,22 @@ raft::expected<bool, status> has_data(const state_copy& copy) {
   }
 }
 
+/// Reads a prepared snapshot back. These files become the state at the restored index, the only
+/// point at which no client can have written yet.
+status verify_prepared(const std::string& directory, const codec::content_sum& saved) {
+  auto all = persistence::snapshot_records::open(directory);
+  if (!all) return all.error();
+  codec::content_sum found;
+  for (;;) {
+    const auto next = (*all)->next();
+    if (!next) return next.error();
+    if (!*next) break;
+    if (!persistence::tells_of_cluster((*all)->manifest().group, **next)) found.add(**next);
+  }
+  if (found.hash() == saved.hash() && found.records() == saved.records()) return {};
+  return {persistence::status_code::corrupt, directory + " does not have the backup's hash"};
+}
+
 /// The backup's records and those that the cluster keeps, in their common order.
 class mixed_snapshot {
  public:
@@ -218,6 +240,12 @@ restore_progress restorer::progress() const {
   return progress_;
 }
 
+std::optional<restore_plan> restorer::last_plan() const {
+  auto plan = read_plan(directory_ + "/last-plan");
+  const bool is_last = plan && plan->backup == last_restored(directory_);
+  return is_last ? std::optional(*std::move(plan)) : std::nullopt;
+}
+
 void restorer::report(restore_state state, std::string why) {
   const std::lock_guard lock(guard_);
   progress_.state = state;
@@ -245,25 +273,13 @@ node_status restorer::status_now() {
 
 // ---- taking the backup in ----------------------------------------------------------------------
 
-error restorer::objection_to(const wanted_restore& wanted) {
-  const auto known = status_now().groups;
-  for (const auto& group : wanted.groups) {
-    // Copying a large state takes longer than the caller waits.
-    const auto is_it = [&](const group_status& g) { return g.name == group; };
-    if (wanted.replace && std::any_of(known.begin(), known.end(), is_it)) continue;
+error restorer::objection_to(const std::vector<std::string>& groups, bool replace) {
+  // Copying a large state takes longer than the caller waits.
+  if (replace) return {};
+  for (const auto& group : groups) {
     const auto copy = states_->copy(group);
-    if (!copy) {
-      const bool is_strange = copy.error().code == error_code::unknown_group;
-      return is_strange ? error{error_code::unknown_group,
-                                "the backup has group " + group +
-                                    ", and the nodes of this cluster do not: start them with the "
-                                    "processor that keeps it, or restore with --group",
-                                {}}
-                        : copy.error();
-    }
-    if (wanted.replace || *copy == nullptr) {
-      continue;
-    }
+    if (!copy) return copy.error();
+    if (*copy == nullptr) continue;
     const auto found = has_data(**copy);
     if (!found) {
       return not_stored(found.error());
@@ -308,7 +324,9 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
-  if (auto why = objection_to(wanted); why.code != error_code::ok) {
+  auto placed = place_groups(wanted.groups, wanted.optional, status_now());
+  if (!placed) return raft::unexpected(std::move(placed.error()));
+  if (auto why = objection_to(placed->groups, wanted.replace); why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }
   const std::lock_guard turn(receiving_);
@@ -319,8 +337,8 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     return raft::unexpected(not_stored(ready));
   }
   const std::lock_guard lock(guard_);
-  wanted_ = wanted.groups;
-  progress_ = {restore_state::receiving, wanted.backup, wanted.groups.size(), 0, {}};
+  wanted_ = std::move(placed->groups);
+  progress_ = {restore_state::receiving, wanted.backup, wanted_.size(), 0, {}, placed->left_out};
   return progress_;
 }
 
@@ -374,10 +392,12 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
     if (!*saved) {
       return plan;
     }
-    const auto& name = (*saved)->name;
-    if (std::find(wanted_.begin(), wanted_.end(), name) == wanted_.end()) {
+    const auto target = std::find_if(wanted_.begin(), wanted_.end(),
+                                     [&](const auto& g) { return is_saved_as(g, (*saved)->name); });
+    if (target == wanted_.end()) {
       continue;
     }
+    const auto& name = *target;
     const auto found = std::find_if(now.groups.begin(), now.groups.end(),
                                     [&](const auto& g) { return g.name == name && g.available; });
     if (found == now.groups.end() || found->core.peers.is_joint() ||
@@ -412,9 +432,7 @@ std::string restorer::accept() {
 // ---- carrying it out ---------------------------------------------------------------------------
 
 void restorer::carry_out() {
-  const auto text = persistence::read_file(accepted() + "/plan");
-  const auto body = text ? persistence::unseal(plan_key, *text) : std::nullopt;
-  const auto plan = body ? decode_plan(*body) : raft::unexpected<std::string>("is damaged");
+  const auto plan = read_plan(accepted() + "/plan");
   if (!plan) {
     actors::log_error("{}/plan {}: the restore cannot go on; begin with new nodes", accepted(),
                       plan.error());
@@ -436,8 +454,12 @@ void restorer::carry_out() {
 }
 
 void restorer::finish(const restore_plan& plan) {
-  const auto noted =
-      persistence::replace_file(directory_ + "/last", persistence::seal(last_key, plan.backup));
+  auto noted = persistence::replace_file(directory_ + "/last-plan",
+                                         persistence::seal(plan_key, encode_plan(plan)));
+  if (noted.ok()) {
+    noted =
+        persistence::replace_file(directory_ + "/last", persistence::seal(last_key, plan.backup));
+  }
   if (!noted.ok()) {
     actors::log_warning("{}", noted.message());
   }
@@ -503,10 +525,10 @@ std::string restorer::take_states(const restore_plan& plan, const std::vector<du
       return {};
     }
     const auto& name = (*saved)->name;
-    const auto step =
-        std::find_if(due.begin(), due.end(), [&](const auto& d) { return d.group.name == name; });
+    const auto step = std::find_if(due.begin(), due.end(),
+                                   [&](const auto& d) { return is_saved_as(d.group.name, name); });
     const auto wanted = std::find_if(plan.groups.begin(), plan.groups.end(),
-                                     [&](const auto& g) { return g.name == name; });
+                                     [&](const auto& g) { return is_saved_as(g.name, name); });
     if (step == due.end() || wanted == plan.groups.end()) {
       continue;
     }
@@ -554,6 +576,9 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   }
   if (const auto finished = all.finish(); !finished.ok()) {
     return finished.message();
+  }
+  if (const auto verified = verify_prepared(directory, from.sum()); !verified.ok()) {
+    return verified.message();
   }
   return states_->replace(wanted.name, point, level, directory).message;
 }

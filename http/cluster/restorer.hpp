@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -37,16 +38,19 @@ std::string_view name_of(restore_state s);
 
 struct restore_progress {
   restore_state state = restore_state::none;
-  std::string backup;        ///< names it
-  std::size_t groups = 0;    ///< that it holds
-  std::size_t restored = 0;  ///< of them those that are in place on all nodes
-  std::string why;           ///< of a failure
+  std::string backup;                   ///< names it
+  std::size_t groups = 0;               ///< that it holds
+  std::size_t restored = 0;             ///< of them those that are in place on all nodes
+  std::string why;                      ///< of a failure
+  std::vector<std::string> left_out{};  ///< optional groups that the cluster does not have
 };
 
 struct wanted_restore {
   std::string backup;
   std::vector<std::string> groups;  ///< others of the backup are left out
   bool replace = false;             ///< what the groups hold may be lost
+  /// Those of `groups` that are left out, instead of rejected, if the cluster does not have them.
+  std::vector<std::string> optional{};
 };
 
 class restorer {
@@ -66,13 +70,16 @@ class restorer {
   /// All bytes are here. How it goes on is what progress() says.
   error commit();
   [[nodiscard]] restore_progress progress() const;
+  /// The plan of the last restore that this node completed. Each of its groups had the backup's
+  /// hash at the index `at`. Reads the disk.
+  [[nodiscard]] std::optional<restore_plan> last_plan() const;
   /// Lets go of the node; what is unfinished goes on when it starts again.
   void stop();
 
  private:
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
-  [[nodiscard]] error objection_to(const wanted_restore& wanted);
+  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace);
   [[nodiscard]] persistence::status make_ready();
   void start_worker(std::function<void()> work);
   void report(restore_state state, std::string why = {});
@@ -99,7 +106,7 @@ class restorer {
   mutable std::mutex guard_;  ///< never held while the disk works: I/O threads ask for progress()
   std::condition_variable woken_;
   restore_progress progress_;
-  std::vector<std::string> wanted_;  ///< of the groups in the backup that is arriving
+  std::vector<std::string> wanted_;  ///< the groups to restore, by their names in this cluster
   persistence::open_file file_;
   std::uint64_t arrived_ = 0;
   std::atomic<bool> stopping_ = false;

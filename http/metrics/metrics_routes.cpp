@@ -3,6 +3,7 @@
 #include <prometheus/text_serializer.h>
 
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "actors/links/memory_budget.hpp"
@@ -125,6 +126,14 @@ constexpr group_figure group_figures[] = {
      [](const group_status& g) { return std::chrono::duration<double>(g.apply_longest).count(); }},
     {"troupe_group_members", "Members of the group, learners included",
      [](const group_status& g) { return number(g.core.peers.members().size()); }},
+    {"troupe_group_version", "Processor version that commands are applied with",
+     [](const group_status& g) { return number(g.versions.active); }},
+    {"troupe_group_version_lowest", "Lowest version that this node's processor supports",
+     [](const group_status& g) { return number(g.versions.lowest); }},
+    {"troupe_group_version_highest", "Highest version that this node's processor supports",
+     [](const group_status& g) { return number(g.versions.highest); }},
+    {"troupe_group_version_pinned", "Version that the group is pinned to; 0 if it is not pinned",
+     [](const group_status& g) { return number(g.versions.pinned); }},
 };
 
 std::vector<MetricFamily> families_of_groups(const node_status& node) {
@@ -138,6 +147,34 @@ std::vector<MetricFamily> families_of_groups(const node_status& node) {
     all.push_back(std::move(f));
   }
   return all;
+}
+
+MetricFamily problem_family(const node_status& node) {
+  auto f = gauges("troupe_group_problem", "1 while this node's replica has this kind of problem");
+  const auto add_group = [&f](const group_status& g) {
+    std::set<problem_kind> kinds;  // Prometheus rejects a series that appears twice
+    for (const auto& problem : g.problems) kinds.insert(problem.kind);
+    for (const auto kind : kinds) {
+      add(f, {{"group", g.name}, {"kind", std::string(troupe::name_of(kind))}}, 1);
+    }
+  };
+  for (const auto& g : node.groups) add_group(g);
+  for (const auto& g : node.unregistered) add_group(g.stored);
+  return f;
+}
+
+MetricFamily exception_family(const node_status& node) {
+  MetricFamily f{"troupe_group_processor_exceptions_total",
+                 "Exceptions thrown by the group's processor on this node",
+                 prometheus::MetricType::Counter,
+                 {}};
+  for (const auto& g : node.groups) {
+    if (!g.available) continue;  // a 0 would look like a counter reset
+    auto& m = f.metric.emplace_back();
+    m.label = {{"group", g.name}};
+    m.counter.value = number(g.processor_exceptions);
+  }
+  return f;
 }
 
 /// The monitors that Nacos has, under its names.
@@ -345,6 +382,8 @@ void add_requests(std::vector<MetricFamily>& all, const request_counts& requests
 
 std::string text_of(const node_status& node, const metrics_sources& from) {
   auto all = families_of_groups(node);
+  all.push_back(problem_family(node));
+  all.push_back(exception_family(node));
   if (!node.write_stages.empty()) all.push_back(write_stages_of(node));
   all.push_back(made_way_of(node));
   all.push_back(monitors(node, from));

@@ -144,6 +144,16 @@ TEST_CASE("backup: a frame that is missing, doubled or moved is noticed") {
   }
 }
 
+TEST_CASE("backup: unregistered groups are listed in a field that older readers ignore") {
+  auto marked = head;
+  marked.unregistered = {"kv", "naming"};
+  const auto file = backup_writer().begin(marked);
+  CHECK(*backup_reader(bytes_of(file)).begin() == marked);
+  auto as_older_readers_see_it = head;
+  as_older_readers_see_it.program = "1.2.3\nkv\nnaming";
+  CHECK(file == backup_writer().begin(as_older_readers_see_it));
+}
+
 TEST_CASE("backup: a newer format is refused by name") {
   auto file = saved();
   file[11] = 2;

@@ -160,6 +160,20 @@ TEST_CASE("live is answered always, ready when nothing speaks against it") {
   CHECK(c.get("/health/live").status == 200);
 }
 
+TEST_CASE("readiness lists problems whether or not the node is ready, without their details") {
+  running_server s;
+  show(s);
+  const auto problem = R"("problems":[{"group":"orders","kind":"suspended","message":")";
+  const auto ready = s.get("/health/ready");
+  CHECK(ready.status == 200);
+  CHECK(ready.body.starts_with(std::string(R"({"status":"ready",)") + problem));
+  CHECK(ready.body.find("secret") == std::string::npos);
+  s.cluster->reasons = {"kv: no leader"};
+  const auto unready = s.get("/health/ready");
+  CHECK(unready.status == 503);
+  CHECK(unready.body.find(problem) != std::string::npos);
+}
+
 TEST_CASE("what a replica holds is shown as a hash at an index") {
   running_server s;
   s.cluster->shown_content = {raft::log_index{12}, raft::term{3}, 0x0123456789abcdefULL};

@@ -50,6 +50,32 @@ TEST_CASE("figures of groups, services and connections are told as Prometheus re
   }
 }
 
+TEST_CASE("problems are exported once per kind, also for an unavailable or unregistered group",
+          "[metrics]") {
+  const running_server s;
+  group_status orders;
+  orders.name = "orders";
+  orders.versions = {2, 1, 3, 0};
+  orders.processor_exceptions = 6;
+  group_status stopped;
+  stopped.name = "stopped";
+  stopped.available = false;
+  stopped.problems = {{problem_kind::conflict, "a"}, {problem_kind::conflict, "b"}};
+  unregistered_group old;
+  old.stored.name = "old";
+  old.stored.problems = {{problem_kind::unregistered, "c"}};
+  s.cluster->shown.groups = {orders, stopped};
+  s.cluster->shown.unregistered = {old};
+  const auto text = s.get("/metrics").body;
+  CHECK_THAT(text, Contains("# TYPE troupe_group_problem gauge\n"
+                            "troupe_group_problem{group=\"stopped\",kind=\"conflict\"} 1\n"
+                            "troupe_group_problem{group=\"old\",kind=\"unregistered\"} 1\n#"));
+  CHECK_THAT(text, Contains("troupe_group_version{group=\"orders\"} 2\n"));
+  CHECK_THAT(text, Contains("troupe_group_version_highest{group=\"orders\"} 3\n"));
+  CHECK_THAT(text, Contains("troupe_group_processor_exceptions_total{group=\"orders\"} 6\n"));
+  CHECK_THAT(text, !Contains("{group=\"old\"}"));
+}
+
 TEST_CASE("requests are counted by route and outcome, and no client makes a new line",
           "[metrics]") {
   const running_server s;

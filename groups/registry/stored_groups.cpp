@@ -1,0 +1,203 @@
+#include "groups/registry/stored_groups.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/callback.hpp"
+#include "actors/contained.hpp"
+#include "actors/logging.hpp"
+#include "codec/unnamed_group.hpp"
+#include "persistence/thread_name.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// The last command after `applied`; none if there is none. An entry that was compacted or cannot
+/// be read may be one.
+raft::log_index last_command_in(const persistence::log_store& log, raft::group_id group,
+                                raft::log_index applied, raft::log_index last) {
+  for (auto index = last; index > applied; index = previous(index)) {
+    const auto read = log.read(group, index, index, 1);
+    if (!read) return index;
+    const auto type = read->front()->type;
+    if (type == raft::entry_type::data || type == raft::entry_type::session) return index;
+  }
+  return {};
+}
+
+group_problem unregistered_problem(const std::string& name, raft::group_id group) {
+  std::string message = "this node stores the group, but no processor is registered for it";
+  if (name == codec::unnamed_group(group)) message += " (an older release did not record its name)";
+  message += ". Register the processor again, or delete the data with troupectl group remove ";
+  return {problem_kind::unregistered, message + name};
+}
+
+}  // namespace
+
+stored_groups::stored_groups(persistence::log_store& log, persistence::state_store& states,
+                             const std::string& data_directory,
+                             std::chrono::steady_clock::duration grace)
+    : log_(log),
+      states_(states),
+      grace_(grace),
+      names_(data_directory + "/group-names"),
+      adding_until_(std::chrono::steady_clock::now() + grace),
+      worker_([this] { run(); }) {}
+
+stored_groups::~stored_groups() {
+  stop();
+}
+
+void stored_groups::stop() {
+  {
+    const std::lock_guard lock(guard_);
+    stopping_ = true;
+  }
+  woken_.notify_all();
+  std::call_once(stopped_, [this] { worker_.join(); });
+}
+
+void stored_groups::claim(const std::string& name) {
+  if (!codec::is_valid_group_name(name)) return;  // the registry rejects it
+  const std::lock_guard turn(disk_);
+  if (const auto recorded = names_.record(name); !recorded.ok()) {
+    actors::log_warning("group {}: its name was not recorded: {}", name, recorded.message());
+  }
+  const auto group = codec::group_id_of(name);
+  const std::lock_guard lock(guard_);
+  registered_.insert(group);
+  if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
+  if (adding_until_) adding_until_ = std::chrono::steady_clock::now() + grace_;
+}
+
+unregistered_group stored_groups::describe(raft::group_id group) {
+  unregistered_group found;
+  found.id = group;
+  auto& shown = found.stored;
+  shown.name = names_.name_of(group);
+  shown.available = false;
+  shown.problems.push_back(unregistered_problem(shown.name, group));
+  const auto log = log_.load(group, {});
+  if (!log) return found;
+  auto& core = shown.core;
+  // Opening the state is what lets a backup export it.
+  if (const auto state = states_.open_group(group, log->snapshot.peers)) {
+    core.applied = core.commit = (*state)->applied();
+  } else {
+    actors::log_error("group {}: {}", shown.name, state.error().message());
+  }
+  core.soft.term = log->hard.term;
+  core.first = next(log->snapshot.index);
+  core.last = core.stable = log->last;
+  core.peers =
+      log->configurations.empty() ? log->snapshot.peers : log->configurations.back().second;
+  found.last_command = last_command_in(log_, group, core.applied, core.last);
+  return found;
+}
+
+void stored_groups::finish_adding() {
+  const std::lock_guard turn(disk_);
+  auto unclaimed = log_.groups_with_history();
+  {
+    const std::lock_guard lock(guard_);
+    if (!adding_until_) return;
+    std::erase_if(unclaimed, [this](raft::group_id id) { return registered_.contains(id); });
+  }
+  std::map<raft::group_id, unregistered_group> found;
+  for (const auto group : unclaimed) {
+    const auto& shown = found.emplace(group, describe(group)).first->second.stored;
+    actors::log_warning("group {}: {}", shown.name, shown.problems.front().message);
+  }
+  const std::lock_guard lock(guard_);
+  unregistered_ = std::move(found);
+  adding_until_.reset();
+}
+
+std::vector<unregistered_group> stored_groups::unregistered() const {
+  std::vector<unregistered_group> all;
+  {
+    const std::lock_guard lock(guard_);
+    for (const auto& [id, group] : unregistered_) all.push_back(group);
+  }
+  std::sort(all.begin(), all.end(),
+            [](const auto& a, const auto& b) { return a.stored.name < b.stored.name; });
+  return all;
+}
+
+raft::expected<bool, error> stored_groups::check(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  if (stopping_) return raft::unexpected(error{error_code::shutting_down, "it is stopping", {}});
+  if (registered_.contains(group)) {
+    return raft::unexpected(error{error_code::refused, "it still registers the group", {}});
+  }
+  if (adding_until_) {
+    return raft::unexpected(
+        error{error_code::change_pending, "it is starting and may still register the group", {}});
+  }
+  return unregistered_.contains(group);
+}
+
+void stored_groups::erase(raft::group_id group, raft::configuration voters,
+                          std::function<void(error)> done) {
+  std::unique_lock lock(guard_);
+  if (stopping_ || erasure_) {
+    const error why = stopping_ ? error{error_code::shutting_down, "it is stopping", {}}
+                                : error{error_code::overloaded, "it is busy erasing a group", {}};
+    lock.unlock();
+    return done(why);
+  }
+  erasure_ = {group, std::move(voters), std::move(done)};
+  woken_.notify_all();
+}
+
+error stored_groups::erase_now(const erasure& job) {
+  const std::lock_guard turn(disk_);
+  const auto is_stored = check(job.group);
+  if (!is_stored) return is_stored.error();
+  const auto name = names_.name_of(job.group);
+  auto done = states_.erase(job.group);
+  if (done.ok()) done = log_.erase(job.group, job.voters);
+  if (!done.ok()) {
+    actors::log_error("group {}: erasing failed: {}", name, done.message());
+    if (*is_stored) {
+      auto left = describe(job.group);
+      const std::lock_guard lock(guard_);
+      unregistered_[job.group] = std::move(left);
+    }
+    return {error_code::storage_failed, done.message(), {}};
+  }
+  if (*is_stored) actors::log_warning("group {} is removed: its log and state are erased", name);
+  const std::lock_guard lock(guard_);
+  unregistered_.erase(job.group);
+  return {};
+}
+
+void stored_groups::run() {
+  persistence::name_this_thread("stored_groups");
+  std::unique_lock lock(guard_);
+  while (erasure_ || !stopping_) {
+    if (erasure_) {
+      lock.unlock();
+      // Only this thread changes erasure_ while it has a value.
+      error outcome{error_code::storage_failed, "erasing failed; see its log", {}};
+      actors::contained("erasing a group", [&] { outcome = erase_now(*erasure_); });
+      lock.lock();
+      const auto done = std::move(erasure_->done);
+      erasure_.reset();
+      lock.unlock();
+      actors::call_back(done, std::move(outcome));
+      lock.lock();
+    } else if (!adding_until_) {
+      woken_.wait(lock);
+    } else if (const auto until = *adding_until_; std::chrono::steady_clock::now() < until) {
+      woken_.wait_until(lock, until);
+    } else {
+      adding_until_ = until + grace_;  // the next attempt, should this one throw
+      lock.unlock();
+      actors::contained("listing the stored groups", [this] { finish_adding(); });
+      lock.lock();
+    }
+  }
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,89 @@
+// stored_groups: compares the groups on this node's disk with those that the program registers,
+// reports the unregistered ones, and erases them on request. Independent of other nodes.
+//
+// Thread-safe. Disk work runs on the calling thread where a method says that it blocks, and
+// otherwise on a thread of its own. One erasure at a time; a second one fails with overloaded.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "groups/cluster_view.hpp"
+#include "persistence/group_names.hpp"
+#include "persistence/log_store.hpp"
+#include "persistence/state_store.hpp"
+
+namespace troupe::groups {
+
+class stored_groups {
+ public:
+  /// A program that does not call finish_adding() has so long after its last claim().
+  static constexpr std::chrono::seconds default_grace{10};
+
+  /// The stores must live until stop().
+  stored_groups(persistence::log_store& log, persistence::state_store& states,
+                const std::string& data_directory,
+                std::chrono::steady_clock::duration grace = default_grace);
+  ~stored_groups();
+  stored_groups(const stored_groups&) = delete;
+  stored_groups& operator=(const stored_groups&) = delete;
+
+  /// Called before a group starts: from now on it is neither reported nor erased. Blocks until an
+  /// erasure in progress has finished.
+  void claim(const std::string& name);
+  /// Logs and lists the stored groups that are not claimed. Blocks; only the first call counts.
+  void finish_adding();
+  /// Sorted by name; empty before finish_adding().
+  [[nodiscard]] std::vector<unregistered_group> unregistered() const;
+
+  /// Whether the node stores the group, provided that it may be erased. Errors: refused (it is
+  /// registered), change_pending (the program may still register it), shutting_down.
+  [[nodiscard]] raft::expected<bool, error> check(raft::group_id group) const;
+  /// Erases the state, then the log, so that an interrupted erasure is reported again. Succeeds if
+  /// nothing is stored. `voters` is for log_store::erase. Errors: those of check(), overloaded,
+  /// storage_failed.
+  void erase(raft::group_id group, raft::configuration voters, std::function<void(error)> done);
+
+  /// Waits for disk work in progress. Idempotent.
+  void stop();
+
+ private:
+  struct erasure {
+    raft::group_id group;
+    raft::configuration voters;
+    std::function<void(error)> done;
+  };
+
+  void run();
+  [[nodiscard]] error erase_now(const erasure& job);
+  [[nodiscard]] unregistered_group describe(raft::group_id group);
+
+  persistence::log_store& log_;
+  persistence::state_store& states_;
+  const std::chrono::steady_clock::duration grace_;
+
+  std::mutex disk_;  ///< held during disk work; taken before guard_
+  persistence::group_names names_;
+
+  mutable std::mutex guard_;  ///< of what follows; never held during disk work
+  std::condition_variable woken_;
+  std::set<raft::group_id> registered_;
+  std::map<raft::group_id, unregistered_group> unregistered_;
+  /// Until when the program is expected to add groups; none once that is over.
+  std::optional<std::chrono::steady_clock::time_point> adding_until_;
+  std::optional<erasure> erasure_;  ///< waiting or in progress
+  bool stopping_ = false;
+
+  std::once_flag stopped_;
+  std::thread worker_;
+};
+
+}  // namespace troupe::groups
