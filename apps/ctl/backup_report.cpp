@@ -70,6 +70,12 @@ void print_warning(const std::string& text) {
   std::cerr << "troupectl: " << printable(text) << '\n';
 }
 
+std::string names_text(const std::vector<std::string>& names) {
+  std::string text;
+  for (const auto& name : names) text.append(text.empty() ? "" : ", ").append(name);
+  return text;
+}
+
 std::string bytes_text(std::uint64_t bytes) {
   constexpr std::array units{"B", "KiB", "MiB", "GiB", "TiB"};
   constexpr double step = 1024;
@@ -90,7 +96,7 @@ std::string hash_text(std::uint64_t hash) {
 }
 
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
-                   std::uint64_t bytes, const std::string& said) {
+                   std::uint64_t bytes, const std::string& said, const json& more) {
   if (s.output == output_format::json) {
     auto shown = json::array();
     for (const auto& g : groups) {
@@ -100,7 +106,9 @@ void report_groups(const session& s, std::ostream& out, const std::vector<saved_
                        {"hash", hash_text(g.hash)}});
       if (g.is_unchanged) shown.back()["unchanged"] = true;
     }
-    out << json{{"groups", std::move(shown)}, {"bytes", bytes}} << '\n';
+    json all{{"groups", std::move(shown)}, {"bytes", bytes}};
+    all.update(more);
+    out << all << '\n';
     return;
   }
   table lines({"GROUP", "INDEX", "RECORDS", "HASH"});

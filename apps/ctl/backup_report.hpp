@@ -40,12 +40,15 @@ struct saved_group {
 
 /// A line on stderr, in place of the progress.
 void print_warning(const std::string& text);
+/// "a, b, c"
+std::string names_text(const std::vector<std::string>& names);
 /// "1.5 MiB"
 std::string bytes_text(std::uint64_t bytes);
 /// Sixteen hexadecimal digits, as GET …/content shows it.
 std::string hash_text(std::uint64_t hash);
-/// `said` is for people, and stands below the table.
+/// `said` is for people, and stands below the table; the fields of `more` are added to JSON.
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
-                   std::uint64_t bytes, const std::string& said);
+                   std::uint64_t bytes, const std::string& said,
+                   const nlohmann::json& more = nlohmann::json::object());
 
 }  // namespace troupe::apps

@@ -23,8 +23,13 @@ class RestoredNode(FakeNode):
     """Has restored whatever it is asked about; its answers are those for a hash."""
 
     hashing_s = 0
+    verified_at = None
 
     def next_answer(self):
+        if self.verified_at and self.requests[-1][:2] == ("GET", "/admin/v1/restore"):
+            asked = next(body for method, _, body, _ in self.requests if method == "POST")
+            return 200, json.dumps({"backup": json.loads(asked)["backup"], "verified": [
+                {"group": KV, "index": self.verified_at}]}).encode()
         if not self.requests[-1][1].endswith("/content"):
             return 200, b'{"state":"done","backup":""}'
         time.sleep(self.hashing_s)
@@ -52,6 +57,25 @@ class HashesTest(unittest.TestCase):
             self.assertEqual(done.returncode, 4, done.stderr)
             self.assertRegex(done.stderr.decode(), "(?s)" + advice)
             self.assertIn(bad.address, done.stderr.decode())
+
+    def test_a_write_right_after_the_restore_does_not_fail_the_verification(self):
+        self.save()
+        with Cluster(3) as new:
+            new.start()
+            self.assertNotIn("written_since", ctl_json(new.endpoints(), "restore", self.file))
+            ctl_json(new.endpoints(), "kv", "put", "later", "1")
+            # Without --replace the command only compares, so the write surely comes first.
+            self.assertEqual(ctl_json(new.endpoints(), "restore", self.file)["written_since"], [KV])
+
+    def test_later_writes_excuse_only_replicas_that_are_past_the_restore_and_agree(self):
+        self.save()
+        for index, content, code in ((12, "a", 0), (12, "b", 4), (10, "b", 4), (9, "b", 4)):
+            answers = [[(200, json.dumps({"index": i, "hash": h}).encode())]
+                       for i, h in ((12, "a"), (index, content))]
+            with RestoredNode(answers[0]) as first, RestoredNode(answers[1]) as second:
+                first.verified_at = 10
+                done = ctl(f"{first.address},{second.address}", "restore", self.file, timeout="1")
+            self.assertEqual(done.returncode, code, (index, content, done.stderr))
 
     def test_a_replica_that_is_behind_is_waited_for(self):
         with RestoredNode([(200, b'{"hash":"0"}'), None, self.save()]) as node:

@@ -6,6 +6,7 @@
 
 #include "apps/ctl/backup/file.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -16,52 +17,145 @@ constexpr std::uint64_t hashed_bytes_per_timeout = 32U << 20U;
 constexpr std::chrono::milliseconds compare_patience{5'000};
 constexpr std::chrono::milliseconds compare_pause{200};
 
+struct replica_hash {
+  std::string endpoint;
+  std::string found{};  ///< empty until it has responded
+  std::uint64_t index = 0;
+};
+
+struct compared_group {
+  std::string name;
+  std::string wanted;
+  std::vector<replica_hash> replicas{};
+  std::uint64_t verified_at = 0;  ///< by the restoring node; 0: not known
+  bool is_left_out = false;
+
+  [[nodiscard]] bool is_right(const replica_hash& r) const {
+    const auto contradicts = [&r](const replica_hash& other) {
+      return other.index == r.index && other.found != r.found;
+    };
+    return r.found == wanted || (verified_at > 0 && r.index > verified_at &&
+                                 std::none_of(replicas.begin(), replicas.end(), contradicts));
+  }
+  [[nodiscard]] bool is_right() const {
+    return all_replicas([this](const auto& r) { return is_right(r); });
+  }
+  [[nodiscard]] bool is_unchanged() const {
+    return all_replicas([this](const auto& r) { return r.found == wanted; });
+  }
+  /// Asking again would prove no more: changed replicas were compared at one index.
+  [[nodiscard]] bool is_settled() const {
+    const auto is_level = [this](const auto& r) { return r.index == replicas.front().index; };
+    return is_unchanged() || (is_right() && all_replicas(is_level));
+  }
+  template <class Condition>
+  [[nodiscard]] bool all_replicas(const Condition& holds) const {
+    return is_left_out || std::all_of(replicas.begin(), replicas.end(), holds);
+  }
+};
+
 class hash_comparison {
  public:
-  hash_comparison(const session& s, const std::vector<saved_group>& groups, std::uint64_t bytes)
-      : session_(s), bytes_(bytes) {
-    for (const auto& each : groups) {
-      for (const auto& endpoint : s.client.endpoints()) {
-        open_.push_back({endpoint, each.group.name, hash_text(each.hash), {}});
-      }
+  hash_comparison(const session& s, const completed_restore& restore)
+      : session_(s), restore_(restore) {
+    for (const auto& each : restore.groups) {
+      auto& group = groups_.emplace_back(compared_group{each.group.name, hash_text(each.hash)});
+      for (const auto& endpoint : s.client.endpoints()) group.replicas.push_back({endpoint});
     }
   }
 
   /// Asks for every hash that was not right yet. An endpoint that fails is not asked for more.
   void ask() {
     failed_.clear();
+    if (restore_.may_differ_in_groups) ask_restoring_node();
     progress_line line;
-    for (std::size_t done = 0; auto& each : open_) {
-      line.show(done++, open_.size(), "comparing " + each.group + " at " + each.endpoint);
-      if (failed_.contains(each.endpoint)) continue;
-      if (const auto content = content_at(session_, each.endpoint, each.group, bytes_)) {
-        each.found = cell(content->at("hash"));
-      } else {
-        failed_.emplace(each.endpoint, content.error());
+    bool differs = false;
+    for (std::size_t done = 0; auto& group : groups_) {
+      line.show(done++, groups_.size(), "comparing " + group.name);
+      if (group.is_settled()) continue;
+      for (auto& replica : group.replicas) {
+        // Once a group has changed, its replicas are compared with each other.
+        if (replica.found != group.wanted || group.verified_at > 0) ask(group.name, replica);
+        differs = differs || (!replica.found.empty() && replica.found != group.wanted);
       }
     }
-    std::erase_if(open_, [](const auto& each) { return each.found == each.wanted; });
+    if (differs) ask_restoring_node();
   }
 
-  [[nodiscard]] bool is_same() const { return open_.empty(); }
+  [[nodiscard]] bool is_settled() const {
+    return std::all_of(groups_.begin(), groups_.end(), std::mem_fn(&compared_group::is_settled));
+  }
+
+  [[nodiscard]] restore_check result() const {
+    restore_check check;
+    bool is_right = true;
+    for (const auto& group : groups_) {
+      is_right = is_right && group.is_right();
+      if (group.is_left_out) check.left_out.push_back(group.name);
+      if (group.is_right() && !group.is_unchanged()) check.written.push_back(group.name);
+    }
+    if (is_right) return check;
+    warn();
+    check.verified =
+        backup_fails(exit_outcome_unknown, "the backup is restored, but not verified. " + advice());
+    return check;
+  }
 
   [[nodiscard]] bool was_refused() const {
     return std::any_of(failed_.begin(), failed_.end(),
                        [](const auto& each) { return each.second.exit_code == exit_refused; });
   }
 
+ private:
+  void ask(const std::string& group, replica_hash& replica) {
+    if (failed_.contains(replica.endpoint)) return;
+    const auto content = content_at(session_, replica.endpoint, group, restore_.backup_bytes);
+    if (!content) {
+      failed_.emplace(replica.endpoint, content.error());
+      return;
+    }
+    replica.found = cell(content->at("hash"));
+    replica.index = content->value("index", std::uint64_t{0});
+  }
+
+  /// Which groups it restored, under which names, and at which index it verified them. Nodes of
+  /// older releases do not know.
+  void ask_restoring_node() {
+    if (knows_indexes_) return;
+    const auto last = ask_for_json(session_, restore_.endpoint, "/admin/v1/restore");
+    if (!last.contains("verified") || last.at("backup") != restore_.backup) return;
+    knows_indexes_ = true;
+    std::map<raft::group_id, const nlohmann::json*> verified;
+    for (const auto& each : last.at("verified")) {
+      verified.emplace(codec::stored_id_of(cell(each.at("group"))), &each);
+    }
+    for (auto& group : groups_) {
+      const auto found = verified.find(codec::stored_id_of(group.name));
+      group.is_left_out = found == verified.end();
+      if (group.is_left_out) continue;
+      group.name = cell(found->second->at("group"));
+      group.verified_at = found->second->at("index").get<std::uint64_t>();
+    }
+  }
+
   void warn() const {
     for (const auto& [endpoint, why] : failed_) {
       print_warning(endpoint + " was not compared: " + why.message);
     }
-    for (const auto& each : open_) {
-      if (each.found.empty()) continue;
-      print_warning("group " + each.group + " has the hash " + each.found + " at " + each.endpoint +
-                    ", not " + each.wanted);
+    for (const auto& group : groups_) {
+      for (const auto& replica : group.replicas) {
+        if (replica.found.empty() || group.is_right(replica)) continue;
+        print_warning("group " + group.name + " has the hash " + replica.found + " at " +
+                      replica.endpoint + ", not " + group.wanted);
+      }
     }
   }
 
   [[nodiscard]] std::string advice() const {
+    if (failed_.empty() && knows_indexes_) {
+      return "A replica is behind or differs from the others. Repeat the command to compare again, "
+             "and if it still differs, with --replace";
+    }
     if (failed_.empty()) {
       return "A hash may differ only if clients or health checks have written to its group since. "
              "If none has, repeat the command with --replace";
@@ -72,17 +166,10 @@ class hash_comparison {
                 : "with only running nodes in --endpoints; slow ones need a longer --timeout");
   }
 
- private:
-  struct replica_hash {
-    std::string endpoint;
-    std::string group;
-    std::string wanted;
-    std::string found;
-  };
-
   const session& session_;
-  std::uint64_t bytes_;
-  std::vector<replica_hash> open_;
+  const completed_restore& restore_;
+  std::vector<compared_group> groups_;
+  bool knows_indexes_ = false;
   std::map<std::string, failure> failed_;  ///< by endpoint
 };
 
@@ -102,23 +189,20 @@ raft::expected<nlohmann::json, failure> content_at(const session& s, const std::
   return body;
 }
 
-outcome verify_restored(const session& s, std::vector<saved_group> groups,
-                        std::uint64_t backup_bytes, const std::function<void()>& log_in) {
+restore_check verify_restored(const session& s, completed_restore restore,
+                              const std::function<void()>& log_in) {
   // Small groups first: health checks may change one while a large one is read.
-  std::sort(groups.begin(), groups.end(),
+  std::sort(restore.groups.begin(), restore.groups.end(),
             [](const auto& a, const auto& b) { return a.records < b.records; });
-  hash_comparison hashes(s, groups, backup_bytes);
+  hash_comparison hashes(s, restore);
   hashes.ask();
   const auto end = cluster_client::clock::now() + std::min(compare_patience, s.client.timeout());
-  while (!hashes.is_same() && cluster_client::clock::now() < end) {
+  while (!hashes.is_settled() && cluster_client::clock::now() < end) {
     std::this_thread::sleep_for(compare_pause);
     if (hashes.was_refused()) log_in();
     hashes.ask();
   }
-  if (hashes.is_same()) return {};
-  hashes.warn();
-  return backup_fails(exit_outcome_unknown,
-                      "the backup is restored, but not verified. " + hashes.advice());
+  return hashes.result();
 }
 
 }  // namespace troupe::apps

@@ -17,9 +17,25 @@ raft::expected<nlohmann::json, failure> content_at(const session& s, const std::
                                                    const std::string& group,
                                                    std::uint64_t backup_bytes);
 
-/// Compares each group at each endpoint, and warns of each that differs or cannot be read. The
-/// failure says what to do. `log_in` is called after a node has refused to answer.
-outcome verify_restored(const session& s, std::vector<saved_group> groups,
-                        std::uint64_t backup_bytes, const std::function<void()>& log_in);
+struct completed_restore {
+  std::string backup;    ///< names it
+  std::string endpoint;  ///< of the node that carried it out
+  std::vector<saved_group> groups;
+  std::uint64_t backup_bytes = 0;
+  bool may_differ_in_groups = false;  ///< that node may have left groups out, or named them
+};
+
+struct restore_check {
+  outcome verified;                   ///< a failure says what to do
+  std::vector<std::string> left_out;  ///< groups that were not restored
+  std::vector<std::string> written;   ///< groups that have changed since they were restored
+};
+
+/// Compares each group at each endpoint, and warns of each that differs or cannot be read. A
+/// replica is right if it has the backup's hash; or if the restoring node found that hash at the
+/// restored index, the replica is past that index, and no replica at its index has another hash.
+/// `log_in` is called after a node has refused to answer.
+restore_check verify_restored(const session& s, completed_restore restore,
+                              const std::function<void()>& log_in);
 
 }  // namespace troupe::apps

@@ -9,6 +9,7 @@
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/text.hpp"
 #include "codec/big_endian.hpp"
+#include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -34,9 +35,9 @@ class backup_run {
 
   raft::expected<std::vector<saved_group>, failure> carry_out() {
     auto done = file_.open();
-    if (done) done = file_.write(writer_.begin(wanted_.head));
+    if (done) done = file_.write(writer_.begin(wanted_.plan.head));
     if (done && !wanted_.earlier.empty()) check_earlier();
-    for (const auto& group : wanted_.head.groups) {
+    for (const auto& group : wanted_.plan.head.groups) {
       if (done) done = save(group);
     }
     if (done) done = file_.write(writer_.end());
@@ -92,15 +93,28 @@ class backup_run {
 
   /// The size of a group is not known before its end, so the bar counts groups.
   void show_progress() {
-    line_.show(saved_.size() - 1, wanted_.head.groups.size(),
+    line_.show(saved_.size() - 1, wanted_.plan.head.groups.size(),
                bytes_text(file_.bytes()) + ", " + saved_.back().group.name);
+  }
+
+  /// The leader's view, or else that of the replica with the highest commit index.
+  raft::expected<json, failure> newest_view(const std::string& group) {
+    json newest;
+    for (const auto& endpoint : session_.client.endpoints()) {
+      auto view = ask_for_json(session_, endpoint, group_target(group));
+      if (!view.contains("commit")) continue;
+      if (view.at("role") == "leader") return view;
+      if (newest.is_null() || view.at("commit") > newest.at("commit")) newest = std::move(view);
+    }
+    if (!newest.is_null()) return newest;
+    return send_for_json(session_, {"GET", group_target(group), {}, {}});
   }
 
   /// Only the leader knows what is committed; one that is being elected is waited for.
   raft::expected<std::uint64_t, failure> committed_in(const std::string& group) {
     const auto end = cluster_client::clock::now() + session_.client.timeout();
     for (;;) {
-      const auto view = best_view(session_, group_target(group));
+      const auto view = newest_view(group);
       if (!view) return raft::unexpected(view.error());
       const bool leads = view->at("role") == "leader";
       if (leads || !wanted_.needs_leaders) {
@@ -126,6 +140,7 @@ class backup_run {
       for (const auto& endpoint : session_.client.endpoints()) {
         const auto view = ask_for_json(session_, endpoint, group_target(group));
         const bool has_all = view.is_object() && view.value("available", false) &&
+                             !is_impaired(view) &&
                              view.value("applied", std::uint64_t{0}) >= committed;
         if (has_all && view.value("role", "") != "leader") {
           return endpoint;
@@ -149,6 +164,8 @@ class backup_run {
   }
 
   outcome save(const std::string& group) {
+    const auto& planned = wanted_.plan.groups.at(group);
+    if (!planned.endpoint.empty()) return transfer(group, planned.endpoint, planned.name_there);
     const auto committed = committed_in(group);
     if (!committed) return raft::unexpected(committed.error());
     const auto endpoint = source_of(group, *committed);
@@ -156,7 +173,12 @@ class backup_run {
       return raft::unexpected<failure>(endpoint.error());
     }
     if (const auto same = unchanged(*endpoint, *committed)) return copy_from_earlier(*same);
-    const auto copy = begin_copy(*endpoint, group);
+    return transfer(group, *endpoint, group);
+  }
+
+  outcome transfer(const std::string& group, const std::string& endpoint,
+                   const std::string& name_there) {
+    const auto copy = begin_copy(endpoint, name_there);
     if (!copy) {
       return raft::unexpected<failure>(copy.error());
     }
@@ -166,12 +188,12 @@ class backup_run {
     bool is_over = false;
     outcome done;
     for (std::uint64_t number = 0; done && !is_over; ++number) {
-      const auto part = fetch(*endpoint, target + "?part=" + std::to_string(number));
+      const auto part = fetch(endpoint, target + "?part=" + std::to_string(number));
       done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
       show_progress();
     }
     // One that stays is forgotten there, in time.
-    static_cast<void>(session_.client.ask(*endpoint, {"DELETE", target, {}, {}}));
+    static_cast<void>(session_.client.ask(endpoint, {"DELETE", target, {}, {}}));
     return done;
   }
 
@@ -237,7 +259,22 @@ class backup_run {
     const auto same =
         std::count_if(saved_.begin(), saved_.end(), [](const auto& g) { return g.is_unchanged; });
     if (same > 0) said += "; groups unchanged and not transferred: " + std::to_string(same);
-    report_groups(session_, out, saved_, file_.bytes(), said);
+    auto more = json::object();
+    if (const auto& unregistered = wanted_.plan.head.unregistered; !unregistered.empty()) {
+      said += "; unregistered groups included: " + names_text(unregistered);
+      more["unregistered"] = unregistered;
+    }
+    std::vector<std::string> incomplete;
+    for (const auto& [name, planned] : wanted_.plan.groups) {
+      if (planned.warning.empty()) continue;
+      print_warning(name + (planned.is_empty ? " is left out: " : ": ") + planned.warning);
+      incomplete.push_back(name);
+    }
+    if (!incomplete.empty()) {
+      said += "; may be incomplete: " + names_text(incomplete);
+      more["incomplete"] = incomplete;
+    }
+    report_groups(session_, out, saved_, file_.bytes(), said, more);
   }
 
   session& session_;
@@ -252,36 +289,44 @@ class backup_run {
 
 }  // namespace
 
-raft::expected<codec::backup_head, failure> backup_head_for(
-    session& s, const std::vector<std::string>& groups) {
+raft::expected<backup_plan, failure> plan_backup(session& s,
+                                                 const std::vector<std::string>& groups) {
   const auto node = send_for_json(s, {"GET", "/admin/v1/node", {}, {}});
   if (!node) {
     return raft::unexpected<failure>(node.error());
   }
-  const auto shown = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
-  if (!shown) {
-    return raft::unexpected<failure>(shown.error());
+  const auto listings = list_groups_at(s, s.client.endpoints());
+  if (listings.empty()) {
+    return backup_fails(exit_unreachable, "no endpoint lists its groups; see troupectl status");
   }
-  codec::backup_head head;
+  backup_plan plan{{}, plan_groups(listings)};
+  const auto is_named = [](const std::string& group, const std::string& name) {
+    return codec::stored_id_of(group) == codec::stored_id_of(name);
+  };
+  for (const auto& name : groups) {
+    const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
+                                    [&](const auto& g) { return is_named(g.first, name); });
+    if (found == plan.groups.end()) return backup_fails(exit_refused, "there is no group " + name);
+    if (found->second.is_empty) {
+      return backup_fails(exit_refused, "no endpoint has applied anything of group " + name);
+    }
+  }
+  std::erase_if(plan.groups, [&](const auto& g) {
+    return !groups.empty() && std::none_of(groups.begin(), groups.end(), [&](const auto& name) {
+      return is_named(g.first, name);
+    });
+  });
+  auto& head = plan.head;
   head.made_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                             milliseconds{1});
   head.cluster = node->at("cluster").get<std::string>();
   head.program = TROUPE_VERSION;
-  for (const auto& g : shown->at("groups")) {
-    const auto name = g.at("name").get<std::string>();
-    const bool is_meant =
-        groups.empty() || std::find(groups.begin(), groups.end(), name) != groups.end();
-    if (is_meant) {
-      head.groups.push_back(name);
-    }
+  for (const auto& [name, planned] : plan.groups) {
+    if (planned.is_empty) continue;
+    head.groups.push_back(name);
+    if (planned.is_unregistered) head.unregistered.push_back(name);
   }
-  for (const auto& name : groups) {
-    if (std::find(head.groups.begin(), head.groups.end(), name) == head.groups.end()) {
-      return backup_fails(exit_refused, "there is no group " + name);
-    }
-  }
-  std::sort(head.groups.begin(), head.groups.end());
-  return head;
+  return plan;
 }
 
 raft::expected<std::vector<saved_group>, failure> save_backup(session& s,

@@ -78,17 +78,18 @@ outcome backup_series::open() {
 }
 
 outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
-  const auto head = backup_head_for(s, groups);
-  if (!head) return raft::unexpected(head.error());
+  const auto plan = plan_backup(s, groups);
+  if (!plan) return raft::unexpected(plan.error());
+  const auto& head = plan->head;
   auto old = files();
   if (!old) return raft::unexpected(old.error());
-  const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head->made_ms);
+  const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head.made_ms);
   std::erase_if(*old, [&](const auto& file) {
     const auto its = read_backup(file.second).begin();
-    return !its || its->cluster != head->cluster || its->groups != head->groups;
+    return !its || its->cluster != head.cluster || its->groups != head.groups;
   });
   const auto saved = save_backup(s, {.file = directory_ / name,
-                                     .head = *head,
+                                     .plan = *plan,
                                      .earlier = old->empty() ? "" : old->front().second,
                                      .needs_leaders = true});
   if (!saved) return raft::unexpected(saved.error());

@@ -30,9 +30,9 @@ parsed<std::uint64_t> backup_seconds(const std::string& every) {
 }
 
 outcome back_up_to_file(session& s, const backup_arguments& given) {
-  const auto head = backup_head_for(s, given.groups);
-  if (!head) return raft::unexpected(head.error());
-  const auto saved = save_backup(s, {given.path, *head});
+  const auto plan = plan_backup(s, given.groups);
+  if (!plan) return raft::unexpected(plan.error());
+  const auto saved = save_backup(s, {given.path, *plan});
   return saved ? outcome() : raft::unexpected(saved.error());
 }
 

@@ -3,8 +3,11 @@
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/group_problems.hpp"
+#include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/text.hpp"
+#include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -21,6 +24,21 @@ std::string leader_of(const json& group) {
   const auto& leader = group.at("leader");
   if (leader.is_null()) return "none";
   return cell(leader.at("id")) + " at " + cell(leader.at("address"));
+}
+
+/// "2 (supports 1 to 3, pinned to 2)"
+std::string version_text(const json& version) {
+  const auto pinned = cell(version.at("pinned"));
+  return cell(version.at("active")) + " (supports " + cell(version.at("lowest")) + " to " +
+         cell(version.at("highest")) + (pinned == "0" ? "" : ", pinned to " + pinned) + ")";
+}
+
+void print_problem_lines(const std::vector<shown_problem>& problems) {
+  if (!problems.empty()) std::cout << '\n';
+  for (const auto& problem : problems) {
+    const auto how = problem.is_warning() ? tone::plain : tone::bad;
+    std::cout << painted(printable(problem_line(problem)), how) << '\n';
+  }
 }
 
 void print_members(const json& group) {
@@ -41,6 +59,10 @@ void print_group(const json& group) {
                             "transferring_to", "available"}) {
     lines.add({field, cell(group.at(field))});
   }
+  if (group.contains("version") && !has_problem(group, "unregistered")) {
+    lines.add({"version", version_text(group.at("version"))});
+    lines.add({"exceptions", cell(group.at("processor_exceptions"))});
+  }
   lines.print(std::cout);
   std::cout << '\n';
   print_members(group);
@@ -53,6 +75,7 @@ outcome group_list(session& s, const group_arguments&) {
     std::cout << *answer << '\n';
   } else {
     print_groups(answer->at("groups"));
+    print_problem_lines(problems_across({{{}, *answer}}));
   }
   return {};
 }
@@ -64,8 +87,33 @@ outcome group_show(session& s, const group_arguments& arguments) {
     std::cout << *view << '\n';
   } else {
     print_group(*view);
+    // The view is the leader's, and most problems are those of another replica.
+    auto problems = problems_across(list_groups_at(s, s.client.endpoints()));
+    std::erase_if(problems, [id = codec::stored_id_of(arguments.group)](const auto& problem) {
+      return codec::stored_id_of(problem.group) != id;
+    });
+    print_problem_lines(problems);
   }
   return {};
+}
+
+outcome group_remove(session& s, const group_arguments& arguments) {
+  // The nodes take up to a minute to free the space of a large state.
+  constexpr std::chrono::milliseconds erasing_max{65'000};
+  const http_request request{"DELETE", group_target(arguments.group), {}, {}};
+  failure last;
+  for (const auto& endpoint : s.client.endpoints()) {
+    const auto answer = s.client.ask(endpoint, request, s.client.timeout() + erasing_max);
+    if (answer && answer->status == 200) {
+      return report(s, {{"removed", true}}, "group " + arguments.group + " is removed");
+    }
+    last = answer ? failure_of(request, *answer) : answer.error();
+    if (answer && answer->status == 405) {
+      last = {exit_refused, endpoint + " runs a release that cannot remove groups"};
+    }
+    if (last.exit_code != exit_unreachable) break;
+  }
+  return raft::unexpected(last);
 }
 
 outcome leader_transfer(session& s, const group_arguments& arguments) {
@@ -87,11 +135,13 @@ outcome leader_transfer(session& s, const group_arguments& arguments) {
 }  // namespace
 
 void print_groups(const json& groups) {
-  table lines({"GROUP", "LEADER", "TERM", "ROLE", "COMMIT", "APPLIED", "LAST", "MEMBERS"});
+  table lines(
+      {"GROUP", "LEADER", "TERM", "ROLE", "COMMIT", "APPLIED", "LAST", "MEMBERS", "VERSION"});
   for (const auto& group : groups) {
     lines.add({cell(group.at("name")), leader_of(group), cell(group.at("term")),
                cell(group.at("role")), cell(group.at("commit")), cell(group.at("applied")),
-               cell(group.at("last")), std::to_string(group.at("members").size())});
+               cell(group.at("last")), std::to_string(group.at("members").size()),
+               cell(group.value("version", json::object()).value("active", json()))});
   }
   lines.print(std::cout);
 }
@@ -102,6 +152,11 @@ void add_group_commands(CLI::App& app, command& selected) {
   const auto [show, shown] =
       add_command(*group, "show", "one group and its members", selected, group_show);
   show->add_option("group", shown->group, "name of the group")->required();
+  const auto [remove, removed] =
+      add_command(*group, "remove", "deletes the data of a group that no node registers any more",
+                  selected, group_remove);
+  remove->add_option("group", removed->group, "name of the group")->required();
+  remove->footer("Every node must be running. If the removal is interrupted, repeat it.");
   add_call_commands(*group, selected);
 
   auto* leader = app.add_subcommand("leader", "leaders of groups")->require_subcommand(1);

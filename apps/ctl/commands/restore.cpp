@@ -16,6 +16,7 @@
 #include "apps/ctl/terminal.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/checksum.hpp"
+#include "codec/unnamed_group.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -104,7 +105,9 @@ class restore_run {
 
   [[nodiscard]] bool is_meant(const std::string& group) const {
     return given_.groups.empty() ||
-           std::find(given_.groups.begin(), given_.groups.end(), group) != given_.groups.end();
+           std::any_of(given_.groups.begin(), given_.groups.end(), [&](const auto& name) {
+             return codec::stored_id_of(name) == codec::stored_id_of(group);
+           });
   }
 
   /// Who restores a backup already comes first: two nodes must not do it at a time. One that is
@@ -153,11 +156,16 @@ class restore_run {
       return backup_fails(exit_refused, given_.file + " does not have every group that is named");
     }
     // Two backups differ in when they were made.
-    const auto name =
-        hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
-    const auto wanted =
-        json{{"backup", name}, {"groups", std::move(groups)}, {"replace", given_.replace}}.dump();
-    auto [endpoints, is_under_way, last] = candidates(name);
+    backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
+    // The cluster that was backed up ran without them, so this one may, too.
+    if (given_.groups.empty()) optional_ = head.unregistered;
+    const auto wanted = json{
+        {"backup", backup_},
+        {"groups", std::move(groups)},
+        {"replace", given_.replace},
+        {"optional",
+         optional_}}.dump();
+    auto [endpoints, is_under_way, last] = candidates(backup_);
     // Waiting needs no token, and none is good at every node while their accounts differ.
     if (is_under_way) {
       endpoint_ = endpoints.front();
@@ -171,6 +179,7 @@ class restore_run {
       endpoint_ = endpoint;
       const auto answer = ask("POST", "/admin/v1/restore", wanted);
       if (answer) {
+        left_out_ = answer->value("left_out", std::vector<std::string>{});
         return answer->at("state").get<std::string>();
       }
       last = answer.error();
@@ -286,11 +295,36 @@ class restore_run {
     if (!token && token.error().exit_code == exit_refused) password_.reset();
   }
 
-  outcome verify(const std::string& said) {
-    auto verified = verify_restored(session_, saved_, read_, [this] { log_in_again(); });
-    report_groups(session_, std::cout, saved_, sent_,
-                  said + (verified ? "; every endpoint has these hashes" : "; not verified"));
-    return verified;
+  outcome verify(std::string said) {
+    const auto check = verify_restored(
+        session_, {backup_, endpoint_, saved_, read_, !optional_.empty() || has_placeholder()},
+        [this] { log_in_again(); });
+    if (!check.left_out.empty()) left_out_ = check.left_out;
+    said += check.verified ? "; every endpoint has these hashes" : "; not verified";
+    auto more = json::object();
+    if (check.verified && !check.written.empty()) {
+      said += ", apart from later writes to " + names_text(check.written);
+      more["written_since"] = check.written;
+    }
+    for (const auto& group : left_out_) {
+      std::erase_if(saved_, [&group](const auto& each) { return each.group.name == group; });
+      print_warning("group " + group +
+                    " is not restored, because this cluster has no processor for it. Keep the "
+                    "file: once the nodes register it, restore it with --group " +
+                    group);
+    }
+    if (!left_out_.empty()) {
+      said += "; not restored: " + names_text(left_out_);
+      more["not_restored"] = left_out_;
+    }
+    report_groups(session_, std::cout, saved_, sent_, said, more);
+    return check.verified;
+  }
+
+  [[nodiscard]] bool has_placeholder() const {
+    return std::any_of(saved_.begin(), saved_.end(), [](const auto& each) {
+      return each.group.name.starts_with(codec::unnamed_prefix);
+    });
   }
 
   std::string read_some(std::size_t bytes) {
@@ -318,6 +352,9 @@ class restore_run {
   std::uint64_t read_ = 0;
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
+  std::string backup_;                 ///< names the backup and the chosen groups
+  std::vector<std::string> optional_;  ///< groups that the cluster need not have
+  std::vector<std::string> left_out_;  ///< those of them that it does not have
   progress_line line_;
 };
 

@@ -5,6 +5,8 @@
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/commands/groups.hpp"
+#include "apps/ctl/group_problems.hpp"
+#include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
 
@@ -70,13 +72,21 @@ void print_nodes(const json& nodes) {
   lines.print(std::cout);
 }
 
-/// As a node sees them that is ready, if there is one: a removed node shows what it last knew.
-raft::expected<json, failure> groups_shown(session& s, const json& nodes) {
-  for (const auto& entry : nodes) {
-    if (!is_ready(entry)) continue;
-    const auto answer = ask_for_json(s, entry.at("endpoint"), "/admin/v1/groups");
-    if (answer.is_object() && answer.contains("groups")) return answer.at("groups");
+/// Of the endpoints that responded, those that are ready first: a removed node shows what it last
+/// knew.
+std::vector<group_listing> listings_of(const session& s, const json& nodes) {
+  std::vector<std::string> endpoints;
+  for (const bool ready : {true, false}) {
+    for (const auto& entry : nodes) {
+      if (!entry.contains("node") || is_ready(entry) != ready) continue;
+      endpoints.push_back(entry.at("endpoint"));
+    }
   }
+  return list_groups_at(s, endpoints);
+}
+
+raft::expected<json, failure> groups_shown(session& s, const std::vector<group_listing>& listings) {
+  if (!listings.empty()) return listings.front().body.at("groups");
   const auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
   return answer->at("groups");
@@ -138,20 +148,37 @@ void add_refused_nodes(json& problems, const session& s, const json& nodes) {
 void add_problems_of_groups(json& problems, const json& groups) {
   std::string leaderless;
   for (const auto& group : groups) {
-    if (!group.at("leader").is_null()) continue;
+    if (!group.at("leader").is_null() || has_problem(group, "not_founded")) continue;
     leaderless += (leaderless.empty() ? "" : ", ") + cell(group.at("name"));
   }
   if (!leaderless.empty()) problems.push_back("no leader: " + leaderless);
 }
 
-void print_status(const json& nodes, const json& groups, const json& problems) {
+/// Exceptions are counted on each node, and need not be a fault: a warning.
+void add_exceptions(json& warnings, const std::vector<group_listing>& listings) {
+  for (const auto& listing : listings) {
+    for (const auto& group : listing.body.at("groups")) {
+      const auto count = group.value("processor_exceptions", std::uint64_t{0});
+      if (count == 0) continue;
+      warnings.push_back("exceptions: group " + cell(group.at("name")) + " on node " +
+                         cell(listing.body.value("node", json())) + ": " + std::to_string(count) +
+                         " since the node started; see its log");
+    }
+  }
+}
+
+void print_status(const json& nodes, const json& groups, const json& problems,
+                  const json& warnings) {
   print_nodes(nodes);
   if (!groups.is_null()) {
     std::cout << '\n';
     print_groups(groups);
   }
-  if (!problems.empty()) std::cout << '\n';
-  for (const auto& problem : problems) std::cout << painted(cell(problem), tone::bad) << '\n';
+  if (!problems.empty() || !warnings.empty()) std::cout << '\n';
+  for (const auto& problem : problems) {
+    std::cout << painted(printable(cell(problem)), tone::bad) << '\n';
+  }
+  for (const auto& warning : warnings) std::cout << printable(cell(warning)) << '\n';
 }
 
 outcome show_status(session& s, const status_arguments& arguments) {
@@ -162,9 +189,10 @@ outcome show_status(session& s, const status_arguments& arguments) {
       return entry.contains(what) && entry.at(what) != false;
     });
   };
+  const auto listings = listings_of(s, nodes);
   json groups = nullptr;
   if (has("reachable")) {
-    const auto shown = groups_shown(s, nodes);
+    const auto shown = groups_shown(s, listings);
     if (!shown) return raft::unexpected<failure>(shown.error());
     groups = *shown;
   }
@@ -173,10 +201,17 @@ outcome show_status(session& s, const status_arguments& arguments) {
   add_problems_of_others(problems, nodes, members_known(s, nodes));
   add_refused_nodes(problems, s, nodes);
   if (groups.is_array()) add_problems_of_groups(problems, groups);
+  auto warnings = json::array();
+  for (const auto& problem : problems_across(listings)) {
+    (problem.is_warning() ? warnings : problems).push_back(problem_line(problem));
+  }
+  add_exceptions(warnings, listings);
   if (s.output == output_format::json) {
-    std::cout << json{{"nodes", nodes}, {"groups", groups}, {"problems", problems}} << '\n';
+    json all{{"nodes", nodes}, {"groups", groups}, {"problems", problems}};
+    if (!warnings.empty()) all["warnings"] = warnings;
+    std::cout << all << '\n';
   } else {
-    print_status(nodes, groups, problems);
+    print_status(nodes, groups, problems, warnings);
   }
   if (!has("reachable")) {
     return raft::unexpected<failure>({exit_unreachable, "no endpoint answers", false});

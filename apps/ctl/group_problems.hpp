@@ -1,0 +1,43 @@
+// group_problems: reads the problems of a group from its JSON, and those of all groups from every
+// endpoint. Nodes of older releases report none. Independent of how problems are shown.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "apps/ctl/commands.hpp"
+
+namespace troupe::apps {
+
+struct group_listing {
+  std::string endpoint;
+  nlohmann::json body;  ///< of GET /admin/v1/groups
+};
+
+struct shown_problem {
+  std::string kind;  ///< see groups/group_problem.hpp
+  std::string message;
+  std::string group{};
+  std::vector<std::string> nodes{};  ///< that report this very problem
+
+  /// It needs attention, but no data is at risk and no group that has served is out of service.
+  [[nodiscard]] bool is_warning() const {
+    return kind == "unregistered" || kind == "not_founded" || kind == "replies_differ";
+  }
+};
+
+/// Of one replica; without `group` and `nodes`.
+std::vector<shown_problem> problems_in(const nlohmann::json& group);
+bool has_problem(const nlohmann::json& group, std::string_view kind);
+
+/// Of the endpoints that respond.
+std::vector<group_listing> list_groups_at(const session& s,
+                                          const std::vector<std::string>& endpoints);
+/// Of registered and unregistered groups, sorted by group and kind.
+std::vector<shown_problem> problems_across(const std::vector<group_listing>& listings);
+/// "suspended: group orders on nodes 1, 2: MESSAGE"
+std::string problem_line(const shown_problem& problem);
+
+}  // namespace troupe::apps
