@@ -10,17 +10,61 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
       - alert: TroupeGroupWithoutLeader
-        expr: sum by (group) (troupe_group_leader) == 0
+        expr: >
+          sum by (group) (troupe_group_leader) == 0
+          unless on (group) troupe_group_problem{kind="not_founded"}
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "group {{ $labels.group }} has no leader: nothing is written"
       - alert: TroupeGroupUnavailable
-        expr: troupe_group_available == 0
+        expr: troupe_group_available == 0 unless on (group, instance) troupe_group_problem
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} does not run on {{ $labels.instance }}: see its log"
+      - alert: TroupeReplicaFaulty
+        expr: troupe_group_problem{kind=~"conflict|diverged|no_majority|suspended|unsupported_version"}
+        labels: {severity: critical}
+        annotations:
+          summary: "group {{ $labels.group }} on {{ $labels.instance }}: {{ $labels.kind }}; see troupectl doctor"
+      - alert: TroupeProcessorStuck
+        expr: troupe_group_problem{kind="stuck"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the processor of group {{ $labels.group }} on {{ $labels.instance }} does not respond"
+      - alert: TroupeResponsesDiffer
+        expr: troupe_group_problem{kind="replies_differ"}
+        labels: {severity: warning}
+        annotations:
+          summary: "replicas of group {{ $labels.group }} return different responses, as seen by {{ $labels.instance }}"
+      - alert: TroupeProcessorThrows
+        expr: increase(troupe_group_processor_exceptions_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "the processor of group {{ $labels.group }} throws exceptions on {{ $labels.instance }}: see its log"
+      # The next three are normal during a rolling upgrade, hence the delay.
+      - alert: TroupeGroupNotFounded
+        expr: max by (group) (troupe_group_problem{kind="not_founded"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "new group {{ $labels.group }} still waits until every node has its processor"
+      - alert: TroupeGroupUnregistered
+        expr: max by (group) (troupe_group_problem{kind="unregistered"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} is stored without a processor: register it, or run troupectl group remove"
+      - alert: TroupeVersionNotActive
+        expr: >
+          max by (group) (troupe_group_version_highest) > max by (group) (troupe_group_version)
+          unless on (group) troupe_group_version_pinned > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the newest processor version of group {{ $labels.group }} is not active: upgrade the remaining nodes"
       - alert: TroupeReplicaBehind
         expr: >
           max by (group) (troupe_group_commit_index) - on (group) group_right ()

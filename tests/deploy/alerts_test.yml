@@ -57,3 +57,73 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, queue: passwords, instance: a}
             exp_annotations: {summary: "passwords of a is near its limit"}
+  - name: a faulty replica alerts at once, and a stuck processor after a minute
+    interval: 1m
+    input_series:
+      - {series: 'troupe_group_problem{group="orders",kind="suspended",instance="a"}', values: "1x5"}
+      - {series: 'troupe_group_available{group="orders",instance="a"}', values: "0x5"}
+      - {series: 'troupe_group_problem{group="orders",kind="stuck",instance="b"}', values: "1x5"}
+      - {series: 'troupe_group_problem{group="orders",kind="replies_differ",instance="c"}', values: "1x5"}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: TroupeReplicaFaulty
+        exp_alerts:
+          - exp_labels: {severity: critical, group: orders, kind: suspended, instance: a}
+            exp_annotations: {summary: "group orders on a: suspended; see troupectl doctor"}
+      - {eval_time: 0m, alertname: TroupeProcessorStuck, exp_alerts: []}
+      - eval_time: 2m
+        alertname: TroupeProcessorStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, group: orders, kind: stuck, instance: b}
+            exp_annotations: {summary: "the processor of group orders on b does not respond"}
+      - eval_time: 2m
+        alertname: TroupeResponsesDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, group: orders, kind: replies_differ, instance: c}
+            exp_annotations: {summary: "replicas of group orders return different responses, as seen by c"}
+      - {eval_time: 4m, alertname: TroupeGroupUnavailable, exp_alerts: []}
+  - name: only new exceptions alert
+    interval: 1m
+    input_series:
+      - {series: 'troupe_group_processor_exceptions_total{group="orders",instance="a"}', values: "0x3 2x20"}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TroupeProcessorThrows
+        exp_alerts:
+          - exp_labels: {severity: warning, group: orders, instance: a}
+            exp_annotations: {summary: "the processor of group orders throws exceptions on a: see its log"}
+      - {eval_time: 20m, alertname: TroupeProcessorThrows, exp_alerts: []}
+  - name: a rolling upgrade alerts only if it stays unfinished
+    interval: 1m
+    input_series:
+      - {series: 'troupe_group_problem{group="new",kind="not_founded",instance="a"}', values: "1x70"}
+      - {series: 'troupe_group_leader{group="new",instance="a"}', values: "0x70"}
+      - {series: 'troupe_group_problem{group="old",kind="unregistered",instance="a"}', values: "1x70"}
+      - {series: 'troupe_group_version{group="orders",instance="a"}', values: "1x70"}
+      - {series: 'troupe_group_version_highest{group="orders",instance="a"}', values: "2x70"}
+      - {series: 'troupe_group_version_pinned{group="orders",instance="a"}', values: "0x70"}
+      - {series: 'troupe_group_version{group="pinned",instance="a"}', values: "1x70"}
+      - {series: 'troupe_group_version_highest{group="pinned",instance="a"}', values: "2x70"}
+      - {series: 'troupe_group_version_pinned{group="pinned",instance="a"}', values: "1x70"}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: TroupeGroupWithoutLeader, exp_alerts: []}
+      - {eval_time: 30m, alertname: TroupeReplicaFaulty, exp_alerts: []}
+      - {eval_time: 30m, alertname: TroupeGroupNotFounded, exp_alerts: []}
+      - {eval_time: 30m, alertname: TroupeGroupUnregistered, exp_alerts: []}
+      - eval_time: 65m
+        alertname: TroupeGroupNotFounded
+        exp_alerts:
+          - exp_labels: {severity: warning, group: new}
+            exp_annotations: {summary: "new group new still waits until every node has its processor"}
+      - eval_time: 65m
+        alertname: TroupeGroupUnregistered
+        exp_alerts:
+          - exp_labels: {severity: warning, group: old}
+            exp_annotations:
+              summary: "group old is stored without a processor: register it, or run troupectl group remove"
+      - eval_time: 65m
+        alertname: TroupeVersionNotActive
+        exp_alerts:
+          - exp_labels: {severity: warning, group: orders}
+            exp_annotations:
+              summary: "the newest processor version of group orders is not active: upgrade the remaining nodes"

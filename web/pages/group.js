@@ -6,6 +6,7 @@ import { t } from "../language.js";
 import { button, card, h, long, notice, number, table, tag } from "../page.js";
 import { callsOf } from "./group_calls.js";
 import { graphsOf, record } from "./group_graphs.js";
+import { allGroups, hasLostLeader, problemsOf, problemsTable } from "./group_problems.js";
 
 /**
  * @param {any} group
@@ -58,6 +59,10 @@ function memberRow(group, member, refresh) {
   };
 }
 
+/** @param {{active: number, lowest: number, highest: number, pinned: number}} version */
+const versionCard = (version) =>
+  card(t(version.pinned > 0 ? "group.versionPinned" : "group.version", version), version.active);
+
 /**
  * @param {string[]} parts
  * @param {import("../page.js").Context} context
@@ -73,17 +78,20 @@ export function groupPage([name], { refresh }) {
       calls.element,
     ],
     load: async () => {
-      const { groups } = await cluster.groups();
-      record(groups);
+      const told = await cluster.groups();
+      record(told.groups);
       // Not awaited: without a leader a query waits, and that is when the rest matters most.
       calls.refresh();
-      return groups.find((/** @type {any} */ group) => group.name === name) ?? null;
+      return allGroups(told).find((/** @type {any} */ group) => group.name === name) ?? null;
     },
     show: (group) => {
       if (group === null) return notice(t("group.none"));
+      const problems = problemsTable(problemsOf([group]));
+      if (group.role === "unregistered") return problems;
       const graphs = graphsOf(name);
       return [
-        !group.leader && notice(t("group.lost"), true),
+        hasLostLeader(group) && notice(t("group.lost"), true),
+        problems,
         h(
           "div",
           { class: "cards" },
@@ -99,6 +107,12 @@ export function groupPage([name], { refresh }) {
           card(t("group.applied"), number(group.applied)),
           card(t("group.last"), number(group.last)),
           card(t("group.pending"), number(group.pending)),
+          versionCard(group.version),
+          card(
+            t("group.exceptions"),
+            number(group.processor_exceptions),
+            group.processor_exceptions > 0,
+          ),
         ),
         table(
           t("members"),

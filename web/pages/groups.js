@@ -4,12 +4,20 @@ import { cluster } from "../api.js";
 import { t } from "../language.js";
 import { card, h, long, notice, number, table, tag } from "../page.js";
 import { graphsOf, record } from "./group_graphs.js";
+import {
+  allGroups,
+  hasLostLeader,
+  problemTag,
+  problemsOf,
+  problemsTable,
+} from "./group_problems.js";
 
 /** @type {Record<string, string>} */
 const ROLES = { leader: "good", follower: "plain", candidate: "warn", pre_candidate: "warn" };
 
 /** @param {any} group */
 function leaderOf(group) {
+  if (!group.leader && group.problems.length > 0) return problemTag(group.problems[0].kind);
   if (!group.available) return tag("bad", t("group.restarting"));
   return group.leader ? t("node", { id: group.leader.id }) : tag("bad", t("group.noLeader"));
 }
@@ -18,12 +26,13 @@ function leaderOf(group) {
  * What changes with each write is left to the graphs.
  * @param {any} group
  */
-const shownOf = ({ name, available, leader, term, role, members }) => ({
+const shownOf = ({ name, available, leader, term, role, members, problems }) => ({
   name,
   available,
   leader,
   term,
   role,
+  problems,
   members: members.map((/** @type {any} */ { id, voter }) => ({ id, voter })),
 });
 
@@ -31,7 +40,7 @@ const shownOf = ({ name, available, leader, term, role, members }) => ({
 export function groupsPage() {
   /** @param {any} group */
   const row = (group) => ({
-    class: !group.leader && "bad",
+    class: hasLostLeader(group) && "bad",
     cells: [
       leaderOf(group),
       h("a", { href: linkTo("group", [group.name]), "data-focus": group.name }, long(group.name)),
@@ -51,10 +60,14 @@ export function groupsPage() {
     load: async () => {
       const told = await cluster.groups();
       record(told.groups);
-      return { node: told.node, groups: told.groups.map(shownOf) };
+      return {
+        node: told.node,
+        groups: told.groups.map(shownOf),
+        problems: problemsOf(allGroups(told)),
+      };
     },
-    show: ({ node, groups }) => {
-      const lost = groups.filter((/** @type {any} */ g) => !g.leader).length;
+    show: ({ node, groups, problems }) => {
+      const lost = groups.filter(hasLostLeader).length;
       const led = groups.filter((/** @type {any} */ g) => g.role === "leader").length;
       return [
         lost > 0 && notice(t("groups.lost", { lost, all: groups.length }), true),
@@ -63,9 +76,11 @@ export function groupsPage() {
           { class: "cards" },
           card(t("groups.count"), number(groups.length)),
           card(t("groups.leaderless"), number(lost), lost > 0),
+          card(t("groups.problems"), number(problems.length), problems.length > 0),
           card(t("groups.led"), number(led)),
           card(t("thisNode"), node),
         ),
+        problemsTable(problems),
         table(
           t("groups"),
           [

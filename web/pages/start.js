@@ -7,14 +7,14 @@ import { card, command, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
 import { actionText } from "./accounts.js";
 import { curlPost, firstConfiguration, firstKey, firstService, tokenHint } from "./first_steps.js";
+import { allGroups, hasLostLeader, problemsOf } from "./group_problems.js";
 import { servicesTable } from "./services.js";
 
 const UNHEALTHY_SHOWN = 10;
 
 /** @param {any} told */
-function clusterCards({ nodes, groups }) {
+function clusterCards({ nodes, lost, problems }) {
   const up = nodes.filter((/** @type {string} */ state) => state === "UP").length;
-  const lost = groups.filter((/** @type {boolean} */ hasLeader) => !hasLeader).length;
   return [
     card(
       t("start.nodes"),
@@ -22,6 +22,7 @@ function clusterCards({ nodes, groups }) {
       up < nodes.length,
     ),
     card(t("groups.leaderless"), h("a", { href: linkTo("groups") }, number(lost)), lost > 0),
+    card(t("groups.problems"), h("a", { href: linkTo("groups") }, number(problems)), problems > 0),
   ];
 }
 
@@ -89,7 +90,8 @@ export function startPage(_, { namespace }) {
         unhealthy: seen.unhealthy,
         sick: seen.services,
         nodes: nodes.map((/** @type {any} */ node) => node.state),
-        groups: groups.groups.map((/** @type {any} */ group) => Boolean(group.leader)),
+        lost: groups.groups.filter(hasLostLeader).length,
+        problems: problemsOf(allGroups(groups)).length,
       };
     },
     show: (told) => [
