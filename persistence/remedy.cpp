@@ -9,10 +9,13 @@ namespace {
 std::string_view remedy_for(status_code code) {
   switch (code) {
     case status_code::corrupt:
-      return "keep this directory and let the node begin with an empty one: what it lacks comes "
-             "from the other nodes, see \"Replace a disk\" in docs/operating.md";
+      // A node that cannot read its data cannot know whether any other node has it.
+      return "keep this directory, which may be the only copy. If the cluster has other nodes, "
+             "troupectl doctor checks whether they have all data, see \"Replace a disk\" in "
+             "docs/operating.md. If not, restore a backup into a new directory, see docs/backup.md";
     case status_code::io_error:
-      return "look for errors of the disk and for the rights of the directory, then start again";
+      return "check the disk for errors, its free space and quota, and the permissions of the "
+             "directory, then start again";
     case status_code::no_space:
       return "make room on the disk and start again: nothing is lost";
     case status_code::lacking:

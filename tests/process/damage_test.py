@@ -70,7 +70,7 @@ class DamageTest(unittest.TestCase):
                 if not self.node.is_running():
                     self.assertIn(self.node.process.returncode, (3, 4, START_AGAIN))
                     self.assertRegex(self.node.log_tail(2), REMEDIES)
-                    self.assertNotIn("backup", self.node.log_tail())
+                    self.assertNotIn("empty", self.node.log_tail(2))
                 self.node.kill()
 
     def files(self):
@@ -80,6 +80,23 @@ class DamageTest(unittest.TestCase):
             if path.is_file() and path.stat().st_size > 0 and path.name[:3] not in ("LOG", "OPT"):
                 kinds[path.suffix or path.name.rstrip("0123456789")] = path
         return [path.relative_to(self.whole) for path in kinds.values()]
+
+
+class SingleNodeDamageTest(unittest.TestCase):
+    def test_a_single_node_with_a_corrupt_log_is_told_to_keep_it_and_restore_a_backup(self):
+        with Cluster(1) as cluster:
+            cluster.start()
+            node, = cluster.nodes
+            client = node.client()
+            for key in "abc":
+                self.assertEqual(client.request("PUT", kv_target(key), b"v" * 300).status, 200)
+            client.close()
+            node.terminate()
+            segment = min((node.data / "log").glob("*.segment"))
+            flip(segment, segment.read_bytes().index(b"v" * 300))
+            node.start()
+            self.assertEqual(node.process.wait(PATIENCE_S), 3)
+            self.assertRegex(node.log_tail(1), "keep this directory.*restore a backup")
 
 
 if __name__ == "__main__":
