@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/logging.hpp"
+#include "actors/snapshots/snapshot_failures.hpp"
 #include "codec/raft_codec.hpp"
 #include "codec/snapshot_codec.hpp"
 #include "persistence/snapshot.hpp"
@@ -154,7 +154,8 @@ snapshot_intake_actor::behavior_type make_intake(intake_pointer self,
         const auto why = take(self->state, arrived);
         sweep_later(self);
         if (why.code == error_code::ok) return arrived.done->answer(response{});
-        log_warning("a part of a snapshot is refused: {}", why.message);
+        log_snapshot_failure("receiving a snapshot of group " + to_string(arrived.group),
+                             why.message);
         arrived.done->fail(why.code, why.message);
       },
       [=](woken) {

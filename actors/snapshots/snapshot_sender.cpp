@@ -1,7 +1,7 @@
 #include "actors/snapshots/snapshot_sender.hpp"
 
 #include "actors/deadline.hpp"
-#include "actors/logging.hpp"
+#include "actors/snapshots/snapshot_failures.hpp"
 #include "codec/raft_codec.hpp"
 #include "codec/snapshot_codec.hpp"
 #include "persistence/snapshot.hpp"
@@ -34,6 +34,13 @@ void end(self_pointer self, bool ok) {
   auto& o = self->state.options;
   send(o.member, snapshot_sent{o.announcement.to, ok});
   self->quit();
+}
+
+void log_failure(const sender_state& state, const std::string& reason) {
+  const auto& o = state.options;
+  log_snapshot_failure(
+      "sending a snapshot of group " + o.group_name + " to node " + to_string(o.announcement.to),
+      reason);
 }
 
 /// The last part is answered when the follower has checked what it got.
@@ -76,7 +83,7 @@ bool send_chunk(self_pointer self) {
   const auto& file = state.reader->manifest().files[state.file];
   auto bytes = state.reader->read(file.name, state.offset, chunk_bytes);
   if (!bytes) {
-    log_error("a snapshot cannot be read: {}", bytes.error().message());
+    log_failure(state, bytes.error().message());
     return false;
   }
   const auto size = bytes->size();
@@ -118,8 +125,7 @@ void answered(self_pointer self, const part_answered& part) {
   --state.unanswered;
   const bool is_last_lost = state.has_finished && part.why.code == error_code::read_timed_out;
   if (part.why.code != error_code::ok && !is_last_lost) {
-    log_warning("sending a snapshot of group {} to node {} failed: {}", state.options.group_name,
-                to_string(state.options.announcement.to), part.why.message);
+    log_failure(state, part.why.message);
     return end(self, false);
   }
   if (state.has_finished) return end(self, true);
@@ -141,7 +147,7 @@ snapshot_sender_actor::behavior_type make_sender(self_pointer self,
                      0,
                      raft::bytes(persistence::encode_manifest(state.reader->manifest()))});
   } else {
-    log_error("a snapshot cannot be read: {}", reader.error().message());
+    log_failure(state, reader.error().message());
     end(self, false);
   }
   return {

@@ -6,6 +6,7 @@
 #include "actors/aside.hpp"
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
+#include "actors/snapshots/snapshot_failures.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
 #include "persistence/thread_name.hpp"
@@ -44,10 +45,11 @@ exported export_state(snapshotter_state& state, const export_job& job) {
       state.options.directory + "/" + to_string(job.group) + "-" + std::to_string(++exports);
   auto manifest = state.options.states->export_snapshot(job.group, directory);
   if (!manifest) {
-    log_error("exporting group {} failed: {}", to_string(job.group), manifest.error().message());
+    log_snapshot_failure("exporting a snapshot of group " + state.options.name_of(job.group),
+                         manifest.error().message());
     return {nullptr};
   }
-  log_info("group {}: snapshot at index {} exported", to_string(job.group),
+  log_info("group {}: snapshot at index {} exported", state.options.name_of(job.group),
            to_string(manifest->point.index));
   return {deleted_aside(state, std::make_shared<const exported_snapshot>(std::move(directory),
                                                                          std::move(*manifest)))};
@@ -59,10 +61,13 @@ installed install(snapshotter_state& state, const install_job& job) {
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
   if (done.ok()) {
-    log_info("group {}: snapshot at index {} installed", to_string(job.group),
+    log_info("group {}: snapshot at index {} installed", state.options.name_of(job.group),
              to_string(job.point.index));
   } else if (done.code() == persistence::status_code::io_error) {
     state.options.fatal("installing a snapshot failed: " + persistence::with_remedy(done));
+  } else {
+    log_snapshot_failure("installing a snapshot of group " + state.options.name_of(job.group),
+                         done.message());
   }
   return {std::move(done)};
 }
@@ -77,7 +82,8 @@ log_compacted compact(snapshotter_state& state, const compact_job& job) {
     done = o.log->compact(job.group, index);
   }
   if (persistence::is_shortage(done.code())) {
-    log_warning("group {}: its log is not cut yet: {}", to_string(job.group), done.message());
+    log_warning("group {}: its log is not cut yet: {}", state.options.name_of(job.group),
+                done.message());
     return {raft::log_index{}, o.log->bytes(job.group)};
   }
   if (!done.ok()) o.fatal("compacting a log failed: " + persistence::with_remedy(done));

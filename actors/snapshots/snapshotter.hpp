@@ -8,9 +8,10 @@
 //            content_job   answered through its callback
 //   blocks   yes: detached; an export reads from a consistent view and stops no writer
 //   bound    one job of each kind a group: a member asks again only when it was answered
-//   fails    a disk that fails is reported as fatal; other failures go to the member
+//   fails    a disk that fails is reported as fatal; other failures are logged and go to the member
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -26,6 +27,8 @@ struct snapshotter_options {
   std::shared_ptr<persistence::state_store> states;
   std::string directory;  ///< where exports are written
   fatal_handler fatal;
+  /// For log messages.
+  std::function<std::string(raft::group_id)> name_of = [](auto id) { return to_string(id); };
 };
 
 snapshotter_actor spawn_snapshotter(caf::actor_system& system, snapshotter_options options);

@@ -1,11 +1,16 @@
 // Snapshots on their way: who puts them together keeps what a member still needs, and who sends
 // them waits as long as the other side takes to check them.
+#include <spdlog/sinks/ostream_sink.h>
+#include <spdlog/spdlog.h>
+
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "actor_fixture.hpp"
 #include "actors/snapshots/snapshot_intake.hpp"
 #include "actors/snapshots/snapshot_sender.hpp"
+#include "actors/snapshots/snapshotter.hpp"
 #include "codec/raft_codec.hpp"
 #include "codec/snapshot_codec.hpp"
 #include "persistence/snapshot.hpp"
@@ -109,6 +114,18 @@ struct sender_rig : small_snapshot {
   std::optional<actors::snapshot_sender_actor> sender;
 };
 
+/// What is logged while it exists.
+struct captured_log {
+  captured_log() {
+    spdlog::set_default_logger(std::make_shared<spdlog::logger>(
+        "captured", std::make_shared<spdlog::sinks::ostream_sink_mt>(written)));
+  }
+  ~captured_log() { spdlog::set_default_logger(before); }
+
+  std::ostringstream written;
+  std::shared_ptr<spdlog::logger> before = spdlog::default_logger();
+};
+
 }  // namespace
 
 TEST_CASE("what a member installs from stays, whatever is sent next") {
@@ -182,6 +199,40 @@ TEST_CASE("a snapshot whose last answer is lost may be there, one that lost anot
   r.t.run();
   REQUIRE(r.member->sent.size() == 1);
   CHECK(r.member->sent[0].ok == (answered == 2 && lost == error_code::read_timed_out));
+}
+
+TEST_CASE("a snapshot that fails to install or export logs the reason once, not at every retry") {
+  const captured_log log;
+  const persistence::scratch_directory directory;
+  test_system t;
+  actors::snapshotter_options options;
+  options.states = *persistence::state_store::open({directory.path() + "/state"});
+  options.name_of = [](raft::group_id) { return "unopened"; };
+  const auto snapshotter = t.keep(actors::spawn_snapshotter(*t.system, std::move(options)));
+  const auto member = spawn_member(t, std::make_shared<told_member>());
+  for (const auto* attempt : {"/7-1", "/7-2", "/7-3"}) {
+    const small_snapshot sent;
+    const auto received = directory.path() + attempt;
+    std::filesystem::rename(sent.path, received);
+    actors::send(snapshotter, actors::install_job{group, sent.manifest.point,
+                                                  raft::bytes(std::string(received)), member});
+    actors::send(snapshotter, actors::export_job{group, member});
+    t.run();
+  }
+  const auto text = log.written.str();
+  CHECK_THAT(text, Catch::Contains("installing a snapshot of group unopened failed: " +
+                                   directory.path() + "/7-1 is no snapshot of group 7"));
+  CHECK_THAT(text,
+             Catch::Contains("exporting a snapshot of group unopened failed: group 7 is not"));
+  CHECK(std::count(text.begin(), text.end(), '\n') == 2);
+}
+
+TEST_CASE("a snapshot that fails to send logs the group, the follower and the reason") {
+  const captured_log log;
+  sender_rig r;
+  r.last().done->fail(error_code::storage_failed, "its disk is full");
+  r.t.run();
+  CHECK_THAT(log.written.str(), Catch::Contains("group orders to node 2 failed: its disk is full"));
 }
 
 }  // namespace snapshot_transfer_test
