@@ -4,14 +4,32 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/listener.h>
 
 #include <algorithm>
 
+#include "persistence/database/info_log.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
 namespace {
+
+/// Makes a failed write to the write-ahead log final. RocksDB's own recovery from a full disk keeps
+/// the broken log writer if there is no memtable to flush, and the next write fails an assertion.
+class no_recovery_from_wal_errors final : public rocksdb::EventListener {
+ public:
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    const bool is_of_wal = reason == rocksdb::BackgroundErrorReason::kWriteCallback;
+    if (is_of_wal && error->severity() < rocksdb::Status::kFatalError) {
+      *error = rocksdb::Status(*error, rocksdb::Status::kFatalError);
+    }
+  }
+  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status error,
+                            bool* may_recover) override {
+    if (error.severity() >= rocksdb::Status::kFatalError) *may_recover = false;
+  }
+};
 
 bool has_lz4() {
   const auto supported = rocksdb::GetSupportedCompressions();
@@ -72,7 +90,6 @@ void set_common_options(rocksdb::Options& options) {
   // resumed write would report success over a hole.
   options.max_bgerror_resume_count = 0;
   options.info_log_level = rocksdb::WARN_LEVEL;
-  options.max_log_file_size = 1U << 20U;
   options.keep_log_file_num = 3;
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
@@ -90,8 +107,11 @@ raft::expected<std::shared_ptr<rocksdb::DB>, status> open_database(const rocksdb
   if (auto created = create_database_directory(*options.env, path); !created.ok()) {
     return raft::unexpected(std::move(created));
   }
+  auto guarded = options;
+  guarded.info_log = make_info_log(path);
+  guarded.listeners.push_back(std::make_shared<no_recovery_from_wal_errors>());
   rocksdb::DB* opened = nullptr;
-  const auto outcome = rocksdb::DB::Open(options, path, &opened);
+  const auto outcome = rocksdb::DB::Open(guarded, path, &opened);
   if (!outcome.ok()) {
     return raft::unexpected(to_status(outcome, "open", path));
   }

@@ -18,7 +18,13 @@ status_code code_of(const rocksdb::Status& outcome, const std::string& text) {
   if (outcome.IsIncomplete()) {
     return status_code::stalled;
   }
-  if (outcome.IsNoSpace() || text.find("No space left") != std::string::npos) {
+  // After such an error RocksDB writes nothing until it is opened again, whatever the cause was.
+  if (outcome.IsIOError() && !outcome.IsPathNotFound() &&
+      outcome.severity() >= rocksdb::Status::kFatalError) {
+    return status_code::io_error;
+  }
+  if (outcome.IsNoSpace() || text.find("No space left") != std::string::npos ||
+      text.find("Disk quota exceeded") != std::string::npos) {
     return status_code::no_space;
   }
   if (outcome.IsMemoryLimit() || names_shortage(text)) {

@@ -375,6 +375,10 @@ std::uint64_t state_store::held_bytes_max() const {
   return impl_->writer().held_bytes_max();
 }
 
+bool state_store::is_out_of_space() const {
+  return impl_->writer().is_out_of_space();
+}
+
 status state_store::flush() {
   return impl_->flush();
 }

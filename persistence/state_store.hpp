@@ -82,6 +82,8 @@ class state_store {
   /// Applied changes that the database does not have yet, and their limit.
   [[nodiscard]] std::uint64_t held_bytes() const;
   [[nodiscard]] std::uint64_t held_bytes_max() const;
+  /// Whether the last attempt to write what is held failed for lack of disk space.
+  [[nodiscard]] bool is_out_of_space() const;
 
  private:
   class impl;

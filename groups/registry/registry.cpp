@@ -150,8 +150,10 @@ void start_log_writer(self_pointer self) {
       std::move(watch),
       [figures = o.figures](auto took) { figures->stages.sync.add(took); },
       o.raise_level};
-  writer.space = [data = persistence::parent_of(o.roster_path)] {
-    return persistence::free_space_at(data);
+  writer.space = [data = persistence::parent_of(o.roster_path), states = o.states] {
+    auto space = persistence::free_space_at(data);
+    if (states->is_out_of_space()) space.free_bytes = 0;
+    return space;
   };
   writer.room = o.room;
   s.log_writer =
@@ -176,10 +178,14 @@ void start_content_checker(self_pointer self) {
 void start_snapshotter(self_pointer self) {
   auto& o = self->state.options;
   auto& s = self->state.shared;
-  s.snapshotter =
-      adopt(self, "snapshotter",
-            actors::spawn_snapshotter(self->system(),
-                                      {o.log, o.states, o.snapshots_path + "/outgoing", o.fatal}));
+  const auto name_of = [groups = s.groups](raft::group_id id) {
+    const auto entry = groups->find(id);
+    return entry ? entry->name() : to_string(id);
+  };
+  s.snapshotter = adopt(
+      self, "snapshotter",
+      actors::spawn_snapshotter(
+          self->system(), {o.log, o.states, o.snapshots_path + "/outgoing", o.fatal, name_of}));
   o.snapshotter->set(s.snapshotter);
   start_content_checker(self);
 }

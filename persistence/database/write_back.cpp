@@ -127,6 +127,7 @@ void write_back::run() {
 
 void write_back::round_ended(status outcome, const groups& held) {
   const bool is_repeated = is_shortage(outcome.code());
+  is_out_of_space_ = outcome.code() == status_code::no_space;
   lacking_ = is_repeated ? outcome : status();
   failed_ = is_repeated ? status() : std::move(outcome);
   if (!is_repeated) return;

@@ -57,6 +57,9 @@ class write_back {
   status write_all();
   [[nodiscard]] std::uint64_t held_bytes() const { return held_bytes_; }
   [[nodiscard]] std::uint64_t held_bytes_max() const { return options_.held_bytes_max; }
+  /// Whether the last round failed for lack of disk space. A quota or a copy-on-write file system
+  /// can cause that while the disk reports free space.
+  [[nodiscard]] bool is_out_of_space() const { return is_out_of_space_; }
 
  private:
   using groups = std::vector<std::shared_ptr<held_writes>>;
@@ -74,6 +77,7 @@ class write_back {
   std::shared_ptr<rocksdb::DB> db_;
   write_back_options options_;
   std::atomic<std::uint64_t> held_bytes_ = 0;
+  std::atomic<bool> is_out_of_space_ = false;
 
   std::mutex mutex_;  ///< guards what follows it
   std::condition_variable wake_;
