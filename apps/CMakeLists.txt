@@ -50,7 +50,7 @@ file(GLOB server_sources CONFIGURE_DEPENDS server.cpp trouped_*.cpp)
 list(FILTER server_sources EXCLUDE REGEX "/trouped_(options|main)[^/]*$")
 troupe_app_part(troupe_server
   SOURCES ${server_sources}
-  DEPENDS trouped_options troupe::grpc spdlog::spdlog)
+  DEPENDS trouped_options troupe::grpc spdlog::spdlog OpenSSL::Crypto)
 troupe_use_precompiled(actors troupe_server)
 set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
 add_library(troupe::server ALIAS troupe_server)

@@ -18,12 +18,14 @@
 #include "apps/trouped_naming_duties.hpp"
 #include "apps/trouped_options.hpp"
 #include "apps/trouped_shared_instances.hpp"
+#include "apps/trouped_shared_settings.hpp"
 #include "apps/trouped_signals.hpp"
 #include "apps/trouped_supervisor.hpp"
 #include "apps/trouped_tls.hpp"
 #include "codec/address.hpp"
 #include "groups/node.hpp"
 #include "groups/node_internals.hpp"
+#include "groups/requests/node_poll.hpp"
 #include "http/access/client_check.hpp"
 #include "http/cluster/member_reports.hpp"
 #include "http/config/config_history_trimmer.hpp"
@@ -209,6 +211,10 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
       [running](const std::string& group) { return running->takes_part_in(group); },
       [running] { return running->inside().refusals->current(); }};
   parts.forms = forms;
+  parts.cluster.poll_nodes = [running](auto done) {
+    const auto& inside = running->inside();
+    groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));
+  };
   apps::grpc_interface grpc(running, parts, client_memory, options);
   parts.naming.clients = parts.cluster.clients = grpc.clients();
   add_processors(*running, naming, configuration_of_node(access, configs, servers));
@@ -216,6 +222,11 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   auto of_http = http_options_from(options);
   of_http.tls = tls->context;
   of_http.client_memory = client_memory;
+  auto effective = options;
+  // A data directory that is at a higher level overrides the flag.
+  effective.level_max = running->inside().options.level_max;
+  const auto& token_key = access.services.who->settings().key;
+  of_http.shared = apps::shared_settings_of(effective, token_key ? token_key->bytes() : "");
   http::server web(running->io(), std::move(of_http), running, parts);
   auto started = add_own_groups(*running, groups);
   if (started) running->finish_adding();

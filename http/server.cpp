@@ -63,7 +63,7 @@ class server::core {
     add_key_value_routes(shared_->routes, view);
     add_admin_routes(shared_->routes, view);
     add_call_routes(shared_->routes, view, parts.forms);
-    add_conflict_routes(shared_->routes, parts.conflicts);
+    add_conflict_routes(shared_->routes, parts.conflicts, parts.rejections);
     add_health_routes(shared_->routes, view, parts.naming.catalogue);
     add_console_routes(shared_->routes, parts.naming.catalogue, access_.accounts,
                        shared_->options.data_directory);

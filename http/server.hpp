@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "codec/error.hpp"
+#include "groups/cluster/rejection.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
@@ -50,6 +51,8 @@ struct server_parts {
   std::map<std::string, text_form> forms{};  ///< of the groups that can be called with text
   /// Of HTTP and of gRPC; never null.
   std::shared_ptr<actors::queue_table> queues = std::make_shared<actors::queue_table>();
+  /// The same as `conflicts`, for programs; empty: not reported.
+  std::function<std::vector<groups::rejection>()> rejections = {};
 };
 
 class server {

@@ -117,6 +117,11 @@ void add_server_state_routes(router& routes, const view_ptr& view, const access_
                  call->respond(rest_result_ok(nullptr));
                });
   }
+  routes.add("GET", "/admin/v1/settings",
+             [shared = options.shared](const exchange_ptr& call, const std::string&) {
+               call->respond(json_answer(
+                   json{{"values", shared.values}, {"fingerprints", shared.fingerprints}}));
+             });
   routes.add("GET", "/nacos/v1/console/server/state",
              [view, access, options](const exchange_ptr& call, const std::string&) {
                view->status([call, access, options](const node_status& node) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -16,6 +17,12 @@ class memory_budget;
 }
 
 namespace troupe::http {
+
+/// The settings that must match on all nodes, by flag name.
+struct shared_settings {
+  std::map<std::string, std::string> values;
+  std::map<std::string, std::string> fingerprints;  ///< of secrets
+};
 
 struct server_options {
   std::string address = "127.0.0.1";  ///< an IP address, or a name that resolves to one
@@ -43,7 +50,8 @@ struct server_options {
   /// Milliseconds since the epoch, stamped into what this node proposes; the system clock when
   /// empty.
   std::function<std::uint64_t()> now_ms;
-  actors::tls_ptr tls{};  ///< null: no TLS
+  actors::tls_ptr tls{};     ///< null: no TLS
+  shared_settings shared{};  ///< for GET /admin/v1/settings
 };
 
 }  // namespace troupe::http

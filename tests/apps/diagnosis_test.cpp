@@ -105,4 +105,84 @@ TEST_CASE("the doctor finds what was left half done") {
   }
 }
 
+TEST_CASE("doctor offers to give up a node only while the others have a complete copy") {
+  auto seen = healthy();
+  auto& members = seen.nodes[0].groups[0]["members"];
+  members.push_back(
+      {{"id", 3}, {"address", "h:3"}, {"voter", true}, {"active", false}, {"match", 0U}});
+  seen.nodes[0].groups[1]["members"] = members;
+  CHECK_THAT(only_finding(seen), Contains("troupectl member remove 3"));
+  seen.nodes[0].rejections.push_back({3, "h:3", false, "lost_data", "other data"});
+  CHECK_THAT(only_finding(seen), Contains("troupectl member replace 3 h:3"));
+  seen.nodes[1].groups.push_back({{"name", "leaderless"}, {"role", "follower"}});
+  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+  seen.nodes[0].rejections.clear();
+  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+}
+
+TEST_CASE("of two nodes that reject each other, doctor blames the one outside the cluster") {
+  auto seen = healthy();
+  for (auto& group : seen.nodes[0].groups) {
+    group["members"][1]["voter"] = false;
+    group["members"][1]["active"] = false;
+  }
+  const bool is_by_peer = GENERATE(false, true);
+  seen.nodes[0].rejections.push_back({2, "h:2", is_by_peer, "other_cluster", ""});
+  seen.nodes[1].rejections.push_back({1, "h:1", !is_by_peer, "other_cluster", ""});
+  CHECK_THAT(only_finding(seen), Contains("refused: node 2 at h:2") && !Contains("node 1"));
+}
+
+TEST_CASE("doctor does not repeat an older node's advice to discard data") {
+  auto seen = healthy();
+  seen.nodes[0].conflicts = {"node 1 has the data of another cluster: start it with an empty one"};
+  CHECK_THAT(only_finding(seen), Contains("another cluster") && !Contains("empty"));
+}
+
+TEST_CASE("doctor compares a setting between the nodes that report it") {
+  auto seen = healthy();
+  seen.nodes[0].settings = {{"auth", "false"}, {"heartbeat-ms", "100"}};
+  CHECK(diagnose(seen).empty());
+  SECTION("authentication is turned on, never off") {
+    seen.nodes[1].settings = {{"auth", "true"}};
+    CHECK_THAT(only_finding(seen), Contains("restart node 1 with --auth "));
+  }
+  SECTION("a node that denies access has authentication") {
+    seen.denied["h:8103"] = "no token";
+    CHECK_THAT(diagnose(seen).at(0).fault, Contains("false on node 1 but true on h:8103"));
+  }
+  SECTION("another token key changes all fingerprints") {
+    seen.nodes[0].fingerprints = {{"auth-token-key", "a"}, {"auth-identity-value", "b"}};
+    seen.nodes[1].fingerprints = {{"auth-token-key", "c"}, {"auth-identity-value", "d"}};
+    CHECK_THAT(only_finding(seen), Contains("--auth-token-key"));
+  }
+}
+
+TEST_CASE("doctor reports each kind of problem once per group, with its remedy") {
+  const auto [kind, remedy] = GENERATE(table<std::string, std::string>(
+      {{"not_founded", "start every node"},
+       {"conflict", "keep every data directory"},
+       {"diverged", "is rebuilt"},
+       {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
+       {"replies_differ", "deterministic"},
+       {"suspended", "troupectl group skip c --index 7 --term 2"},
+       {"stuck", "restart nodes 1, 2"},
+       {"unsupported_version", "active version on nodes 1, 2"},
+       {"unregistered", "troupectl group remove c"}}));
+  auto seen = healthy();
+  const nlohmann::json problem{{"kind", kind}, {"index", 7}, {"term", 2}, {"message", "why"}};
+  for (auto& n : seen.nodes) {
+    (kind == "unregistered" ? n.unregistered : n.groups)
+        .push_back({{"name", "c"}, {"role", "follower"}, {"problems", {problem}}});
+    if (kind != "unregistered") n.not_ready = {"c: why"};
+  }
+  CHECK_THAT(only_finding(seen), Contains(kind + ": group c on nodes 1, 2") && Contains(remedy));
+}
+
+TEST_CASE("doctor does not offer to remove a group that some node still runs") {
+  auto seen = healthy();
+  const nlohmann::json problem{{"kind", "unregistered"}, {"message", "why"}};
+  seen.nodes[1].unregistered.push_back({{"name", "a"}, {"problems", {problem}}});
+  CHECK_THAT(only_finding(seen), Contains("still on node 1") && !Contains("group remove"));
+}
+
 }  // namespace diagnosis_test

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cmath>
 
-namespace troupe::apps {
-namespace {
+#include "apps/ctl/doctor/cluster_picture.hpp"
 
-using findings = std::vector<finding>;
+namespace troupe::apps::doctor {
+namespace {
 
 constexpr double clocks_apart_s_max = 1;
 constexpr double disk_free_share_min = 0.1;
@@ -16,27 +16,9 @@ constexpr double syncs_min = 100;  ///< the first ones create files, and say lit
 constexpr double open_files_min = 4'096;
 constexpr double used_share_max = 0.8;
 constexpr double certificate_days_min = 30;
-constexpr std::uint64_t entries_behind_max = 10'000;
 
 std::string rounded(double value) {
   return std::to_string(std::llround(value));
-}
-
-std::string node_name(std::uint64_t id) {
-  return "node " + std::to_string(id);
-}
-
-/// A node may have thousands of groups.
-std::string first_few(const std::vector<std::string>& names) {
-  constexpr std::size_t shown_max = 3;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) {
-    text.append(i == 0 ? "" : ", ").append(names[i]);
-  }
-  if (names.size() > shown_max) {
-    text += " and " + std::to_string(names.size() - shown_max) + " more";
-  }
-  return text;
 }
 
 // ---- one node ----------------------------------------------------------------------------------
@@ -52,7 +34,8 @@ void check_disk(const examined_node& n, findings& out) {
   const auto took = n.metric(R"(troupe_write_stage_seconds_sum{stage="sync"})").value_or(0);
   if (syncs >= syncs_min && took / syncs > sync_s_max) {
     out.push_back({"disk",
-                   node_name(n.id) + " takes " + rounded(1'000 * took / syncs) + " ms for a sync",
+                   node_name(n.id) + " has taken " + rounded(1'000 * took / syncs) +
+                       " ms for a sync, on average since its start",
                    "give it a faster disk, or one of its own; to see who uses it: pidstat -d 1"});
   }
 }
@@ -82,26 +65,6 @@ void check_certificate(const examined_node& n, findings& out) {
   const auto when = days < 0 ? " has expired" : " expires in " + rounded(days) + " days";
   out.push_back({"certificate", "that of " + node_name(n.id) + when,
                  "make a new one with troupectl certificates, and put it in place of the old"});
-}
-
-void check_readiness(const examined_node& n, findings& out) {
-  if (n.not_ready.empty()) return;
-  const auto says = [&n](std::string_view reason) {
-    return std::any_of(n.not_ready.begin(), n.not_ready.end(),
-                       [reason](const std::string& r) { return r.ends_with(reason); });
-  };
-  std::string remedy = "if it stays so, read its log: journalctl -u troupe";
-  if (says("(a copy): no leader")) {
-    remedy =
-        "start all nodes; to go back to earlier data: troupectl restore on empty nodes; to go on "
-        "with the copy, "
-        "giving up later writes: touch DATA-DIR/accept-copy, and restart";
-  } else if (says("no leader")) {
-    remedy = "start most of the nodes, and let them reach each other: systemctl start troupe";
-  } else if (says("removed") || says("waits to be added")) {
-    remedy = "stop it, or: troupectl member add " + std::to_string(n.id) + " HOST:PORT --promote";
-  }
-  out.push_back({"not ready", node_name(n.id) + ": " + first_few(n.not_ready), remedy});
 }
 
 // ---- nodes beside each other -------------------------------------------------------------------
@@ -153,61 +116,33 @@ void check_leaders_were_asked(const std::vector<examined_node>& nodes, findings&
   }
 }
 
-/// Groups by what their leaders say of one member.
-struct member_record {
-  std::string address;
-  std::set<std::string> in;
-  std::vector<std::string> away, lags, learns;
-};
-
-void note_member(member_record& r, const nlohmann::json& group, const nlohmann::json& member) {
-  const auto name = group.at("name").get<std::string>();
-  r.address = member.at("address").get<std::string>();
-  r.in.insert(name);
-  if (member.at("active") == false) {
-    r.away.push_back(name);
-  } else if (member.at("match").is_number() &&
-             member.at("match").get<std::uint64_t>() + entries_behind_max < group.at("commit")) {
-    r.lags.push_back(name);
-  } else if (member.at("voter") == false) {
-    r.learns.push_back(name);
-  }
-}
-
-void check_member(std::uint64_t id, const member_record& r, const std::set<std::string>& groups,
-                  findings& out) {
-  const auto tell = [&](const char* what, const auto& where, std::string remedy) {
-    if (where.empty()) return;
-    out.push_back({"member", node_name(id) + " at " + r.address + what + first_few(where),
-                   std::move(remedy)});
-  };
-  std::vector<std::string> missing;
-  std::set_difference(groups.begin(), groups.end(), r.in.begin(), r.in.end(),
-                      std::back_inserter(missing));
-  const auto remove = "troupectl member remove " + std::to_string(id);
-  const auto add = "troupectl member add " + std::to_string(id) + " " + r.address + " --promote";
-  tell(" does not answer the leader of ", r.away, "start it; if it is gone for good: " + remove);
-  tell(" lags in ", r.lags, "look at its disk and network if this does not shrink: troupectl top");
-  tell(" does not vote in ", r.learns, "if it is meant to: " + add);
-  tell(" is no member of ", missing, add + "; or, if it was to leave: " + remove);
-}
-
-void check_members(const std::vector<examined_node>& nodes, findings& out) {
-  std::set<std::string> groups;
-  std::map<std::uint64_t, member_record> members;
-  for (const auto& n : nodes) {
-    for (const auto& g : n.groups) {
-      if (g.at("role") != "leader") continue;
-      groups.insert(g.at("name").get<std::string>());
-      for (const auto& m : g.at("members")) {
-        note_member(members[m.at("id").get<std::uint64_t>()], g, m);
-      }
-    }
-  }
-  for (const auto& [id, record] : members) check_member(id, record, groups, out);
-}
-
 }  // namespace
+
+std::string node_name(std::uint64_t id) {
+  return "node " + std::to_string(id);
+}
+
+std::string node_names(const node_set& ids) {
+  std::string text;
+  for (const auto id : ids) text.append(text.empty() ? "" : ", ").append(std::to_string(id));
+  return (ids.size() == 1 ? "node " : "nodes ") + text;
+}
+
+std::string first_few(const std::vector<std::string>& names) {
+  constexpr std::size_t shown_max = 3;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) {
+    text.append(i == 0 ? "" : ", ").append(names[i]);
+  }
+  if (names.size() > shown_max) {
+    text += " and " + std::to_string(names.size() - shown_max) + " more";
+  }
+  return text;
+}
+
+}  // namespace troupe::apps::doctor
+
+namespace troupe::apps {
 
 std::optional<double> examined_node::metric(const std::string& series) const {
   const auto found = metrics.find(series);
@@ -215,6 +150,7 @@ std::optional<double> examined_node::metric(const std::string& series) const {
 }
 
 std::vector<finding> diagnose(const examination& seen) {
+  using namespace doctor;
   findings out;
   for (const auto& why : seen.unanswered) {
     out.push_back({"endpoint", why, "correct --endpoints, or there: systemctl start troupe"});
@@ -227,14 +163,11 @@ std::vector<finding> diagnose(const examination& seen) {
     out.push_back({"not examined", why, "once the node is less busy: troupectl doctor"});
   }
   check_leaders_were_asked(seen.nodes, out);
-  check_members(seen.nodes, out);
+  const cluster_picture cluster(seen);
+  check_settings(seen, out);
+  check_membership(seen, cluster, out);
+  check_processors(cluster, out);
   for (const auto& n : seen.nodes) {
-    for (const auto& conflict : n.conflicts) {
-      out.push_back({"refused", node_name(n.id) + " says: " + conflict,
-                     "read the log of the node that is refused; if that one lost its data: "
-                     "troupectl member replace ID"});
-    }
-    check_readiness(n, out);
     check_disk(n, out);
     check_descriptors(n, out);
     check_certificate(n, out);

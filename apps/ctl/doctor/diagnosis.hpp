@@ -11,17 +11,31 @@
 
 namespace troupe::apps {
 
+/// A handshake between the reporting node and `peer` that keeps failing.
+struct rejection {
+  std::uint64_t peer = 0;
+  std::string address;      ///< of the peer's process; may be empty
+  bool is_by_peer = false;  ///< the peer rejects the reporting node, not the other way round
+  std::string reason;       ///< other_cluster, lost_data, clone, not_member, old_level or other
+  std::string message;
+};
+
 /// A node that answered. What an older version does not tell is missing, and not judged.
 struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor allocates
   std::uint64_t id = 0;
   std::string version;
   nlohmann::json groups = nlohmann::json::array();  ///< of GET /admin/v1/groups
   std::vector<std::string> not_ready;               ///< the reasons
-  std::vector<std::string> conflicts;               ///< of GET /admin/v1/conflicts
+  std::vector<std::string> conflicts;               ///< only from nodes that report no `rejections`
   std::map<std::string, double> metrics;            ///< by series, labels included
   /// By our own clock, in seconds since the epoch: the node read its clock between the two.
   double asked_s = 0;
   double answered_s = 0;
+  std::string address;                                    ///< where peers reach it
+  nlohmann::json unregistered = nlohmann::json::array();  ///< stored groups without a processor
+  std::vector<rejection> rejections;
+  std::map<std::string, std::string> settings;      ///< that must match on all nodes, by flag name
+  std::map<std::string, std::string> fingerprints;  ///< of the secret ones
 
   [[nodiscard]] std::optional<double> metric(const std::string& series) const;
 };
@@ -31,6 +45,7 @@ struct examination {
   std::vector<std::string> unanswered;            ///< why, for each endpoint
   std::vector<std::string> unexamined;            ///< questions that a node failed, and why
   std::map<std::string, std::string> unresolved;  ///< hosts of members, and why
+  std::map<std::string, std::string> denied;  ///< endpoints that reject our credentials, and why
 };
 
 struct finding {

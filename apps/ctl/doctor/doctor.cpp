@@ -66,22 +66,85 @@ json groups_at_several_looks(const std::function<json()>& look) {
   }
 }
 
+json json_at(const session& s, const std::string& endpoint, const char* target, examination& seen) {
+  auto body = read_json<json>(body_at(s, endpoint, target, seen)).value;
+  return body.is_object() ? body : json::object();
+}
+
+/// A node remembers a rejection for some seconds after its cause is gone. Rejected nodes connect
+/// again at least once a second, so only the rejections that recur while we wait are current.
+void read_rejections(const std::function<json()>& look, examined_node& into) {
+  using std::chrono::milliseconds;
+  constexpr milliseconds recurs_within{2'000};
+  constexpr milliseconds pause{100};
+  const auto begin = cluster_client::clock::now();
+  for (;; std::this_thread::sleep_for(pause)) {
+    const auto waited = cluster_client::clock::now() - begin;
+    const auto shown = look();
+    if (!shown.contains("rejections")) {
+      shown.value("conflicts", json::array()).get_to(into.conflicts);
+      return;
+    }
+    into.rejections.clear();
+    bool is_one_open = false;
+    for (const auto& r : shown.at("rejections")) {
+      const milliseconds age{r.at("age_ms").get<std::int64_t>()};
+      if (age < waited) {
+        into.rejections.push_back(
+            {r.at("peer"), r.at("address"), r.at("by_peer"), r.at("reason"), r.at("message")});
+      } else {
+        is_one_open = is_one_open || age < recurs_within;
+      }
+    }
+    if (!is_one_open || waited > recurs_within) return;
+  }
+}
+
+void read_settings(const session& s, const std::string& endpoint, examined_node& into,
+                   examination& seen) {
+  const auto shared = json_at(s, endpoint, "/admin/v1/settings", seen);
+  if (shared.contains("values")) {
+    shared.at("values").get_to(into.settings);
+    shared.at("fingerprints").get_to(into.fingerprints);
+    return;
+  }
+  // An older node reports two of them for Nacos clients.
+  const auto state = json_at(s, endpoint, "/nacos/v1/console/server/state", seen);
+  for (const auto& [field, name] : {std::pair{"auth_enabled", "auth"},
+                                    std::pair{"config_retention_days", "config-history-days"}}) {
+    if (state.contains(field)) into.settings[name] = cell(state.at(field));
+  }
+}
+
 outcome examine(const session& s, const std::string& endpoint, examination& seen) {
   const http_request request{"GET", "/admin/v1/node", {}, {}};
   const auto answer = s.client.ask(endpoint, request);
-  if (!answer) return raft::unexpected<failure>(answer.error());
-  if (answer->status != 200) return raft::unexpected<failure>(failure_of(request, *answer));
-  const auto list_at = [&](const char* target, const char* field) {
-    const auto told = read_json<json>(body_at(s, endpoint, target, seen)).value;
-    return told.contains(field) ? told.at(field) : json::array();
-  };
+  if (!answer || answer->status != 200) {
+    const auto why = answer ? failure_of(request, *answer) : answer.error();
+    if (answer && (answer->status == 401 || answer->status == 403)) {
+      seen.denied[endpoint] = why.message;
+    } else {
+      seen.unanswered.push_back(why.message);
+    }
+    return raft::unexpected<failure>(why);
+  }
+  const auto at = [&](const char* target) { return json_at(s, endpoint, target, seen); };
   const auto node = read_json<json>(answer->body).value;
   auto& n = seen.nodes.emplace_back();
   node.at("id").get_to(n.id);
   node.at("version").get_to(n.version);
-  n.groups = groups_at_several_looks([&] { return list_at("/admin/v1/groups", "groups"); });
-  list_at("/health/ready", "reasons").get_to(n.not_ready);
-  list_at("/admin/v1/conflicts", "conflicts").get_to(n.conflicts);
+  if (node.contains("cluster")) n.settings["cluster"] = cell(node.at("cluster"));
+  for (const auto& member : node.value("members", json::array())) {
+    if (member.at("id") == n.id) n.address = cell(member.at("address"));
+  }
+  read_rejections([&] { return at("/admin/v1/conflicts"); }, n);
+  n.groups = groups_at_several_looks([&] {
+    const auto shown = at("/admin/v1/groups");
+    n.unregistered = shown.value("unregistered", json::array());
+    return shown.value("groups", json::array());
+  });
+  at("/health/ready").value("reasons", json::array()).get_to(n.not_ready);
+  read_settings(s, endpoint, n, seen);
   scrape([&] { return body_at(s, endpoint, "/metrics", seen); }, n);
   return {};
 }
@@ -106,10 +169,7 @@ void look_up_members(examination& seen) {
 outcome run_doctor(session& s) {
   examination seen;
   outcome last;
-  for (const auto& endpoint : s.client.endpoints()) {
-    last = examine(s, endpoint, seen);
-    if (!last) seen.unanswered.push_back(last.error().message);
-  }
+  for (const auto& endpoint : s.client.endpoints()) last = examine(s, endpoint, seen);
   if (seen.nodes.empty()) return last;
   look_up_members(seen);
   auto found = json::array();
@@ -129,7 +189,7 @@ outcome run_doctor(session& s) {
 }  // namespace
 
 void add_doctor_command(CLI::App& app, command& selected) {
-  app.add_subcommand("doctor", "looks for common faults, and says what mends each")
+  app.add_subcommand("doctor", "checks for common problems and suggests fixes")
       ->callback([&selected] { selected = run_doctor; });
 }
 

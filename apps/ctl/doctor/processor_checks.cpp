@@ -1,0 +1,146 @@
+// What groups report about their processors and replicas: one finding per group and problem.
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "apps/ctl/doctor/cluster_picture.hpp"
+
+namespace troupe::apps::doctor {
+namespace {
+
+/// The same problem of one group, on all nodes that report it.
+struct shared_problem {
+  std::string group;
+  std::string kind;
+  std::string message;
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+  node_set nodes{};
+};
+
+/// The examined nodes whose programs have a processor for the group, or lack one.
+node_set nodes_with(const cluster_picture& cluster, const std::string& group, bool has_processor) {
+  node_set found;
+  for (const auto* node : cluster.nodes()) {
+    if ((replica_of(*node, group) != nullptr) == has_processor) found.insert(node->id);
+  }
+  return found;
+}
+
+std::string remedy_for_conflict(const shared_problem& p, const cluster_picture& cluster) {
+  const auto id = *p.nodes.begin();
+  if (p.nodes.size() > 1 || !cluster.is_complete_without(id)) {
+    return "keep every data directory: each side may have writes that the other lacks. Compare "
+           "the nodes' logs, then see docs/rescue.md";
+  }
+  return "the other nodes go on, but " + node_name(id) +
+         " may have writes that they lack: " + restart_empty + ", then: troupectl member replace " +
+         std::to_string(id);
+}
+
+std::string remedy_for_no_majority(const shared_problem& p) {
+  std::string remedy =
+      "fix the processor, and copy each node's data directory: the other replicas are "
+      "overwritten by the one that you keep";
+  const char* before = ": ";
+  for (const auto id : p.nodes) {
+    remedy.append(before).append("troupectl group keep ").append(p.group);
+    remedy.append(" --node ").append(std::to_string(id));
+    before = "; or: ";
+  }
+  return remedy;
+}
+
+std::string remedy_for_unregistered(const shared_problem& p, const cluster_picture& cluster) {
+  if (const auto running = nodes_with(cluster, p.group, true); !running.empty()) {
+    return "run the same program on all nodes; the processor is still on " + node_names(running);
+  }
+  const bool has_all = std::ranges::all_of(
+      cluster.members(), [&](const auto& member) { return cluster.find(member.first) != nullptr; });
+  if (!has_all) return "start all nodes and name them in --endpoints: one may have the processor";
+  return "add the processor again; or, if it was removed on purpose, save the data: troupectl "
+         "backup " +
+         p.group + ".backup; then: troupectl group remove " + p.group;
+}
+
+std::string remedy_for(const shared_problem& p, const cluster_picture& cluster) {
+  const auto nodes = node_names(p.nodes);
+  if (p.kind == "not_founded") {
+    const auto lacking = nodes_with(cluster, p.group, false);
+    if (lacking.empty()) return "start every node, with the program that has this processor";
+    return "run the program that has this processor on " + node_names(lacking);
+  }
+  if (p.kind == "conflict") return remedy_for_conflict(p, cluster);
+  if (p.kind == "diverged") {
+    return "the replica is rebuilt from the majority by itself; if this recurs, make the "
+           "processor deterministic";
+  }
+  if (p.kind == "no_majority") return remedy_for_no_majority(p);
+  if (p.kind == "replies_differ") return "make the processor's responses deterministic";
+  if (p.kind == "suspended") {
+    return "restart " + nodes + " with a fixed program; or, to drop that command on every " +
+           "replica: troupectl group skip " + p.group + " --index " + std::to_string(p.index) +
+           " --term " + std::to_string(p.term);
+  }
+  if (p.kind == "stuck") {
+    return "find out why the processor blocks, then restart " + nodes +
+           ": systemctl restart troupe";
+  }
+  if (p.kind == "unsupported_version") {
+    return "run a program that supports the group's active version on " + nodes;
+  }
+  if (p.kind == "unregistered") return remedy_for_unregistered(p, cluster);
+  return "read the log of " + nodes + ": journalctl -u troupe";
+}
+
+void check_problems(const cluster_picture& cluster, findings& out) {
+  std::map<std::tuple<std::string, std::string, std::uint64_t>, shared_problem> merged;
+  const auto note = [&merged](const examined_node& node, const nlohmann::json& group) {
+    for (const auto& problem : problems_of(group)) {
+      const shared_problem p{group.at("name"), problem.at("kind"), problem.at("message"),
+                             problem.value("index", std::uint64_t{0}),
+                             problem.value("term", std::uint64_t{0})};
+      // Each suspended entry needs a command of its own.
+      const auto entry = p.kind == "suspended" ? p.index : 0;
+      merged.try_emplace({p.group, p.kind, entry}, p).first->second.nodes.insert(node.id);
+    }
+  };
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& group : node->groups) note(*node, group);
+    for (const auto& group : node->unregistered) note(*node, group);
+  }
+  for (const auto& [key, p] : merged) {
+    out.push_back({p.kind, "group " + p.group + " on " + node_names(p.nodes) + ": " + p.message,
+                   remedy_for(p, cluster)});
+  }
+}
+
+/// An unfinished upgrade keeps a group at its old version, unless that is pinned on purpose.
+void check_processor_versions(const cluster_picture& cluster, findings& out) {
+  std::map<std::string, std::map<std::uint32_t, node_set>> by_highest;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& group : node->groups) {
+      if (!group.contains("version") || !problems_of(group).empty()) continue;
+      const auto& version = group.at("version");
+      if (!group.value("available", true) || version.at("pinned") != 0) continue;
+      by_highest[group.at("name")][version.at("highest")].insert(node->id);
+    }
+  }
+  for (const auto& [group, versions] : by_highest) {
+    if (versions.size() < 2) continue;
+    const auto newest = std::to_string(versions.rbegin()->first);
+    const auto behind = node_names(versions.begin()->second);
+    auto fault = "group " + group;
+    fault.append(": version ").append(newest).append(" is not supported by ").append(behind);
+    out.push_back({"version", fault, "finish the upgrade on " + behind + ", or roll it back"});
+  }
+}
+
+}  // namespace
+
+void check_processors(const cluster_picture& cluster, findings& out) {
+  check_problems(cluster, out);
+  check_processor_versions(cluster, out);
+}
+
+}  // namespace troupe::apps::doctor

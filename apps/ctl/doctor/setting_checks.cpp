@@ -1,0 +1,106 @@
+// Compares the settings that nodes report as having to match. A node that does not report a
+// setting is left out of its comparison.
+#include <algorithm>
+#include <map>
+
+#include "apps/ctl/doctor/checks.hpp"
+
+namespace troupe::apps::doctor {
+namespace {
+
+using nodes_by_value = std::map<std::string, node_set>;
+
+/// The safer value where there is one, else that of most nodes.
+std::string value_to_adopt(const std::string& name, const nodes_by_value& values) {
+  if (name == "auth" || name == "auth-clients") return "true";
+  if (name == "level-max") return values.rbegin()->first;
+  return std::ranges::max_element(values, {}, [](const auto& v) { return v.second.size(); })->first;
+}
+
+node_set nodes_without(const nodes_by_value& values, const std::string& wanted) {
+  node_set others;
+  for (const auto& [value, nodes] : values) {
+    if (value != wanted) others.insert(nodes.begin(), nodes.end());
+  }
+  return others;
+}
+
+std::string remedy_for_setting(const std::string& name, const std::string& wanted,
+                               const node_set& nodes) {
+  const auto restart = "restart " + node_names(nodes) + " with --" + name;
+  if (name == "auth") {
+    return "anonymous clients can read and change everything: " + restart +
+           " and the other nodes' --auth-token-key, --auth-identity-key and --auth-identity-value";
+  }
+  if (name == "cluster")
+    return "correct --endpoints; or, with a new --data-dir, " + restart + "=" + wanted;
+  if (name == "tls-mode") return "bring all nodes to one mode, step by step as in docs/tls.md";
+  if (name == "level-max") return "once no rollback is needed, " + restart + "=" + wanted;
+  return restart + "=" + wanted;
+}
+
+void check_values(const examination& seen, findings& out) {
+  std::map<std::string, nodes_by_value> settings;
+  for (const auto& node : seen.nodes) {
+    for (const auto& [name, value] : node.settings) settings[name][value].insert(node.id);
+  }
+  // Only a node with --auth denies access.
+  if (!seen.denied.empty() && settings.contains("auth")) settings["auth"].try_emplace("true");
+  for (const auto& [name, values] : settings) {
+    if (values.size() < 2) continue;
+    auto fault = "--" + name;
+    const char* before = " is ";
+    for (const auto& [value, nodes] : values) {
+      fault.append(before).append(value).append(" on ");
+      fault.append(nodes.empty() ? seen.denied.begin()->first : node_names(nodes));
+      before = " but ";
+    }
+    const auto wanted = value_to_adopt(name, values);
+    out.push_back(
+        {"setting", fault, remedy_for_setting(name, wanted, nodes_without(values, wanted))});
+  }
+}
+
+/// True if the secret differs.
+bool check_secret(const examination& seen, const std::string& name, findings& out) {
+  nodes_by_value values;
+  for (const auto& node : seen.nodes) {
+    const auto found = node.fingerprints.find(name);
+    if (found != node.fingerprints.end()) values[found->second].insert(node.id);
+  }
+  if (values.size() < 2) return false;
+  const auto wanted = value_to_adopt(name, values);
+  const auto others = node_names(nodes_without(values, wanted));
+  const auto model = node_names(values.at(wanted));
+  out.push_back({"setting", "--" + name + " on " + others + " differs from that on " + model,
+                 "restart " + others + " with the --" + name + " of " + model});
+  return true;
+}
+
+void check_denials(const examination& seen, findings& out) {
+  const auto accepting = std::ranges::find_if(seen.nodes, [](const examined_node& node) {
+    return node.settings.contains("auth") && node.settings.at("auth") == "true";
+  });
+  for (const auto& [endpoint, why] : seen.denied) {
+    if (accepting == seen.nodes.end()) {
+      out.push_back({"not examined", why, "pass an administrator's token with --token"});
+      continue;
+    }
+    const auto model = node_name(accepting->id);
+    auto fault = endpoint;
+    fault.append(" rejects the token that ").append(model).append(" accepts: ").append(why);
+    out.push_back({"setting", fault,
+                   "if that node is ready, restart it with the --auth-token-key of " + model});
+  }
+}
+
+}  // namespace
+
+void check_settings(const examination& seen, findings& out) {
+  check_values(seen, out);
+  check_denials(seen, out);
+  // The token key is part of every fingerprint.
+  if (!check_secret(seen, "auth-token-key", out)) check_secret(seen, "auth-identity-value", out);
+}
+
+}  // namespace troupe::apps::doctor
