@@ -1,28 +1,38 @@
 """Nodes of a released version and of this one in one cluster: upgraded one by one, under load."""
 
-import pathlib
+import re
 import subprocess
-import tarfile
 import tempfile
 import unittest
 
-from cluster import KV, Cluster
+from cluster import Cluster
 from load import Puts
-from programs import released_programs
+from programs import released_programs, released_server
+from snapshot_test import contents_agree
 from waiting import wait_until
 
 RELEASED = released_programs()
+NEWEST_LEVEL = 2
+
+
+def newest_level_of(server):
+    """The first release has no levels, which counts as level 0."""
+    usage = subprocess.run([server, "--help"], capture_output=True, text=True, check=True).stdout
+    found = re.search(r"--level-max.*?\(0\s+to\s+(\d+)", usage, re.S)
+    return int(found.group(1)) if found else 0
+
+
+def levels_on(node):
+    return {group.get("level", 0) for group in node.get_json("/admin/v1/groups")["groups"]}
 
 
 @unittest.skipUnless(RELEASED, "there are no programs of released versions")
 class UpgradeTest(unittest.TestCase):
-    def test_a_cluster_is_upgraded_node_by_node_and_can_go_back_until_all_are(self):
-        for archive in RELEASED:
-            with self.subTest(released=archive.parent.name), \
+    def test_a_cluster_is_upgraded_rolled_back_and_upgraded_again_without_losing_a_write(self):
+        for release in RELEASED:
+            with self.subTest(released=str(release)), \
                     tempfile.TemporaryDirectory(prefix="troupe-released-") as folder:
-                with tarfile.open(archive) as programs:
-                    programs.extractall(folder)
-                self.upgrade(next(pathlib.Path(folder).rglob("trouped")))
+                self.upgrade(released_server(release, folder))
 
     def upgrade(self, released):
         with Cluster() as cluster:
@@ -32,23 +42,36 @@ class UpgradeTest(unittest.TestCase):
             cluster.start()
             puts = Puts(cluster.nodes, "k", threads=4)
             self.go_on(puts)
-            for node in (first, second):
-                self.replace(node, None, puts)
-            self.replace(second, released, puts)
-            self.assertEqual(first.group(KV)["level"], 0)
-            for node in (second, third):
-                self.replace(node, None, puts)
+            old_level = newest_level_of(released)
+            self.wait_for_level(cluster, old_level)
+            held = ["--level-max", str(old_level)]
+            # Halfway, and back. While one old node runs, the level stays even without the flag.
+            self.replace(first, None, held, puts)
+            self.replace(second, None, [], puts)
+            for node in (second, first):
+                self.replace(node, released, [], puts)
+            # With the flag, the way back stays open after the last node.
             for node in cluster.nodes:
-                wait_until(lambda seen=node: seen.group(KV)["level"] == 2, "the next level")
+                self.replace(node, None, held, puts)
+            self.wait_for_level(cluster, old_level)
+            self.replace(third, released, [], puts)
+            for node in (third, first, second):
+                self.replace(node, None, [], puts)
+            self.wait_for_level(cluster, NEWEST_LEVEL)
             self.go_on(puts)
             puts.stop()
             for node in cluster.nodes:
                 self.assertEqual(puts.missing_on(node), set())
+            wait_until(lambda: contents_agree(cluster.nodes), "equal contents")
             self.cannot_go_back(third, released)
 
-    def replace(self, node, program, puts):
+    def wait_for_level(self, cluster, level):
+        for node in cluster.nodes:
+            wait_until(lambda at=node: levels_on(at) == {level}, f"level {level} in all groups")
+
+    def replace(self, node, program, flags, puts):
         self.assertEqual(node.terminate()[0], 0)
-        node.program = program
+        node.program, node.flags = program, flags
         node.start()
         wait_until(node.is_ready, f"node {node.id} ready")
         self.go_on(puts)
@@ -64,7 +87,7 @@ class UpgradeTest(unittest.TestCase):
         tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=60,
                                check=False)
         self.assertNotEqual(tried.returncode, 0)
-        self.assertIn("format version 3", tried.stdout + tried.stderr)
+        self.assertIn("format version 4", tried.stdout + tried.stderr)
         node.program = None
         node.start()
         wait_until(node.is_ready, "the node ready again with its own version")
