@@ -3,10 +3,12 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "codec/control.hpp"
 #include "codec/credentials.hpp"
 #include "codec/frame.hpp"
 #include "codec/hello.hpp"
 #include "codec/membership.hpp"
+#include "codec/replica_report.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/snapshot_codec.hpp"
 #include "grpc/wire/message_framing.hpp"
@@ -198,6 +200,15 @@ void write_http(const seeds& to) {
   to.add("text", "text/plain\na+b=%c3%a9&&=\n\xc3\xa9\xe4\xb8\xad\xf0\x9f\x98\x80");
 }
 
+void write_replica_reports(const seeds& to) {
+  const codec::control skip{codec::control_kind::skip, 7, raft::term{2}};
+  to.add("control", codec::encode_control(skip));
+  to.add("group_control", codec::encode_group_control({raft::group_id{9}, skip}));
+  to.add("cursor", codec::encode_report_cursor({1, 2}));
+  to.add("reports",
+         codec::encode_report_batch({{1, 2}, {{.checkpoints = {{raft::log_index{14}, 15, 16}}}}}));
+}
+
 void write_membership_bodies(const seeds& to) {
   to.add("changes", R"({"transition":"implicit","changes":[
 {"op":"add","id":4,"address":"127.0.0.1:7104","voter":true},{"op":"promote","id":3},
@@ -287,6 +298,7 @@ int main(int argc, char** argv) {
   fuzz::write_processor_corpora(corpus);
   write_http(seeds(corpus / "http_parameters"));
   write_membership_bodies(seeds(corpus / "membership_body"));
+  write_replica_reports(seeds(corpus / "replica_reports"));
   write_options(seeds(corpus / "server_options"));
   write_copies_messages(seeds(corpus / "copies_messages"));
   return 0;

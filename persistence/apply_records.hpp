@@ -1,0 +1,41 @@
+// apply_records: what a group stores beside its processor's data about how commands are applied:
+// the version, the running digest and the skipped entries. They exist from level 2 on. Independent
+// of who decides them. docs/log-format.md has the bytes.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "persistence/state.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::persistence {
+
+struct version_record {
+  std::uint32_t active = 1;
+  std::uint32_t pinned = 0;  ///< 0: not pinned
+  friend bool operator==(const version_record&, const version_record&) = default;
+};
+
+struct digest_record {
+  raft::log_index last_skipped{};
+  raft::log_index index{};  ///< of the last command that `writes` covers
+  std::uint64_t writes = 0;
+  friend bool operator==(const digest_record&, const digest_record&) = default;
+};
+
+// `own` is the group's own key space: state_write::own() or group_state::own_view().
+
+version_record version_of(const state_view& own);
+void put_version(state_batch& own, const version_record& version);
+
+digest_record digest_of(const state_view& own);
+void put_digest(state_batch& own, const digest_record& digest);
+
+bool was_skipped(const state_view& own, raft::log_index index);
+void put_skipped(state_batch& own, raft::log_index index);
+
+/// True for the records that refer to this cluster's log, and so belong in no backup.
+bool refers_to_log(std::string_view own_key);
+
+}  // namespace troupe::persistence

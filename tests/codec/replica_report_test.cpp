@@ -1,0 +1,47 @@
+// The bytes of control entries and of replicas' reports.
+#include "codec/replica_report.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "codec/control.hpp"
+#include "tests/codec/samples.hpp"
+
+namespace replica_report_test {
+
+using namespace troupe;
+using raft::log_index;
+
+TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized version is rejected") {
+  const codec::group_control skip{raft::group_id{9}, {codec::control_kind::skip, 7, raft::term{2}}};
+  CHECK(samples::to_hex(codec::encode_control(skip.wanted)) == "93030702");
+  CHECK(samples::to_hex(codec::encode_group_control(skip)) == "920993030702");
+  CHECK(*codec::decode_group_control(codec::encode_group_control(skip)) == skip);
+  CHECK_FALSE(codec::decode_control("\x93\x05\x07\x02"));
+  CHECK_FALSE(
+      codec::decode_control(codec::encode_control({codec::control_kind::pin, 1ULL << 32U})));
+}
+
+TEST_CASE("a batch of reports has fixed bytes, and its checkpoints must ascend") {
+  codec::report_batch batch{{1, 2}, {}};
+  batch.reports.push_back({raft::group_id{3},
+                           4,
+                           codec::replica_state::suspended,
+                           log_index{5},
+                           log_index{6},
+                           raft::term{7},
+                           8,
+                           9,
+                           10,
+                           log_index{11},
+                           log_index{12},
+                           log_index{13},
+                           {{log_index{14}, 15, 16}}});
+  const auto bytes = codec::encode_report_batch(batch);
+  CHECK(samples::to_hex(bytes) == "92920102919d03040305060708090a0b0c0d91930e0f10");
+  CHECK(*codec::decode_report_batch(bytes) == batch);
+  CHECK(*codec::decode_report_cursor("\x92\x01\x02") == batch.next);
+  batch.reports[0].checkpoints.push_back({log_index{14}});
+  CHECK_FALSE(codec::decode_report_batch(codec::encode_report_batch(batch)));
+}
+
+}  // namespace replica_report_test
