@@ -10,7 +10,7 @@ target_compile_options(troupe_sockets PRIVATE $<TARGET_PROPERTY:troupe_raft,COMP
 # Units of about ten seconds, so that a change is tried soon.
 troupe_unit(messages messages)
 troupe_unit(log log_reader log_writer replicator)
-troupe_unit(applying apply_command fsm_caller)
+troupe_unit(applying apply_command fsm_caller applying/*)
 troupe_unit(listener links/frame_connection links/listening links/peer_listener)
 troupe_folder(actors DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog
               PRIVATE_DEPENDS OpenSSL::SSL WITHOUT ${socket_sources})

@@ -2,8 +2,11 @@
 
 #include <exception>
 #include <new>
+#include <optional>
 #include <system_error>
+#include <typeinfo>
 
+#include "actors/applying/monitored_state.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
 
@@ -24,17 +27,30 @@ bool is_of_machine(const std::exception& e) {
 }
 
 reply apply_plain(const command& c, persistence::state_write& write, const command_applier& apply) {
+  auto* const monitored =
+      typeid(write) == typeid(monitored_write) ? static_cast<monitored_write*>(&write) : nullptr;
+  const auto note_exception = [&](std::string_view what) {
+    if (monitored == nullptr) return;
+    monitored->monitor().note_exception("apply at entry " + to_string(c.index), what);
+  };
   write.set_savepoint();
   reply r;
   try {
+    std::optional<processor_call> call;
+    if (monitored != nullptr) {
+      call.emplace(monitored->monitor(), activity::apply, entry_id{c.index, c.term});
+    }
     r = apply(c, write);
   } catch (const std::exception& e) {
     if (is_of_machine(e)) throw;
+    note_exception(e.what());
     r = reply::refused(std::string("the processor failed: ") + e.what());
   } catch (...) {
+    note_exception("not a std::exception");
     r = reply::refused("the processor failed");
   }
   if (!r.success) write.rollback();
+  if (monitored != nullptr) monitored->end_command(c.index, r);
   return r;
 }
 
@@ -83,7 +99,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   if (sent->header.client == 0) return to_reply(known.open(sent->header, c.index, c.term));
   const auto decided = known.begin(sent->header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
-  auto r = apply_plain({c.index, c.term, sent->command, false}, write, apply);
+  auto r = apply_plain({c.index, c.term, sent->command, false, c.version}, write, apply);
   known.remember(sent->header, to_answer(c, r));
   return r;
 }

@@ -5,8 +5,11 @@
 #include <map>
 
 #include "actors/alarm.hpp"
+#include "actors/applying/apply_gate.hpp"
+#include "actors/applying/control_entry.hpp"
 #include "actors/logging.hpp"
 #include "persistence/group_agreement.hpp"
+#include "persistence/group_foundings.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
 
@@ -30,6 +33,9 @@ struct waiting_at {
 struct caller_state {
   static inline const char* name = "fsm_caller";
   fsm_caller_options options;
+  std::shared_ptr<monitored_state> data;  ///< the same as in the options
+  std::optional<apply_gate> gate;
+  std::optional<leadership> elected;  ///< held back until an entry of its term is applied
   raft::log_index applied;
   std::deque<raft::entry_ptr> queued;     ///< committed, not yet given to the processor
   std::vector<raft::entry_ptr> applying;  ///< with the processor now
@@ -44,13 +50,9 @@ struct caller_state {
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
 
-bool is_command(const raft::entry& e) {
-  return e.type == raft::entry_type::data || e.type == raft::entry_type::session;
-}
-
 /// No business of the processor's: what such an entry says is kept beside the processor's data.
 bool is_of_host(const raft::entry& e) {
-  return e.peers || e.type == raft::entry_type::level;
+  return !is_command(e) && e.type != raft::entry_type::no_op;
 }
 
 void answer_applied(caller_state& state, const raft::entry& e, reply r) {
@@ -105,12 +107,21 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   }
 }
 
+/// Queries wait here, where their deadline is watched, while the processor is inside a call.
 void serve_ready_queries(caller_state& state) {
+  if (state.data->monitor().is_blocked()) return;
   const auto end = state.queries.upper_bound(state.applied);
   std::vector<waiting_query> ready;
   for (auto it = state.queries.begin(); it != end; ++it) ready.push_back(std::move(it->second));
   state.queries.erase(state.queries.begin(), end);
   ask_processor(state, std::move(ready));
+}
+
+/// A new leader's state holds every acknowledged command only once it has applied an entry of its
+/// own term (Thesis §6.4).
+void announce_election(caller_state& state) {
+  if (!state.elected || state.data->point().term < state.elected->state.term) return;
+  send(state.options.processor, *std::exchange(state.elected, std::nullopt));
 }
 
 void apply_next(self_pointer self);
@@ -168,7 +179,7 @@ void batch_applied(self_pointer self, apply_done& done) {
   auto reply_at = done.replies.begin();
   for (; at < state.applying.size() && state.applying[at]->index <= done.applied; ++at) {
     const auto& e = *state.applying[at];
-    const bool has_reply = is_command(e) && reply_at != done.replies.end();
+    const bool has_reply = e.type != raft::entry_type::no_op && reply_at != done.replies.end();
     answer_applied(state, e, has_reply ? std::move(*reply_at++) : reply{});
   }
   // What the processor left for its next turn goes back to the front, in order.
@@ -177,6 +188,7 @@ void batch_applied(self_pointer self, apply_done& done) {
   state.applying.clear();
   state.applied = done.applied;
   serve_ready_queries(state);
+  announce_election(state);
   apply_next(self);
 }
 
@@ -188,11 +200,13 @@ apply_batch take_batch(caller_state& state) {
   const auto entries_max = is_one ? 1 : state.options.batch_entries_max;
   while (!state.queued.empty() && !is_of_host(*state.queued.front()) &&
          state.applying.size() < entries_max &&
+         (state.applying.empty() || state.gate->is_ordinary(*state.queued.front())) &&
          (bytes == 0 || bytes < state.options.batch_bytes_max)) {
     const auto& e = state.queued.front();
     bytes += e->size_bytes();
     if (is_command(*e)) {
-      batch.commands.push_back({e->index, e->term, e->data, e->type == raft::entry_type::session});
+      batch.commands.push_back({e->index, e->term, e->data, e->type == raft::entry_type::session,
+                                state.gate->version()});
     }
     batch.last = e->index;
     batch.last_term = e->term;
@@ -205,10 +219,35 @@ apply_batch take_batch(caller_state& state) {
 void tell_member(const caller_state& state, const raft::entry& e) {
   if (e.peers) {
     send(state.options.member, reconfigured{*e.peers, e.data});
-  } else {
-    send(state.options.member,
-         level_agreed{persistence::agreement_of(*state.options.data->own_view())});
+  } else if (e.type == raft::entry_type::level) {
+    // A halted replica has not stored it.
+    auto agreed = persistence::agreement_of(*state.data->own_view());
+    if (const auto said = codec::decode_agreement(e.data.view())) {
+      agreed.level = std::max(agreed.level, said->level);
+    }
+    send(state.options.member, level_agreed{agreed});
+  } else if (e.type == raft::entry_type::founding) {
+    send(state.options.member, level_agreed{persistence::agreement_of(*state.data->own_view())});
   }
+}
+
+/// Changes the group's own records. `e` is a command only if it is to be skipped.
+reply apply_own(const caller_state& state, persistence::state_batch& own, const raft::entry& e) {
+  if (is_command(e)) {
+    log_warning("group {}: skipping entry {} of term {}, as an operator decided",
+                state.options.group, to_string(e.index), to_string(e.term));
+    record_skip(own, e.index);
+    return reply::refused("an operator skipped this command");
+  }
+  if (e.type == raft::entry_type::control) return apply_control(own, e);
+  if (e.type == raft::entry_type::level) {
+    if (const auto said = codec::decode_agreement(e.data.view())) persistence::agree(own, *said);
+  } else if (e.type == raft::entry_type::founding) {
+    persistence::record_foundings(own, e.data.view());
+  } else if (e.peers && !e.data.empty()) {
+    own.put(address_book_key, e.data.view());
+  }
+  return reply::ok();
 }
 
 /// Such an entry is a batch of its own.
@@ -216,37 +255,59 @@ void apply_for_host(self_pointer self) {
   auto& state = self->state;
   const auto& e = *state.applying.front();
   auto write = state.options.data->begin();
-  if (e.type == raft::entry_type::level) {
-    if (const auto said = codec::decode_agreement(e.data.view())) {
-      persistence::agree(write->own(), *said);
-    }
-  } else if (!e.data.empty()) {
-    write->own().put(address_book_key, e.data.view());
-  }
   apply_done done;
+  done.replies.push_back(apply_own(state, write->own(), e));
   done.status = write->commit({e.index, e.term, e.peers});
   done.applied = e.index;
   done.takes_it_again = true;
   if (done.status.code() == persistence::status_code::stalled) {
     return try_again_after(self, stall_pause);
   }
-  if (done.status.ok()) tell_member(state, e);
+  if (done.status.ok()) {
+    state.gate->reload();
+    tell_member(state, e);
+  }
   batch_applied(self, done);
+}
+
+/// A halted replica drops what is committed, so that the core hands out the entries behind it. The
+/// log keeps them all, and the replica applies them when it starts again.
+void pass_over_queued(self_pointer self) {
+  auto& state = self->state;
+  auto unknown = reply::refused("the replica on this node has stopped applying; others may not");
+  unknown.code = error_code::outcome_unknown;
+  send_urgent(state.options.member, applied{state.queued.back()->index, {}});
+  for (const auto& e : std::exchange(state.queued, {})) {
+    tell_member(state, *e);
+    if (e->peers) state.data->update([&](replica_facts& f) { f.members = *e->peers; });
+    answer_applied(state, *e, e->peers || skipped_by(*e) ? reply::ok() : unknown);
+  }
+  if (state.gate->may_resume()) self->quit(caf::exit_reason::user_shutdown);
 }
 
 void apply_next(self_pointer self) {
   auto& state = self->state;
   if (state.is_resting || !state.applying.empty() || state.queued.empty()) return;
   state.handed_over = self->clock().now();
-  if (is_of_host(*state.queued.front())) {
+  if (const auto& read = state.data->reload_status(); !read.ok()) {
+    return self->quit(caf::make_error(caf::sec::runtime_error, read.message()));
+  }
+  const auto decided = state.gate->decide(*state.queued.front());
+  if (decided == apply_gate::decision::halt) return pass_over_queued(self);
+  if (decided == apply_gate::decision::skip || is_of_host(*state.queued.front())) {
     state.applying.push_back(std::move(state.queued.front()));
     state.queued.pop_front();
     return apply_for_host(self);
   }
   // No timeout: a slow processor is waited for, one that dies takes this actor with it.
+  state.data->monitor().set_awaited(true);
   self->request(state.options.processor, caf::infinite, take_batch(state))
-      .then([=](apply_done& done) { batch_applied(self, done); },
-            [=](const caf::error& why) { self->quit(why); });
+      .then(
+          [=](apply_done& done) {
+            self->state.data->monitor().set_awaited(false);
+            batch_applied(self, done);
+          },
+          [=](const caf::error& why) { self->quit(why); });
 }
 
 void sweep_later(self_pointer self) {
@@ -269,15 +330,23 @@ void expire(self_pointer self) {
     waiting.second.done->fail(error_code::read_timed_out, "the state was not caught up in time");
     return true;
   });
+  serve_ready_queries(state);
   sweep_later(self);
 }
 
 fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_options options) {
   auto& initial = self->state;
   initial.options = std::move(options);
+  initial.options.data = initial.data = monitored_state::of(initial.options.data);
+  initial.gate.emplace(initial.data);
   initial.applied = initial.options.data->applied();
   if (const auto held = initial.options.hold->now()) initial.one_by_one_to = held->index;
   self->link_to(initial.options.processor);
+  // A link does not pass on a normal exit.
+  self->monitor(initial.options.processor);
+  self->set_down_handler([self](const caf::down_msg& m) {
+    if (!m.reason) self->quit(caf::make_error(caf::sec::runtime_error, "its processor has quit"));
+  });
   return {
       [=](expect_applied& expected) {
         expect(self->state, expected);
@@ -285,16 +354,24 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
       },
       [=](committed& entries) {
         auto& state = self->state;
+        state.gate->read_ahead(entries.entries);
         std::move(entries.entries.begin(), entries.entries.end(), std::back_inserter(state.queued));
         apply_next(self);
       },
       [=](serve_queries& ready) {
         auto& state = self->state;
-        if (ready.index <= state.applied) return ask_processor(state, std::move(ready.queries));
+        if (ready.index <= state.applied && !state.data->monitor().is_blocked()) {
+          return ask_processor(state, std::move(ready.queries));
+        }
         for (auto& q : ready.queries) state.queries.emplace(ready.index, std::move(q));
         sweep_later(self);
       },
-      [=](const leadership& l) { send(self->state.options.processor, l); },
+      [=](const leadership& l) {
+        auto& state = self->state;
+        state.elected = l.state.is_leader ? std::optional(l) : std::nullopt;
+        if (!l.state.is_leader) send(state.options.processor, l);
+        announce_election(state);
+      },
       [=](woken) { expire(self); },
       [=](flush) {
         self->state.is_resting = false;

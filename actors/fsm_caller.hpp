@@ -5,7 +5,8 @@
 //   accepts  expect_applied   proposals that this node appended
 //            committed        entries to apply, consecutive
 //            serve_queries    queries to pass on once an index is applied
-//            leadership       passed on to the processor
+//            leadership       passed on to the processor; an election only once an entry of its
+//                             term is applied
 //            woken            from the ticker
 //   sends    apply_batch (one at a time), query_job, leadership to the processor
 //            applied to the member
@@ -14,7 +15,8 @@
 //            admission limit; each has a deadline
 //   fails    a store that fails stops the node through fatal_handler. Where only memory,
 //            descriptors or room on the disk are short, the entries come again, one at a time and
-//            with pauses, until they are applied: apply_hold says which one waits
+//            with pauses, until they are applied: apply_hold says which one waits. A replica that
+//            its apply_gate halts passes over the entries instead
 #pragma once
 
 #include <memory>

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "actors/allowed_cores.hpp"
+#include "actors/applying/processor_threads.hpp"
 #include "actors/caf.hpp"
 #include "actors/contained.hpp"
 #include "actors/held_thread.hpp"
@@ -26,10 +27,27 @@ constexpr std::chrono::milliseconds turns_time_max{2};
 constexpr std::chrono::milliseconds turn_time_max{5};
 constexpr std::size_t messages_at_once = 10;
 
+/// A bit of an actor's flags that CAF 0.17 does not use.
+constexpr int is_processor_flag = 0x40000000;
+thread_local bool is_spawning_processors = false;
+
+/// An actor is marked when it is first queued, which spawn() does on the caller's thread.
+bool is_processor(caf::resumable& job) {
+  if (job.subtype() != caf::resumable::scheduled_actor) return false;
+  auto& actor = static_cast<caf::scheduled_actor&>(job);
+  if (is_spawning_processors && !actor.getf(caf::abstract_actor::is_initialized_flag)) {
+    actor.setf(is_processor_flag);
+  }
+  return actor.getf(is_processor_flag);
+}
+
 class io_scheduler final : public caf::scheduler::abstract_coordinator {
  public:
   io_scheduler(caf::actor_system& system, boost::asio::io_context& io, std::size_t threads)
-      : abstract_coordinator(system), io_(io), threads_(threads) {}
+      : abstract_coordinator(system),
+        io_(io),
+        threads_(threads),
+        processors_(threads, [this](caf::resumable* actor) { return run_processor(*actor); }) {}
 
   void start() override {
     timer_ = std::thread([this] {
@@ -50,11 +68,13 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       left.swap(ready_);
     }
     for (auto* actor : left) cleanup_and_release(actor);
+    for (auto* actor : processors_.stop()) cleanup_and_release(actor);
     clock_.cancel_dispatch_loop();
     timer_.join();
   }
 
   void enqueue(caf::resumable* actor) override {
+    if (is_processor(*actor)) return processors_.add(actor);
     bool one_more = false;
     {
       std::lock_guard lock(guard_);
@@ -130,7 +150,6 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   caf::resumable::resume_result take_turn(caf::resumable& actor, unit& here) const {
-    const held_thread watched([&] { return name_of(actor); });
     const auto end = std::chrono::steady_clock::now() + turn_time_max;
     for (std::size_t handled = messages_at_once;; handled += messages_at_once) {
       const auto then = actor.resume(&here, messages_at_once);
@@ -146,8 +165,20 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     return known != nullptr ? known->name() : "an actor";
   }
 
+  /// True: it has more messages.
+  bool run_processor(caf::resumable& actor) {
+    unit here(*this);
+    if (take_turn(actor, here) == caf::resumable::resume_later) return true;
+    caf::intrusive_ptr_release(&actor);
+    return false;
+  }
+
   void run(caf::resumable& actor, unit& here) {
-    switch (take_turn(actor, here)) {
+    const auto then = [&] {
+      const held_thread watched([&] { return name_of(actor); });
+      return take_turn(actor, here);
+    }();
+    switch (then) {
       case caf::resumable::resume_later:
         return enqueue(&actor);
       case caf::resumable::done:
@@ -165,6 +196,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   const std::size_t threads_;
   caf::detail::thread_safe_actor_clock clock_;
   std::thread timer_;
+  processor_threads processors_;
 
   std::mutex guard_;
   std::deque<caf::resumable*> ready_;  ///< each holds a reference
@@ -177,6 +209,13 @@ thread_local bool io_scheduler::gathering = false;
 thread_local io_scheduler* io_scheduler::woken_in_handler = nullptr;
 
 }  // namespace
+
+spawns_processors::spawns_processors(bool does)
+    : before_(std::exchange(is_spawning_processors, does)) {}
+
+spawns_processors::~spawns_processors() {
+  is_spawning_processors = before_;
+}
 
 serves_woken::serves_woken() {
   io_scheduler::begin_gathering();

@@ -29,6 +29,19 @@ void run_on(caf::actor_system_config& config, boost::asio::io_context& io, std::
 /// One that throws ends alone: it is logged, and the others go on.
 void run_handlers(boost::asio::io_context& io);
 
+/// Actors that this thread spawns meanwhile run on the threads for processors
+/// (actors/applying/processor_threads.hpp) instead of those that serve sockets.
+class spawns_processors {
+ public:
+  explicit spawns_processors(bool does = true);
+  spawns_processors(const spawns_processors&) = delete;
+  spawns_processors& operator=(const spawns_processors&) = delete;
+  ~spawns_processors();
+
+ private:
+  bool before_;
+};
+
 /// Lives within a handler of an io_context. Actors that are woken meanwhile, and would have run
 /// from a handler of their own, run at its end: a pass through the io_context and its sockets less.
 class serves_woken {

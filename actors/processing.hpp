@@ -12,10 +12,6 @@
 
 namespace troupe {
 
-namespace actors {
-class apply_monitor;
-}
-
 /// What a processor may know of the member it serves. For display and for decisions outside apply
 /// only: apply must give the same result on every node.
 struct member_state {
@@ -32,10 +28,7 @@ struct command {
   raft::term term;
   raft::bytes data;
   bool in_session = false;  ///< data begins with a session header; see apply_command.hpp
-  /// The processor version that is active at this entry.
-  std::uint32_t version = 1;
-  /// Internal: apply_command reports to it. Valid while the command's batch is being applied.
-  actors::apply_monitor* monitor = nullptr;
+  std::uint32_t version = 1;  ///< of the processor, as active at this entry; see node::versions
 };
 
 /// The answer of a processor. `success = false` is a business refusal: it reaches the caller as

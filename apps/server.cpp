@@ -20,6 +20,7 @@
 #include "apps/trouped_shared_instances.hpp"
 #include "apps/trouped_shared_settings.hpp"
 #include "apps/trouped_signals.hpp"
+#include "apps/trouped_stop.hpp"
 #include "apps/trouped_supervisor.hpp"
 #include "apps/trouped_tls.hpp"
 #include "codec/address.hpp"
@@ -162,6 +163,24 @@ raft::expected<void, error> add_own_groups(node& n, const own_groups& groups) {
   return {};
 }
 
+/// `groups`, after makers that only declare the versions.
+own_groups with_versions(
+    const own_groups& groups,
+    const std::map<std::string, std::pair<std::uint32_t, std::uint32_t>>& versions) {
+  own_groups all;
+  for (const auto& [group, range] : versions) {
+    const bool is_added = std::ranges::count(groups, group, &own_groups::value_type::first) > 0;
+    all.emplace_back(group, [is_added, range = range](node& on, const std::string& name) -> error {
+      if (is_added) return on.versions(name, range.first, range.second);
+      return {error_code::unknown_group,
+              "versions are declared for group '" + name + "', which the program does not add",
+              {}};
+    });
+  }
+  all.insert(all.end(), groups.begin(), groups.end());
+  return all;
+}
+
 /// What was taken is answered before the connections are closed.
 void finish(node& running, http::server& web, apps::grpc_interface& grpc) {
   const auto begin = std::chrono::steady_clock::now();
@@ -236,7 +255,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
     std::fprintf(stderr, "trouped: %s\n", started.error().message.c_str());
     duties.stop();
     web.stop();
-    running->stop();
+    apps::stop_or_exit(*running, apps::exit_environment);
     return apps::exit_environment;
   }
   auto sharing = std::make_unique<apps::instance_sharing>(running, naming);
@@ -260,7 +279,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   duties.stop();
   grpc.stop();
   web.stop();
-  running->stop();
+  apps::stop_or_exit(*running, 0);
   return 0;
 }
 
@@ -275,6 +294,11 @@ server& server::add(std::shared_ptr<processor> p, std::optional<text_form> form)
 server& server::add(std::string name, group_maker make, std::optional<text_form> form) {
   if (form) forms_.emplace(name, std::move(*form));
   groups_.emplace_back(std::move(name), std::move(make));
+  return *this;
+}
+
+server& server::versions(std::string group, std::uint32_t lowest, std::uint32_t highest) {
+  versions_.insert_or_assign(std::move(group), std::pair{lowest, highest});
   return *this;
 }
 
@@ -298,7 +322,7 @@ int server::run(int argc, const char* const* argv) const {
   }
   apps::warn_about_access(*options);
   apps::raise_descriptor_limit(*options);
-  const int code = serve(*options, *access, signals, groups_, forms_);
+  const int code = serve(*options, *access, signals, with_versions(groups_, versions_), forms_);
   spdlog::shutdown();
   return code;
 }

@@ -3,6 +3,7 @@
 // those of Nacos. trouped is such a program. Knows nothing of what your processors do.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -26,6 +27,10 @@ class server {
   server& add(std::shared_ptr<processor> p, std::optional<text_form> form = {});
   /// For a group that is made in another way, as by add_actor_processor().
   server& add(std::string name, group_maker make, std::optional<text_form> form = {});
+  /// Declares the versions that a group's processor supports, 1 to 1 unless declared. A version
+  /// becomes active, as command::version, once all nodes support it (docs/processors.md). run()
+  /// fails if the range is empty or no such group is added.
+  server& versions(std::string group, std::uint32_t lowest, std::uint32_t highest);
 
   /// Serves until SIGTERM or SIGINT, and returns the exit code (docs/operating.md). Call it once,
   /// before the program starts a thread: one that is older would be given those signals.
@@ -34,6 +39,7 @@ class server {
  private:
   std::vector<std::pair<std::string, group_maker>> groups_;
   std::map<std::string, text_form> forms_;
+  std::map<std::string, std::pair<std::uint32_t, std::uint32_t>> versions_;
 };
 
 }  // namespace troupe

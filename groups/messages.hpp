@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/messages.hpp"
+#include "codec/control.hpp"
 #include "codec/membership.hpp"
 #include "groups/backup/rescue.hpp"
 #include "groups/cluster_view.hpp"
@@ -70,6 +71,14 @@ struct rescue_request {
   promise_ptr done;
 };
 
+/// See groups/replicas/control.hpp.
+struct control_request {
+  codec::control wanted;
+  clock::time_point deadline;
+  bool may_forward = true;
+  promise_ptr done;
+};
+
 struct status_request {
   std::shared_ptr<std::function<void(group_status, std::string not_ready)>> done;
 };
@@ -79,7 +88,7 @@ using group_actor =
                                  caf::reacts_to<request_batch>, caf::reacts_to<transfer_request>,
                                  caf::reacts_to<change_request>, caf::reacts_to<snapshot_request>,
                                  caf::reacts_to<status_request>, caf::reacts_to<rescue_request>,
-                                 caf::reacts_to<actors::flush>>;
+                                 caf::reacts_to<control_request>, caf::reacts_to<actors::flush>>;
 
 // ---- forwarder ---------------------------------------------------------------------------------
 
@@ -224,7 +233,8 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::nodes_changed)    \
   X(troupe::groups::client_request)   \
   X(troupe::groups::client_answer)    \
-  X(troupe::groups::rescue_request)
+  X(troupe::groups::rescue_request)   \
+  X(troupe::groups::control_request)
 
 #define TROUPE_ADD_GROUP_TYPE_ID(type) CAF_ADD_TYPE_ID(troupe_groups, (type))
 CAF_BEGIN_TYPE_ID_BLOCK(troupe_groups, caf::id_block::troupe_actors::end)

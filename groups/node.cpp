@@ -7,6 +7,7 @@
 #include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/registry/group_removal.hpp"
+#include "groups/replicas/problems.hpp"
 
 namespace troupe {
 namespace {
@@ -72,7 +73,7 @@ content_result to_result(const raft::expected<persistence::content, persistence:
 }
 
 groups::removal_parts removal_parts_of(const node::internals& node) {
-  return {node.facts->self, node.others, node.stored};
+  return {node.facts->self, node.others, node.stored, node.monitors};
 }
 
 void collect(const groups::directory& all, status_collector::completed done) {
@@ -83,6 +84,7 @@ void collect(const groups::directory& all, status_collector::completed done) {
       group_status away;
       away.name = entry->name();
       away.available = false;
+      groups::describe_processor(*entry->monitor(), away);
       const auto why = groups::held_up(*entry);
       collector->add(std::move(away), why.empty() ? entry->name() + ": restarting" : why);
       continue;
@@ -128,6 +130,19 @@ void node::finish_adding() {
 
 void node::remove_group(const std::string& group, std::function<void(error)> done) {
   groups::remove_everywhere(removal_parts_of(*internals_), group, std::move(done));
+}
+
+error node::versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest) {
+  const auto wrong = [&group](const std::string& why) {
+    return error{error_code::invalid_argument, "versions of group '" + group + "': " + why, {}};
+  };
+  if (lowest == 0 || highest < lowest) {
+    return wrong(std::to_string(lowest) + " to " + std::to_string(highest) +
+                 " is not a range of versions; they start at 1");
+  }
+  if (internals_->groups->find(group)) return wrong("declare them before the group is added");
+  internals_->monitors->declare(codec::group_id_of(group), {lowest, highest});
+  return {};
 }
 
 troupe::group node::group(const std::string& name) {

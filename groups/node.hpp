@@ -106,6 +106,10 @@ class node : public cluster_view {
   /// registers it or does not respond), unknown_group, invalid_argument: nothing was changed;
   /// outcome_unknown: call it again. `done` is called once, from any thread.
   void remove_group(const std::string& group, std::function<void(error)> done);
+  /// Declares the versions that the group's processor supports, 1 to 1 unless declared. Call it
+  /// before the group is added. apply reads the active one in command::version; see
+  /// docs/processors.md. Error: invalid_argument.
+  error versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest);
 
   [[nodiscard]] troupe::group group(const std::string& name) override;
   void status(std::function<void(node_status)> done) override;

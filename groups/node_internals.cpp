@@ -16,6 +16,7 @@
 #include "groups/registry/address_finder.hpp"
 #include "groups/registry/lineage_file.hpp"
 #include "groups/registry/roster_keeper.hpp"
+#include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/pauses.hpp"
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"
@@ -83,6 +84,10 @@ std::optional<start_failure> node::internals::start() {
   backend = std::make_shared<groups::local_backend>(facts, groups);
   others = std::make_shared<groups::neighbours>(facts, links, levels);
   groups::serve_addresses(*others, *this);
+  monitors = std::make_shared<actors::apply_monitors>(options.data_directory + "/faults",
+                                                      actors::identity_of_this_process());
+  actors::report_processor_crashes();
+  reports = groups::serve_replica_watch(*others, *this, directory_->birth() + incarnation);
 
   actors::register_messages(config_);
   groups::register_messages(config_);

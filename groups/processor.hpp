@@ -39,7 +39,7 @@ class processor {
   }
 
   /// True when apply or query may block (sleep, call another service): the processor then gets a
-  /// thread of its own. One that blocks without saying so holds up sockets.
+  /// thread of its own. Without it, blocking delays other processors by some milliseconds.
   [[nodiscard]] virtual bool may_block() const { return false; }
 
   /// True when it does no harm that followers hear of a commit with the next entries, or after a
@@ -51,6 +51,7 @@ class processor {
   virtual void loaded(const persistence::state_view& view) { static_cast<void>(view); }
   /// What apply wrote since the last call is in the state now; before anybody hears an answer.
   virtual void committed() {}
+  /// Called once an entry of `term` is applied, and with it every acknowledged command.
   virtual void leader_started(raft::term term) { static_cast<void>(term); }
   virtual void leader_stopped() {}
   virtual void member_changed(const member_state& state) { static_cast<void>(state); }

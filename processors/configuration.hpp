@@ -9,11 +9,12 @@
 #include <vector>
 
 #include "groups/loads_aside.hpp"
+#include "groups/never_blocks.hpp"
 #include "processors/configuration/configuration_part.hpp"
 
 namespace troupe::processors {
 
-class configuration : public processor, public loads_aside {
+class configuration : public processor, public loads_aside, public never_blocks {
  public:
   static constexpr std::string_view group_name = "nacos_config";
   using part_ptr = std::unique_ptr<configuration_part>;

@@ -2,12 +2,13 @@
 // the write that made it. Knows nothing of HTTP; key_value_messages.hpp says what it understands.
 #pragma once
 
+#include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/key_value_messages.hpp"
 
 namespace troupe::processors {
 
-class key_value : public processor {
+class key_value : public processor, public never_blocks {
  public:
   static constexpr std::string_view group_name = "kv";
 

@@ -13,12 +13,13 @@
 #include <utility>
 #include <vector>
 
+#include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/naming/switch_values.hpp"
 
 namespace troupe::processors {
 
-class naming_switches final : public processor {
+class naming_switches final : public processor, public never_blocks {
  public:
   static constexpr std::string_view group_name = "naming_switch";
 

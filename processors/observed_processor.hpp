@@ -14,12 +14,13 @@
 #include <vector>
 
 #include "groups/loads_aside.hpp"
+#include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/naming/naming_observer.hpp"
 
 namespace troupe::processors {
 
-class observed_processor : public processor, public loads_aside {
+class observed_processor : public processor, public loads_aside, public never_blocks {
  public:
   /// Call before the processor is added to a node. Without an observer nothing is remembered.
   void observe(std::shared_ptr<naming::naming_observer> observer);

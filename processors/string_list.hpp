@@ -2,12 +2,13 @@
 // string_list_messages.hpp says what it understands.
 #pragma once
 
+#include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/string_list_messages.hpp"
 
 namespace troupe::processors {
 
-class string_list : public processor {
+class string_list : public processor, public never_blocks {
  public:
   static constexpr std::string_view group_name = "strings";
 

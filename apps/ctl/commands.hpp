@@ -31,6 +31,7 @@ void add_status_command(CLI::App& app, command& selected);
 void add_top_command(CLI::App& app, command& selected);
 void add_group_commands(CLI::App& app, command& selected);
 void add_call_commands(CLI::App& group, command& selected);
+void add_control_commands(CLI::App& group, command& selected);
 void add_member_commands(CLI::App& app, command& selected);
 void add_replace_command(CLI::App& member, command& selected);
 void add_kv_commands(CLI::App& app, command& selected);

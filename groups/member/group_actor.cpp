@@ -185,6 +185,11 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       [=](const status_request& r) {
         (*r.done)(member().status(self->clock().now()), member().not_ready());
       },
+      [=](control_request& r) {
+        step_at_present(self, [&](auto& m, auto) {
+          if (m.control(std::move(r))) self->quit(caf::exit_reason::user_shutdown);
+        });
+      },
       [=](const rescue_request& r) {
         flush_now(self);  // the log writer has all that the core has
         if (!member().serving()) {

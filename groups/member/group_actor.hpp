@@ -4,7 +4,8 @@
 //   states   loading (stores are being read) -> serving
 //   accepts  from other nodes   peer_messages, peer_lost, peer_gone
 //            from callers       propose_request, query_request, request_batch, transfer_request,
-//                               change_request, snapshot_request, status_request, rescue_request
+//                               change_request, snapshot_request, status_request, rescue_request,
+//                               control_request
 //            from its roles     applied, reconfigured, due
 //            from the log       log_stable, fetched
 //            about snapshots    exported, snapshot_sent, installed, log_compacted

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include "actors/applying/monitored_state.hpp"
 #include "actors/fsm_caller.hpp"
+#include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
 #include "actors/replicator.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/checksum.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/backup/prepared_state.hpp"
+#include "groups/replicas/problems.hpp"
 #include "persistence/group_agreement.hpp"
 #include "raft/term_runs.hpp"
 
@@ -92,7 +95,13 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   story_->changed(core_->soft(), false, false, now);  // without a leader from now on
   proposal_times_.emplace(node_.figures->stages);
   const actors::member_actor self = host_->self;
-  processor_ = spec_.make_processor(system, loaded.data);
+  monitor_ =
+      entry_ ? entry_->monitor() : std::make_shared<actors::apply_monitor>(spec_.name, spec_.id);
+  loaded.data = actors::monitored_state::open(std::move(loaded.data), monitor_, node_.monitors);
+  {
+    const actors::spawns_processors apart;
+    processor_ = spec_.make_processor(system, loaded.data);
+  }
   actors::fsm_caller_options caller{self, *processor_, node_.ticker, loaded.data, node_.fatal};
   caller.group = spec_.name;
   if (entry_) caller.hold = entry_->hold();
@@ -113,8 +122,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
 void member::advance(clock::time_point now) {
   hear_of_storage();
   const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
-  const auto unfit_for =
-      std::max(node_.room->short_for(now), entry_ ? entry_->wrong_for(now) : clock::duration{});
+  const auto unfit_for = node_.room->short_for(now);
   const bool yields =
       core_->soft().role == raft::role::leader && candidacy_->yields_while_unfit(unfit_for);
   core_->storage_stalled(is_stalled || yields);
@@ -132,7 +140,6 @@ void member::arrived(actors::peer_messages& m) {
     }
     if (is_healed_by(message)) {
       node_.states->distrust(spec_.id);
-      entry_->set_differs(std::nullopt);  // comparing again will tell
       if (entry_->hold()->pass(std::get<raft::install_snapshot>(message.body).point.index)) {
         actors::log_info("group {}: another node has applied the entry that is held up here",
                          spec_.name);
@@ -144,7 +151,7 @@ void member::arrived(actors::peer_messages& m) {
 }
 
 void member::query(query_request&& r) {
-  if (r.consistency == consistency::linearizable) {
+  if (r.consistency == consistency::linearizable || is_out_of_service(monitor_->state())) {
     queries_.push_back(std::move(r));
     return;
   }
@@ -332,6 +339,7 @@ void member::flush(clock::time_point now) {
   raise_level(now);
   judge_standing(now);
   if (standing_ != standing::belongs) refuse_collected();
+  tend_processor();
   propose_collected(now);
   read_collected();
   promote_learner(now);
@@ -483,10 +491,8 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
 }
 
 void member::make_way(raft::node_id successor, clock::time_point now) {
-  const bool is_wrong = entry_ && entry_->wrong_for(now).count() > 0;
   const auto why =
-      is_wrong ? std::string("most nodes hold other data")
-      : node_.room->is_short()
+      node_.room->is_short()
           ? std::string("the disk is full")
           : "the log has been at one write for " +
                 std::to_string(node_.writing->under_way(now) / std::chrono::milliseconds{1}) +

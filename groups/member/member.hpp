@@ -1,7 +1,7 @@
 // member: the state of a group actor: the core, the roles around it, and what waits for the next
 // flush. member.cpp interprets outputs, member_administration.cpp serves operators,
 // member_standing.cpp tells whether the node takes part at all, member_rescue.cpp goes on without a
-// quorum; group_actor.cpp routes messages.
+// quorum, member_processor.cpp handles a faulty processor; group_actor.cpp routes messages.
 #pragma once
 
 #include <deque>
@@ -57,6 +57,8 @@ class member {
   void snapshot(const snapshot_request& r);
   /// After flush(). True: the member has to start again, from what it has written.
   bool rescue(const rescue_request& r, clock::time_point now);
+  /// True: the member has to start again.
+  bool control(control_request&& r);
   void reconfigured(const actors::reconfigured& now);
   void agreed(const codec::agreement& on);
   void exported(const actors::exported& e);
@@ -121,13 +123,18 @@ class member {
   void tell_who_is_missing();
   [[nodiscard]] rescue_view what_is_left() const;
 
+  void tend_processor();
+  void activate_version(std::uint32_t version);
+  raft::expected<raft::proposed, raft::refusal> propose_control(const codec::control& c);
+  void commit_control(control_request&& r);
+  bool keep_replica(actors::promise& done);
+
   bool carry_out(clock::time_point now);
   bool hear_of_storage();
   bool wait_for_storage();
   void write(raft::write&& w, clock::time_point now);
   void send_messages(std::vector<raft::message>&& messages);
   void fetch(const std::vector<raft::fetch>& wanted);
-  [[nodiscard]] bool may_heal(raft::node_id node) const;
   void heal_another();
   [[nodiscard]] bool is_healed_by(const raft::message& m) const;
   void want_snapshots(const std::vector<raft::snapshot_wanted>& wanted);
@@ -168,6 +175,8 @@ class member {
   /// No leader is known since then; none: one is.
   std::optional<clock::time_point> leaderless_since_;
 
+  std::shared_ptr<actors::apply_monitor> monitor_;
+  std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
   std::optional<actors::processor_actor> processor_;
   std::optional<actors::fsm_caller_actor> fsm_caller_;
   std::optional<actors::election_timer_actor> timer_;

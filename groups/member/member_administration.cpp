@@ -9,6 +9,7 @@
 #include "groups/member/member.hpp"
 #include "groups/member/next_book.hpp"
 #include "groups/member/staged_change.hpp"
+#include "groups/replicas/problems.hpp"
 #include "raft/promotion.hpp"
 
 namespace troupe::groups {
@@ -301,9 +302,11 @@ group_status member::status(clock::time_point now) {
   group_status s;
   s.name = spec_.name;
   s.available = serving();
+  if (monitor_) describe_processor(*monitor_, s);
   if (!serving()) return s;
   hear_of_storage();
   s.core = core_->status();
+  s.core.applied = std::min(s.core.applied, applied_);  // a halted replica passes over entries
   s.level = level_.level();
   s.apply_longest = apply_times_.longest(now);
   s.leader_address = node_.facts->address_of(s.core.soft.leader);
@@ -311,7 +314,7 @@ group_status member::status(clock::time_point now) {
   s.pending_proposals_max = node_.facts->requests_max;
   if (const auto entry = node_.groups->find(spec_.id)) {
     s.pending_proposals = entry->waiting();
-    s.replicas_differ = entry->differs().has_value();
+    s.replicas_differ = s.replicas_differ || entry->differs().has_value();
     s.queues = queues_of(s.core, *entry, node_);
   }
   return s;
@@ -338,6 +341,7 @@ std::string member::not_ready() const {
     const auto missing = core.is_first_election ? missing_founders() : std::string{};
     return spec_.name + (missing.empty() ? ": no leader" : ": waits for " + missing);
   }
+  if (monitor_->state() > codec::replica_state::loading) return readiness_reason(*monitor_);
   if (!caught_up_at_ || applied_ < *caught_up_at_ || core_->is_copy()) {
     return spec_.name + ": catching up";
   }

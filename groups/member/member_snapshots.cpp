@@ -6,6 +6,7 @@
 #include "actors/snapshots/snapshot_sender.hpp"
 #include "actors/system_clock.hpp"
 #include "groups/member/member.hpp"
+#include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {
 
@@ -29,8 +30,8 @@ std::uint64_t name_of_transfer() {
 
 void member::want_snapshots(const std::vector<raft::snapshot_wanted>& wanted) {
   const auto differs = entry_ ? entry_->differs() : std::nullopt;
-  if (differs && differs->is_ours) {
-    // Nobody else is to get what most nodes have found wrong; another one is to lead.
+  if ((differs && differs->is_ours) || has_doubtful_data(monitor_->state())) {
+    // A copy of this state would count as a second replica that agrees with it.
     for (const auto& w : wanted) core_->snapshot_finished(w.to, false);
     return;
   }
@@ -39,19 +40,10 @@ void member::want_snapshots(const std::vector<raft::snapshot_wanted>& wanted) {
   send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
 }
 
-/// One is enough, if it can: nobody may lead for want of the node that is to be helped, or that
-/// node itself. Who leads may also be short of what the other one lacks.
-bool member::may_heal(raft::node_id node) const {
-  if (node.is_none()) return false;
-  const auto& soft = core_->soft();
-  const bool another_leads = soft.role != raft::role::leader && !soft.leader.is_none();
-  return !another_leads || soft.leader == node || !entry_->differs();
-}
-
 /// Its log is as ours, so that the core sees nothing amiss: only comparing what was made of it did.
 void member::heal_another() {
   const auto node = entry_ ? entry_->take_to_heal() : raft::node_id{};
-  if (!may_heal(node)) return;
+  if (node.is_none() || senders_.contains(node)) return;
   to_heal_ = node;
   if (!std::exchange(exporting_, true))
     send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
@@ -61,11 +53,12 @@ void member::exported(const actors::exported& e) {
   exporting_ = false;
   fresh_snapshot_ = e.snapshot;
   const auto healed = std::exchange(to_heal_, {});
-  if (e.snapshot && may_heal(healed)) {
+  if (e.snapshot && !healed.is_none()) {
     actors::log_warning(
         "group {}: node {} gets the state of this node, as its own is wrong, lost or held up",
         spec_.name, to_string(healed));
-    send_snapshot({node_.facts->self, healed, core_->soft().term,
+    // Without a term: a core must not take the sender for its leader if the state is not wanted.
+    send_snapshot({node_.facts->self, healed, raft::term{},
                    raft::install_snapshot{e.snapshot->manifest.point, {}}});
   }
   for (const auto to : std::exchange(wait_for_export_, {})) {
@@ -122,13 +115,27 @@ bool member::is_healed_by(const raft::message& m) const {
   if (snapshot == nullptr || !entry_ || snapshot->point.index < applied_) return false;
   const auto differs = entry_->differs();
   const auto held = entry_->hold()->now();
-  return (differs && differs->is_ours) || (held && snapshot->point.index >= held->index);
+  const auto fault = monitor_->facts().fault();
+  const bool needs_rebuild = fault.state == codec::replica_state::diverged ||
+                             fault.state == codec::replica_state::applied_skipped ||
+                             fault.state == codec::replica_state::unsupported_version;
+  return (differs && differs->is_ours) || (held && snapshot->point.index >= held->index) ||
+         (needs_rebuild && m.term.is_none() && snapshot->point.index >= fault.at.index);
 }
 
 void member::install(const raft::install_snapshot& snapshot) {
   actors::log_info("group {}: installing a snapshot at index {}", spec_.name,
                    to_string(snapshot.point.index));
-  if (entry_) entry_->copied(snapshot.point.index);
+  if (entry_) {
+    entry_->copied(snapshot.point.index);
+    entry_->set_differs(std::nullopt);  // comparing again will tell
+  }
+  monitor_->update([&snapshot](actors::replica_facts& f) {
+    f.is_loading = true;
+    f.rebuilt_at = snapshot.point.index;
+  });
+  monitor_->clear_difference();
+  monitor_->set_awaited(false);
   release(caf::actor_cast<caf::actor>(*fsm_caller_));
   release(caf::actor_cast<caf::actor>(*processor_));
   for (auto& [peer, replicator] : std::exchange(replicators_, {}))
@@ -148,8 +155,10 @@ void member::install(const raft::install_snapshot& snapshot) {
 void member::applied(const actors::applied& batch, clock::time_point now) {
   apply_times_.add(batch.took, now);
   proposal_times_->applied(batch.index, now);
-  applied_ = batch.index;
   core_->applied(batch.index);
+  // A halted replica passes over entries, and needs them in its log later.
+  applied_ = is_out_of_service(monitor_->state()) ? std::min(batch.index, monitor_->facts().applied)
+                                                  : batch.index;
   compact_if_long();
 }
 

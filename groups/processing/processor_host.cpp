@@ -5,9 +5,12 @@
 #include <mutex>
 
 #include "actors/apply_command.hpp"
+#include "actors/applying/monitored_state.hpp"
 #include "actors/aside.hpp"
+#include "actors/io_scheduler.hpp"
 #include "actors/logging.hpp"
 #include "groups/loads_aside.hpp"
+#include "groups/never_blocks.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -64,16 +67,20 @@ struct load_abandoned {};
 /// that stops waits for millions of keys.
 class view_of_host final : public persistence::state_view {
  public:
-  view_of_host(const state_view& whole, const served_processor& served, std::uint64_t host)
-      : whole_(whole), served_(served), host_(host) {}
+  view_of_host(const state_view& whole, const served_processor& served, std::uint64_t host,
+               actors::apply_monitor& monitor)
+      : whole_(whole), served_(served), host_(host), monitor_(monitor) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    monitor_.note_step();
     return whole_.get(key);
   }
   void scan(std::string_view prefix, std::string_view from,
             const persistence::key_visitor& visit) const override {
-    whole_.scan(prefix, from,
-                [&](auto key, auto value) { return is_wanted() && visit(key, value); });
+    whole_.scan(prefix, from, [&](auto key, auto value) {
+      monitor_.note_step();
+      return is_wanted() && visit(key, value);
+    });
     if (!is_wanted()) throw load_abandoned{};
   }
   [[nodiscard]] persistence::status read_status() const override { return whole_.read_status(); }
@@ -86,6 +93,7 @@ class view_of_host final : public persistence::state_view {
   const state_view& whole_;
   const served_processor& served_;
   std::uint64_t host_;
+  actors::apply_monitor& monitor_;
 };
 
 /// The view that the queries of one turn share, and what it is a view of.
@@ -104,6 +112,7 @@ struct host_state {
   std::shared_ptr<served_processor> served;
   std::uint64_t number = 0;  ///< of this host, among those of the processor
   std::shared_ptr<query_pool> pool;
+  std::shared_ptr<actors::monitored_state> data;
   bool loading = false;
   std::vector<std::function<void()>> after_loading;  ///< what came meanwhile, in order
   std::optional<stalled_batch> stalled;
@@ -115,15 +124,16 @@ using self_pointer = host_actor::stateful_pointer<host_state>;
 
 /// Runs a hook; what it throws is logged, since nobody waits for an answer.
 template <class Hook>
-void run_hook(const char* which, Hook&& hook) {
+void run_hook(const actors::monitored_state& data, const char* which, Hook&& hook) {
   try {
+    const actors::processor_call call(data.monitor(), actors::activity::hook);
     hook();
   } catch (const load_abandoned&) {
     actors::log_debug("a processor stops loading, as its member has ended");
   } catch (const std::exception& e) {
-    actors::log_error("processor hook {} failed: {}", which, e.what());
+    data.monitor().note_exception(which, e.what());
   } catch (...) {
-    actors::log_error("processor hook {} failed", which);
+    data.monitor().note_exception(which, "not a std::exception");
   }
 }
 
@@ -131,13 +141,14 @@ void run_hook(const char* which, Hook&& hook) {
 void tell_committed(const host_state& state) {
   auto& served = *state.served;
   const turn_with now(served, state.number);
-  if (now) run_hook("committed", [&] { served.object->committed(); });
+  if (now) run_hook(*state.data, "committed", [&] { served.object->committed(); });
 }
 
 void commit(self_pointer self, stalled_batch batch) {
   batch.done.status = batch.write->commit(batch.change);
   if (batch.done.status.code() == persistence::status_code::stalled) {
     // The store is behind: this group waits, the scheduler's thread does not.
+    self->state.data->monitor().note_step();
     batch.next_attempt = self->clock().now() + stall_pause;
     self->state.stalled = std::move(batch);
     self->delayed_send(host_actor(self), stall_pause, actors::flush{});
@@ -204,6 +215,7 @@ void answer(self_pointer self, actors::query_job& job) {
   const auto& object = state.served->object;
   const auto end = self->clock().now() + turn;
   const persistence::state_view* view = nullptr;
+  const actors::processor_call call(state.data->monitor(), actors::activity::query);
   for (auto q = job.queries.begin(); q != job.queries.end(); ++q) {
     const auto now = self->clock().now();
     if (now >= end && q != job.queries.begin()) {
@@ -216,7 +228,7 @@ void answer(self_pointer self, actors::query_job& job) {
       continue;
     }
     if (view == nullptr) view = &view_now(self, job.data);
-    answer_query(*object, *q, *view, now);
+    answer_query(*object, *q, *view, now, &state.data->monitor());
   }
 }
 
@@ -225,44 +237,49 @@ void tell_leadership(const host_state& state, const member_state& now) {
   const turn_with here(served, state.number);
   if (!here) return;
   auto& object = *served.object;
-  run_hook("member_changed", [&] { object.member_changed(now); });
+  run_hook(*state.data, "member_changed", [&] { object.member_changed(now); });
   if (now.is_leader == served.was_leader) return;
   served.was_leader = now.is_leader;
   if (now.is_leader) {
-    run_hook("leader_started", [&] { object.leader_started(now.term); });
+    run_hook(*state.data, "leader_started", [&] { object.leader_started(now.term); });
   } else {
-    run_hook("leader_stopped", [&] { object.leader_stopped(); });
+    run_hook(*state.data, "leader_stopped", [&] { object.leader_stopped(); });
   }
 }
 
+void run_loaded(served_processor& served, std::uint64_t host, const actors::monitored_state& data) {
+  run_hook(data, "loaded", [&] {
+    served.object->loaded(view_of_host(*data.view(), served, host, data.monitor()));
+  });
+}
+
 /// The store says what counts: whoever keeps something beside it begins from there.
-void load(served_processor& served, std::uint64_t host, const persistence::group_state& data) {
+void load(served_processor& served, std::uint64_t host, const actors::monitored_state& data) {
   const turn_with now(served, host);
-  if (now)
-    run_hook("loaded", [&] { served.object->loaded(view_of_host(*data.view(), served, host)); });
+  if (now) run_loaded(served, host, data);
 }
 
 /// A host that takes over from one that was ended: the processor leads nothing now.
 void begin_again(served_processor& served, std::uint64_t host,
-                 const persistence::group_state& data) {
+                 const actors::monitored_state& data) {
   const turn_with now(served, host);
   if (!now) return;
   if (std::exchange(served.was_leader, false)) {
-    run_hook("leader_stopped", [&] { served.object->leader_stopped(); });
+    run_hook(data, "leader_stopped", [&] { served.object->leader_stopped(); });
   }
-  run_hook("loaded", [&] { served.object->loaded(view_of_host(*data.view(), served, host)); });
+  run_loaded(served, host, data);
 }
 
 /// One of the two above.
 using load_function = void (*)(served_processor&, std::uint64_t host,
-                               const persistence::group_state&);
+                               const actors::monitored_state&);
 
-void begin_aside(self_pointer self, load_function how,
-                 const std::shared_ptr<persistence::group_state>& data) {
+void begin_aside(self_pointer self, load_function how) {
   auto& s = self->state;
   s.loading = true;
-  const auto loader = actors::spawn_aside(self->system(), [served = s.served, host = s.number, how,
-                                                           data] { how(*served, host, *data); });
+  const auto loader = actors::spawn_aside(
+      self->system(),
+      [served = s.served, host = s.number, how, data = s.data] { how(*served, host, *data); });
   self->request(loader, caf::infinite, actors::flush{})
       .then(
           [=](actors::flush) {
@@ -272,11 +289,10 @@ void begin_aside(self_pointer self, load_function how,
           [=](const caf::error& why) { self->quit(why); });
 }
 
-void begin(self_pointer self, load_function how,
-           const std::shared_ptr<persistence::group_state>& data) {
+void begin(self_pointer self, load_function how) {
   auto& s = self->state;
-  if (s.served->loads_aside) return begin_aside(self, how, data);
-  how(*s.served, s.number, *data);
+  if (s.served->loads_aside) return begin_aside(self, how);
+  how(*s.served, s.number, *s.data);
 }
 
 /// Does it now, or behind what came before it while the processor was loading.
@@ -288,7 +304,7 @@ void when_loaded(self_pointer self, Work&& work) {
 
 caf::result<actors::apply_done> take(self_pointer self, const actors::apply_batch& job) {
   const auto answer = self->make_response_promise<actors::apply_done>();
-  if (std::exchange(self->state.has_strayed, false)) begin(self, load, job.data);
+  if (std::exchange(self->state.has_strayed, false)) begin(self, load);
   if (self->state.loading) {
     when_loaded(self, [=] { apply(self, job, answer); });
   } else {
@@ -310,7 +326,8 @@ host_actor::behavior_type make_host(self_pointer self, std::shared_ptr<served_pr
   s.served = std::move(served);
   s.number = ++s.served->newest_host;
   s.pool = std::move(pool);
-  begin(self, begin_again, data);
+  s.data = actors::monitored_state::of(data);
+  begin(self, begin_again);
   return {
       [=](const actors::apply_batch& job) { return take(self, job); },
       [=](actors::query_job& job) { take(self, job); },
@@ -334,6 +351,8 @@ processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_p
   const auto served = std::make_shared<served_processor>(std::move(p));
   return [served, pool](caf::actor_system& system,
                         const std::shared_ptr<persistence::group_state>& data) {
+    const actors::spawns_processors apart(dynamic_cast<const never_blocks*>(served->object.get()) ==
+                                          nullptr);
     return served->object->may_block()
                ? actors::processor_actor(
                      actors::spawn_blocking(system, make_host, served, pool, data))

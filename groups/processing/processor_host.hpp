@@ -9,7 +9,8 @@
 //            flush         from itself: lets go of the view that queries share, and tries again
 //                          after the store asked writers to wait
 //   sends    pooled_query to a worker of the query pool
-//   blocks   no, unless the processor says that it may: then it is detached
+//   blocks   if the processor does. It runs on the threads for processors; detached if the
+//            processor says may_block(), and on the sockets' threads if it is never_blocks
 //   bound    one apply_batch at a time (the FSM caller sees to it)
 #pragma once
 

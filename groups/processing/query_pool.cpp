@@ -5,6 +5,7 @@
 #include <exception>
 #include <mutex>
 
+#include "actors/applying/monitored_state.hpp"
 #include "actors/logging.hpp"
 
 namespace troupe::groups {
@@ -21,12 +22,15 @@ struct worker {
   bool at_work = false;  ///< an answer_next is on its way to it, or being handled
 };
 
-reply ask(const processor& p, std::string_view request, const persistence::state_view& view) {
+reply ask(const processor& p, std::string_view request, const persistence::state_view& view,
+          actors::apply_monitor* monitor) {
   try {
     return p.query(request, view);
   } catch (const std::exception& e) {
+    if (monitor != nullptr) monitor->note_exception("a query", e.what());
     return reply::refused(std::string("the processor failed: ") + e.what());
   } catch (...) {
+    if (monitor != nullptr) monitor->note_exception("a query", "not a std::exception");
     return reply::refused("the processor failed");
   }
 }
@@ -78,7 +82,11 @@ query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
   return {[=](answer_next) {
     auto next = desk->take(self->address());
     if (!next) return;
-    answer_query(*next->answerer, next->query, *next->data->view(), self->clock().now());
+    const auto* monitored = dynamic_cast<const actors::monitored_state*>(next->data.get());
+    auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
+    std::optional<actors::processor_call> call;
+    if (monitor != nullptr) call.emplace(*monitor, actors::activity::pooled_query);
+    answer_query(*next->answerer, next->query, *next->data->view(), self->clock().now(), monitor);
     actors::send(query_worker_actor(self), answer_next{});
   }};
 }
@@ -86,12 +94,13 @@ query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
 }  // namespace
 
 void answer_query(const processor& p, actors::waiting_query& query,
-                  const persistence::state_view& view, clock::time_point now) {
+                  const persistence::state_view& view, clock::time_point now,
+                  actors::apply_monitor* monitor) {
   auto& done = *query.done;
   if (query.deadline <= now) {
     return done.fail(error_code::read_timed_out, "the query waited too long for its turn");
   }
-  auto r = ask(p, query.request.view(), view);
+  auto r = ask(p, query.request.view(), view, monitor);
   // A read that failed looks like "absent" to the processor: what it made of it is worth nothing.
   if (const auto read = view.read_status(); !read.ok()) {
     return fail_reading(done, read);

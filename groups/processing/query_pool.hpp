@@ -16,11 +16,16 @@
 
 #include "groups/messages.hpp"
 
+namespace troupe::actors {
+class apply_monitor;
+}
+
 namespace troupe::groups {
 
 /// Answers the query with `p` on this view, on the caller's thread.
 void answer_query(const processor& p, actors::waiting_query& query,
-                  const persistence::state_view& view, clock::time_point now);
+                  const persistence::state_view& view, clock::time_point now,
+                  actors::apply_monitor* monitor = nullptr);
 
 class query_pool {
  public:

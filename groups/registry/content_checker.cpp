@@ -81,7 +81,10 @@ class comparison {
     const auto known = entry_->differs();
     if (known && known->is_ours && all == verdict_on_data::open) return;
     const bool is_ours = all == verdict_on_data::wrong;
-    const difference found{own_.content.index, is_ours};
+    const bool has_no_majority =
+        agreeing(own_, others_) + others.size() == members_ &&
+        weigh(own_, others_, members_, raft::log_index::max()) == verdict_on_data::open;
+    const difference found{own_.content.index, is_ours, has_no_majority};
     if (known == found) return;
     entry_->set_differs(found);
     for (const auto node : others) {
@@ -167,7 +170,7 @@ void look_at_next(self_pointer self) {
   auto done = [o, entry, begun, me, all = state.found, &time = self->clock()](const auto& found) {
     const auto now = time.now();
     if (found) {
-      const group_content own{found->point.index, found->point.term, found->hash};
+      const group_content own{found->point.index, found->point.term, found->compared_hash()};
       ask_others(o, all, entry, {own, entry->copied_at()}, now);
     }
     if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(me)) {

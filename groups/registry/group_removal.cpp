@@ -43,7 +43,8 @@ void take_removal_step(const removal_parts& node, std::string_view request, comp
   std::vector<raft::node_id> nodes{node.self};
   for (const auto& other : others->others()) nodes.push_back(other.node);
   stored->erase(group, raft::make_configuration(std::move(nodes)),
-                [done = std::move(done)](const error& e) {
+                [done = std::move(done), monitors = node.monitors, group](const error& e) {
+                  if (e.code == error_code::ok) monitors->faults().forget(group);
                   done(e.code == error_code::ok ? result(response{}) : raft::unexpected(e));
                 });
 }

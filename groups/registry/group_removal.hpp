@@ -17,6 +17,7 @@ struct removal_parts {
   raft::node_id self;
   std::weak_ptr<neighbours> others;
   std::weak_ptr<stored_groups> stored;
+  std::shared_ptr<actors::apply_monitors> monitors;
 };
 
 /// From now on this node takes part in removals that other nodes coordinate.

@@ -1,5 +1,6 @@
 #include "groups/registry/leader_balancer.hpp"
 
+#include <algorithm>
 #include <atomic>
 
 #include "groups/member/leader_preference.hpp"
@@ -24,6 +25,8 @@ using balancer_self = actors::woken_actor::stateful_pointer<balancer_state>;
 /// Led by another node, though we should lead it and, as far as we know, hold its log.
 bool should_come_here(const group_status& s, raft::group_id group) {
   const auto& c = s.core;
+  const auto is_fault = [](const auto& p) { return p.kind != problem_kind::replies_differ; };
+  if (std::any_of(s.problems.begin(), s.problems.end(), is_fault)) return false;
   return !c.soft.leader.is_none() && c.soft.leader != c.self && c.peers.is_voter(c.self) &&
          !c.peers.is_joint() && c.applied == c.last && leading_rank(group, c.peers, c.self) == 0;
 }

@@ -16,6 +16,7 @@
 #include "groups/registry/leader_balancer.hpp"
 #include "groups/registry/roster_keeper.hpp"
 #include "groups/registry/start_queue.hpp"
+#include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/tables/peer_names.hpp"
 #include "persistence/durable_file.hpp"
@@ -53,6 +54,7 @@ struct registry_state {
   roster_keeper_actor roster_keeper;
   actors::snapshot_intake_actor intake;
   std::optional<actors::woken_actor> content_checker;
+  actors::woken_actor replica_watch;
   actors::woken_actor address_finder;
 };
 
@@ -175,6 +177,13 @@ void start_content_checker(self_pointer self) {
       spawn_content_checker(self->system(), {s.facts, s.groups, s.links, s.snapshotter, s.ticker}));
 }
 
+void start_replica_watch(self_pointer self) {
+  const auto& o = self->state.options;
+  if (!o.reports) return;
+  self->state.replica_watch =
+      adopt(self, "replica_watch", spawn_replica_watch(self->system(), o, o.reports));
+}
+
 void start_snapshotter(self_pointer self) {
   auto& o = self->state.options;
   auto& s = self->state.shared;
@@ -235,6 +244,7 @@ void start_shared(self_pointer self) {
   start_snapshotter(self);
   start_intake(self);
   start_forwarder(self);
+  start_replica_watch(self);
   start_roster_keeper(self);
   update_links(self);
   start_address_finder(self);
@@ -363,6 +373,7 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
   if (replace_link(self, m.source)) return;
   if (m.source == state.roster_keeper.address()) return start_roster_keeper(self);
   if (m.source == state.address_finder.address()) return start_address_finder(self);
+  if (m.source == state.replica_watch.address()) return start_replica_watch(self);
   if (m.source == state.intake.address()) return start_intake(self);
   if (m.source == state.content_checker->address()) return start_content_checker(self);
   if (const auto worker = state.options.queries->replace(m.source))

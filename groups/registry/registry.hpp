@@ -51,11 +51,14 @@ class child_list {
   std::map<caf::actor_addr, caf::actor> children_;
 };
 
+class report_table;
+
 /// What a node gives to its registry, and to the next one when that has ended.
 struct registry_options : node_parts {
   std::shared_ptr<child_list> children = std::make_shared<child_list>();
   std::shared_ptr<actors::writer_fence> fence = std::make_shared<actors::writer_fence>();
   std::shared_ptr<query_pool> queries;
+  std::shared_ptr<report_table> reports;  ///< null: processors are not watched
   std::string roster_path;
   std::string lineage_path;
   std::string snapshots_path;

@@ -193,8 +193,8 @@ void inbound_service::tell_content(const codec::request& r, completion done) {
               return done(raft::unexpected(
                   error{error_code::storage_failed, "the state cannot be read", {}}));
             }
-            done(to_response(
-                {{found->point.index, found->point.term, found->hash}, entry->copied_at()}));
+            done(to_response({{found->point.index, found->point.term, found->compared_hash()},
+                              entry->copied_at()}));
           }});
 }
 

@@ -1,5 +1,6 @@
 #include "groups/requests/local_backend.hpp"
 
+#include "actors/applying/processor_call.hpp"
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -99,7 +100,17 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
 
 void local_backend::propose(const std::string& group, raft::bytes command,
                             const propose_options& options, completion done) {
-  propose(group, std::move(command), options, true, std::move(done));
+  auto* const call = actors::processor_call::current();
+  if (call == nullptr || !call->defers_proposals()) {
+    return propose(group, std::move(command), options, true, std::move(done));
+  }
+  const auto entry = admit(group, command.size(), done);
+  if (!entry) return;
+  const auto held = std::make_shared<propose_request>(
+      proposal(entry, std::move(command), options, true, std::move(done), now_()));
+  call->defer(
+      held->deadline, [entry, held] { hand_over(entry, std::move(*held)); },
+      [held](result failed) { held->done->answer(std::move(failed)); });
 }
 
 void local_backend::propose(const std::string& group, raft::bytes command,
@@ -112,6 +123,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
 
 void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, completion done) {
+  if (auto* const call = actors::processor_call::current()) call->note_request();
   const auto entry = admit(group, request.size(), done);
   if (!entry) return;
   hand_over(entry, question(entry, std::move(request), options, std::move(done), now_()));

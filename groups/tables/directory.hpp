@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/apply_hold.hpp"
+#include "actors/applying/apply_monitor.hpp"
 #include "actors/published.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
@@ -23,6 +24,7 @@ namespace troupe::groups {
 struct difference {
   raft::log_index at;
   bool is_ours = false;  ///< most nodes agree with each other, and not with this one
+  bool has_no_majority = false;  ///< all nodes were compared, and most of them agree on nothing
   friend bool operator==(const difference&, const difference&) = default;
 };
 
@@ -47,18 +49,11 @@ class group_entry {
   void agreed(codec::group_level level) { level_.store(level); }
   [[nodiscard]] codec::group_level level() const { return level_.load(); }
   /// What came of comparing replicas; none: as far as is known they are the same.
-  void set_differs(std::optional<difference> found, clock::time_point now = clock::now()) {
+  void set_differs(std::optional<difference> found) {
     differs_.set(found);
-    const bool is_wrong = found && found->is_ours;
-    if (!is_wrong) wrong_since_ = never;
-    if (is_wrong && wrong_since_ == never) wrong_since_ = now.time_since_epoch().count();
+    monitor_->mark_changed();
   }
-  /// For how long our replica has been known to be wrong; nothing when it is not.
-  [[nodiscard]] clock::duration wrong_for(clock::time_point now) const {
-    const auto since = wrong_since_.load();
-    return since == never ? clock::duration{} : now - clock::time_point{clock::duration{since}};
-  }
-  /// The replica of that node is wrong, and ours is right: if we lead, it is to get ours.
+  /// That node's replica is wrong and this one is right: the member sends it a snapshot.
   void set_to_heal(raft::node_id node) { to_heal_ = node.value(); }
   raft::node_id take_to_heal() {
     return to_heal_ == 0 ? raft::node_id{} : raft::node_id{to_heal_.exchange(0)};
@@ -79,6 +74,7 @@ class group_entry {
   [[nodiscard]] bool lacks_data() const { return lacks_data_; }
   /// What its members say of an entry that cannot be applied here, one after the other.
   [[nodiscard]] const std::shared_ptr<actors::apply_hold>& hold() const { return hold_; }
+  [[nodiscard]] const std::shared_ptr<actors::apply_monitor>& monitor() const { return monitor_; }
 
   /// Unanswered requests of this node's callers; bounds the mailboxes behind it.
   bool admit(std::uint64_t bytes, std::uint32_t requests_max, std::uint64_t bytes_max) {
@@ -111,11 +107,11 @@ class group_entry {
   std::atomic<std::uint64_t> copied_at_{0};
   std::atomic<codec::group_level> level_{codec::group_level::first};
   actors::published<group_actor> actor_;
-  static constexpr clock::rep never = 0;
   actors::published<difference> differs_;
-  std::atomic<clock::rep> wrong_since_{never};
   std::atomic<std::uint64_t> to_heal_{0};
   std::shared_ptr<actors::apply_hold> hold_ = std::make_shared<actors::apply_hold>();
+  std::shared_ptr<actors::apply_monitor> monitor_ =
+      std::make_shared<actors::apply_monitor>(name_, id_);
 };
 
 /// It needs the state of a node that has applied more.

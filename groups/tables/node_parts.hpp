@@ -72,6 +72,7 @@ struct node_parts {
   std::shared_ptr<groups::conflicts> refusals = std::make_shared<groups::conflicts>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();
+  std::shared_ptr<actors::apply_monitors> monitors = std::make_shared<actors::apply_monitors>();
   std::shared_ptr<persistence::log_store> log;
   std::shared_ptr<persistence::state_store> states;
   actors::fatal_handler fatal;

@@ -4,6 +4,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "groups/node.hpp"
+#include "http/cluster/control_routes.hpp"
 #include "http/cluster/offered_copies.hpp"
 #include "http/cluster/rescue_routes.hpp"
 #include "http/cluster/restorer.hpp"
@@ -118,6 +119,7 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
     return {};
   }
   add_rescue_routes(routes, running);
+  add_control_routes(routes, running);
   const auto states = copies_of(running);
   const auto copies = std::make_shared<offered_copies>(states);
   const auto restorer = std::make_shared<http::restorer>(view, states);

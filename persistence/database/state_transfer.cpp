@@ -256,15 +256,18 @@ raft::expected<content, status> content_of(rocksdb::DB& db, const state_generati
   // Whoever knows the first level only counts all records.
   const bool counts_all = from.level() == codec::group_level::first;
   codec::content_sum sum;
+  std::uint64_t data_hash = sum.hash();
   auto done =
       from.for_each([&](state_space space, std::string_view key, std::string_view value) -> status {
         if (space == state_space::applied || space == state_space::configuration) return {};
         const codec::backup_record r{static_cast<char>(space), key, value};
         if (counts_all || !tells_of_cluster(generation.group, r)) sum.add(r);
+        if (space == state_space::data) data_hash = sum.hash();  // these keys come first
         return {};
       });
   if (!done.ok()) return unexpected(std::move(done));
-  return content{*point, sum.hash()};
+  if (from.level() < codec::group_level::third) return content{*point, sum.hash()};
+  return content{*point, sum.hash(), data_hash};
 }
 
 }  // namespace troupe::persistence

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "persistence/database/state_keys.hpp"
@@ -40,6 +41,11 @@ status drop_other_generations(rocksdb::DB& db, const state_generation& kept);
 struct content {
   applied_point point;
   std::uint64_t hash = 0;
+  /// From level 2 on replicas compare this hash of the processor's keys alone: sessions store
+  /// responses, and those may differ without harm.
+  std::optional<std::uint64_t> data_hash{};
+
+  [[nodiscard]] std::uint64_t compared_hash() const { return data_hash.value_or(hash); }
 };
 raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation);
 

@@ -5,13 +5,14 @@
 // counts as free. Bound: locks_max held at a time.
 #pragma once
 
+#include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/locks/lock_messages.hpp"
 #include "processors/recent_requests.hpp"
 
 namespace troupe::processors {
 
-class lock_table : public processor {
+class lock_table : public processor, public never_blocks {
  public:
   static constexpr std::string_view group_name = "nacos_lock";
   static constexpr std::uint64_t locks_max_default = 100'000;

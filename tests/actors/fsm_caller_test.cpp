@@ -2,6 +2,7 @@
 // that are replaced or wait too long.
 #include "actors/fsm_caller.hpp"
 
+#include "codec/control.hpp"
 #include "fsm_caller_fixture.hpp"
 #include "persistence/group_agreement.hpp"
 
@@ -347,4 +348,52 @@ TEST_CASE("leadership reaches the processor in the order of the entries around i
   }
   r.t.run();
   CHECK(r.processor->leaderships == std::vector{raft::term{1}, raft::term{2}, raft::term{3}});
+}
+
+TEST_CASE("the processor learns of an election only after an entry of its term is applied") {
+  caller_rig r;
+  const auto elect = [&](std::uint64_t term, bool is_leader) {
+    actors::leadership l;
+    l.state.term = raft::term{term};
+    l.state.is_leader = is_leader;
+    actors::send(*r.caller, std::move(l));
+  };
+  elect(2, true);
+  r.commit(1, 1, 2);
+  r.t.run();
+  CHECK(r.processor->leaderships.empty());
+  r.commit(2, 3, 1);
+  r.t.run();
+  CHECK(r.processor->leaderships == std::vector{raft::term{2}});
+  elect(3, true);
+  elect(4, false);
+  r.commit(4, 4, 1);
+  r.t.run();
+  CHECK(r.processor->leaderships == std::vector{raft::term{2}, raft::term{4}});
+}
+
+TEST_CASE("a command is skipped when the decision is committed behind it") {
+  caller_rig r;
+  auto skip = std::make_shared<raft::entry>(
+      *make_entry(1, 4, codec::encode_control({codec::control_kind::skip, 2, raft::term{1}})));
+  skip->type = raft::entry_type::control;
+  r.expect(1, 1, 3);
+  r.commit({make_entry(1, 1, "a"), make_entry(1, 2, "b"), make_entry(1, 3, "c"), skip,
+            make_entry(1, 5, "d")});
+  r.t.run();
+  CHECK(r.processor->commands() == std::vector<std::string>{"a", "c", "d"});
+  CHECK(*r.heard == answers{"a", "refused", "c"});
+}
+
+TEST_CASE("a replica that has applied a skipped command applies nothing after the decision") {
+  caller_rig r;
+  auto skip = std::make_shared<raft::entry>(
+      *make_entry(1, 2, codec::encode_control({codec::control_kind::skip, 1, raft::term{1}})));
+  skip->type = raft::entry_type::control;
+  r.commit({make_entry(1, 1, "a")});
+  r.t.run();
+  r.commit({skip, make_entry(1, 3, "b")});
+  r.t.run();
+  CHECK(r.processor->commands() == std::vector<std::string>{"a"});
+  CHECK(r.data->applied() == raft::log_index{1});
 }

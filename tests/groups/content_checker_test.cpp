@@ -155,7 +155,7 @@ TEST_CASE("a state that was lost is made again, from the log or by another node"
   cluster c(3, {"counter"}, [](node_options& o) { o.log_entries_kept = 0; });
   const auto lost = c.a_follower();
   auto& other = c.at(lost == raft::node_id{1} ? 2 : 1);
-  REQUIRE(eventually([&] { return cluster::group_of(other).level == codec::group_level::second; }));
+  REQUIRE(eventually([&] { return cluster::group_of(other).level >= codec::group_level::second; }));
   for (int i = 0; i < 5; ++i) REQUIRE(other.group("counter").propose("1").get());
   REQUIRE(eventually([&] { return cluster::same_content(other, *c.nodes().at(lost)); }));
   if (is_log_cut) {
@@ -183,7 +183,7 @@ TEST_CASE("a wrong replica gets the data of the others, whether it leads or not"
   const auto wrong = leads ? c.await_leader() : c.a_follower();
   auto& node = *c.nodes().at(wrong);
   auto& other = c.at(wrong == raft::node_id{1} ? 2 : 1);
-  REQUIRE(eventually([&] { return cluster::group_of(node).level == codec::group_level::second; }));
+  REQUIRE(eventually([&] { return cluster::group_of(node).level >= codec::group_level::second; }));
   processors[wrong]->is_astray = true;
   REQUIRE(text_of(other.group("counter").propose("1").get()) == "1");
   REQUIRE(eventually([&] {

@@ -158,6 +158,7 @@ void add_group_commands(CLI::App& app, command& selected) {
   remove->add_option("group", removed->group, "name of the group")->required();
   remove->footer("Every node must be running. If the removal is interrupted, repeat it.");
   add_call_commands(*group, selected);
+  add_control_commands(*group, selected);
 
   auto* leader = app.add_subcommand("leader", "leaders of groups")->require_subcommand(1);
   const auto [transfer, wanted] = add_command(

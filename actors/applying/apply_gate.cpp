@@ -1,0 +1,67 @@
+#include "actors/applying/apply_gate.hpp"
+
+#include <utility>
+
+#include "actors/applying/control_entry.hpp"
+#include "actors/logging.hpp"
+
+namespace troupe::actors {
+
+using codec::replica_state;
+
+apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::move(state)) {
+  const auto& monitor = state_->monitor();
+  const auto facts = monitor.facts();
+  supported_ = facts.supported;
+  version_ = facts.version.active;
+  to_skip_ = facts.to_skip;
+  for (const auto& [at, count] : monitor.crashes()) {
+    if (at.index <= facts.applied) continue;
+    crashed_.insert(at);
+    log_warning("group {}: the process crashed in apply at entry {} of term {} in {} earlier run{}",
+                monitor.name(), to_string(at.index), to_string(at.term), count,
+                count == 1 ? "" : "s");
+  }
+}
+
+void apply_gate::reload() {
+  state_->reload();
+  version_ = state_->monitor().facts().version.active;
+}
+
+void apply_gate::read_ahead(const raft::entries& committed) {
+  for (const auto& e : committed) {
+    const auto skipped = skipped_by(*e);
+    if (!skipped) continue;
+    to_skip_.insert(*skipped);
+    state_->update([&](replica_facts& f) { f.to_skip.insert(*skipped); });
+  }
+}
+
+apply_gate::decision apply_gate::decide(const raft::entry& next) {
+  is_halted_ = is_halted_ || state_->monitor().state() == replica_state::diverged;
+  if (is_halted_) return decision::halt;
+  if (comes_too_late(next)) return halt(replica_state::applied_skipped, next);
+  if (is_ordinary(next)) return decision::apply;
+  const entry_id id{next.index, next.term};
+  if (to_skip_.contains(id)) return decision::skip;
+  if (!supported_.contains(version_)) return halt(replica_state::unsupported_version, next);
+  if (!state_->monitor().suspends(id)) return decision::apply;
+  suspended_at_ = id;
+  return halt(replica_state::suspended, next);
+}
+
+apply_gate::decision apply_gate::halt(replica_state why, const raft::entry& at) {
+  is_halted_ = true;
+  state_->update([&](replica_facts& f) { f.halted = {why, {at.index, at.term}}; });
+  return decision::halt;
+}
+
+/// `e` skips an entry that this replica has applied, and no operator has chosen to keep that.
+bool apply_gate::comes_too_late(const raft::entry& e) const {
+  const auto skipped = skipped_by(e);
+  return skipped && !persistence::was_skipped(*state_->own_view(), skipped->index) &&
+         state_->monitor().facts().kept_at != previous(e.index);
+}
+
+}  // namespace troupe::actors

@@ -1,0 +1,57 @@
+// apply_gate: decides for each committed entry of a replica whether it is applied, skipped, or
+// halts the replica. A halted replica applies nothing more until it starts again; it still reads
+// ahead, because the decision to skip an entry comes later in the log than the entry. Independent
+// of the processor and of actors.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+
+#include "actors/applying/monitored_state.hpp"
+#include "raft/entry.hpp"
+
+namespace troupe::actors {
+
+inline bool is_command(const raft::entry& e) {
+  return e.type == raft::entry_type::data || e.type == raft::entry_type::session;
+}
+
+class apply_gate {
+ public:
+  explicit apply_gate(std::shared_ptr<monitored_state> state);
+
+  /// Call it with committed entries as soon as they are known.
+  void read_ahead(const raft::entries& committed);
+  /// Call it after each entry that is not a command.
+  void reload();
+
+  /// True if `e` can join a batch without decide().
+  [[nodiscard]] bool is_ordinary(const raft::entry& e) const {
+    return !is_command(e) || (supported_.contains(version_) && !is_marked(e));
+  }
+  enum class decision : std::uint8_t { apply, skip, halt };
+  /// `next` is the entry after the last applied one.
+  decision decide(const raft::entry& next);
+
+  /// The entry at which the replica is suspended is to be skipped: it should start again.
+  [[nodiscard]] bool may_resume() const { return to_skip_.contains(suspended_at_); }
+  [[nodiscard]] std::uint32_t version() const { return version_; }
+
+ private:
+  [[nodiscard]] bool is_marked(const raft::entry& e) const {
+    return to_skip_.contains({e.index, e.term}) || crashed_.contains({e.index, e.term});
+  }
+  decision halt(codec::replica_state why, const raft::entry& at);
+  [[nodiscard]] bool comes_too_late(const raft::entry& e) const;
+
+  std::shared_ptr<monitored_state> state_;
+  version_range supported_;
+  std::uint32_t version_ = 1;
+  std::set<entry_id> to_skip_;
+  std::set<entry_id> crashed_;  ///< in earlier runs of this program
+  entry_id suspended_at_;
+  bool is_halted_ = false;
+};
+
+}  // namespace troupe::actors

@@ -1,0 +1,209 @@
+#include "actors/applying/apply_monitor.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include "actors/contained.hpp"
+#include "actors/logging.hpp"
+
+namespace troupe::actors {
+
+using codec::replica_state;
+
+replica_fault replica_facts::fault() const {
+  if (is_loading) return {replica_state::loading, {}};
+  // A snapshot must not take the state back, nor leave it before the entry that halted it.
+  if (difference.state == replica_state::diverged) return {difference.state, {applied, {}}};
+  if (halted.state != replica_state::healthy) return halted;
+  if (difference.state != replica_state::healthy) return {difference.state, {applied, {}}};
+  if (!supported.contains(version.active)) {
+    return {replica_state::unsupported_version, {applied, {}}};
+  }
+  if (stuck_in == activity::none) return {};
+  return {replica_state::stuck, {stuck_in == activity::apply ? next(applied) : applied, {}}};
+}
+
+// ---- apply_monitors ----------------------------------------------------------------------------
+
+void apply_monitors::declare(raft::group_id group, version_range supported) {
+  const std::scoped_lock lock(guard_);
+  declared_[group] = supported;
+}
+
+version_range apply_monitors::declared(raft::group_id group) const {
+  const std::scoped_lock lock(guard_);
+  const auto found = declared_.find(group);
+  return found == declared_.end() ? version_range{} : found->second;
+}
+
+void apply_monitors::add_changed(raft::group_id group) {
+  const std::scoped_lock lock(guard_);
+  changed_.push_back(group);
+}
+
+std::vector<raft::group_id> apply_monitors::take_changed() {
+  const std::scoped_lock lock(guard_);
+  return std::exchange(changed_, {});
+}
+
+// ---- facts -------------------------------------------------------------------------------------
+
+std::uint64_t apply_monitor::begin(const std::shared_ptr<apply_monitors>& node) {
+  std::call_once(attached_, [&] {
+    shared_ = node;
+    node_ = node.get();
+    record([&](replica_facts& f) { f.difference = node->faults().difference(group_); });
+  });
+  std::uint64_t start = 0;
+  update([&](replica_facts& f) {
+    start = ++f.start;
+    f.is_loading = true;
+    f.supported = node->declared(group_);
+    f.checkpoints = {};
+    f.halted = {};
+  });
+  return start;
+}
+
+replica_facts apply_monitor::facts() const {
+  const std::scoped_lock lock(guard_);
+  return facts_;
+}
+
+void apply_monitor::set_difference(const replica_fault& fault, const replica_facts& seen) {
+  if (fault.state == seen.difference.state) return;
+  update([&](replica_facts& f) {
+    if (f.is_loading || f.start != seen.start || f.kept_at != seen.kept_at) return;
+    f.difference = fault;
+    if (fault.state == replica_state::diverged) f.kept_at = {};
+    if (auto* node = node_.load()) node->faults().record_difference(group_, fault);
+  });
+}
+
+void apply_monitor::clear_difference() {
+  update([&](replica_facts& f) {
+    f.difference = {};
+    if (auto* node = node_.load()) node->faults().record_difference(group_, {});
+  });
+}
+
+void apply_monitor::mark_changed() {
+  auto* node = node_.load();
+  if (node == nullptr || is_listed_.load() || is_listed_.exchange(true)) return;
+  node->add_changed(group_);
+}
+
+// ---- progress ----------------------------------------------------------------------------------
+
+void apply_monitor::set_awaited(bool is_awaited) {
+  is_awaited_.store(is_awaited, std::memory_order_relaxed);
+  if (!is_awaited) note_step();
+  mark_changed();
+}
+
+void apply_monitor::enter(activity what, raft::log_index index) {
+  if (what == activity::pooled_query) {
+    ++pooled_queries_;
+    return;
+  }
+  inside_.store(what, std::memory_order_relaxed);
+  if (what != activity::apply) {
+    note_step();
+    mark_changed();
+  } else if (index > entered_.load(std::memory_order_relaxed)) {
+    entered_.store(index, std::memory_order_relaxed);
+  }
+}
+
+void apply_monitor::leave(activity what) {
+  if (what == activity::pooled_query) {
+    --pooled_queries_;
+  } else {
+    inside_.store(activity::none, std::memory_order_relaxed);
+  }
+}
+
+processor_progress apply_monitor::progress() const {
+  const auto inside = inside_.load();
+  const bool waits = inside == activity::none && is_awaited_.load();
+  return {waits ? activity::apply : inside, entered_.load(), steps_.load()};
+}
+
+bool apply_monitor::is_blocked() const {
+  const auto inside = inside_.load();
+  // Queries follow each other closely; only one that is known to hang counts.
+  if (inside == activity::query) return has_requested_ || state() == replica_state::stuck;
+  return inside != activity::none;
+}
+
+// ---- faults ------------------------------------------------------------------------------------
+
+void apply_monitor::note_exception(std::string_view where, std::string_view what) {
+  const auto count = ++exceptions_;
+  const auto now = clock::now();
+  if (now < next_exception_line_.load()) return;
+  next_exception_line_ = now + std::chrono::seconds(1);
+  log_error("group {}: the processor threw an exception in {} ({} since the start): {}", name_,
+            where, count, what);
+}
+
+std::map<entry_id, std::uint32_t> apply_monitor::crashes() const {
+  auto* node = node_.load();
+  return node == nullptr ? std::map<entry_id, std::uint32_t>{} : node->faults().crashes(group_);
+}
+
+bool apply_monitor::suspends(entry_id at) const {
+  auto* node = node_.load();
+  return node != nullptr && node->faults().suspends(group_, at);
+}
+
+void apply_monitor::record_crash(entry_id at) const noexcept {
+  if (auto* node = node_.load()) node->faults().record_crash(group_, at);
+}
+
+// ---- proposals from apply ----------------------------------------------------------------------
+
+bool apply_monitor::note_proposal_from_apply() {
+  if (!has_warned_of_proposal_.exchange(true)) {
+    log_warning(
+        "group {}: the processor calls propose inside apply. Every replica runs apply, also when "
+        "it replays its log, so the command may be applied several times. Never wait for the "
+        "result there",
+        name_);
+  }
+  return defers_;
+}
+
+void apply_monitor::defer(deferred_proposal proposal) {
+  const std::scoped_lock lock(guard_);
+  deferred_.push_back(std::move(proposal));
+}
+
+void apply_monitor::release_requests() {
+  has_requested_ = false;
+  std::unique_lock lock(guard_);
+  const auto released = std::exchange(deferred_, {});
+  lock.unlock();
+  for (const auto& proposal : released) contained("a proposal from apply", proposal.send);
+}
+
+void apply_monitor::expire_deferred(clock::time_point now) {
+  std::unique_lock lock(guard_);
+  const auto late = std::ranges::stable_partition(
+      deferred_, [now](const deferred_proposal& p) { return p.deadline > now; });
+  const std::vector<deferred_proposal> expired(std::make_move_iterator(late.begin()),
+                                               std::make_move_iterator(late.end()));
+  deferred_.erase(late.begin(), late.end());
+  lock.unlock();
+  if (expired.empty()) return;
+  const std::string why =
+      "apply waited for the result of propose, which is sent only when apply returns; the "
+      "command was not applied. Propose without waiting, or from another thread";
+  log_error("group {}: {}", name_, why);
+  for (const auto& proposal : expired) {
+    call_back(proposal.fail,
+              result(raft::unexpected(error{error_code::invalid_argument, why, {}})));
+  }
+}
+
+}  // namespace troupe::actors

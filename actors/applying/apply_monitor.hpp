@@ -1,0 +1,206 @@
+// apply_monitor: what is known about one replica's processor: what it is doing, what it wrote, and
+// which fault it has. The roles of the replica write to it, and the node's replica watch reads it
+// and adds what follows from the other replicas. It outlives restarts of the replica. Thread-safe.
+// Independent of Raft and of the network.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "actors/applying/checkpoints.hpp"
+#include "actors/applying/fault_log.hpp"
+#include "actors/applying/processor_call.hpp"
+#include "actors/result.hpp"
+#include "persistence/apply_records.hpp"
+#include "raft/configuration.hpp"
+
+namespace troupe::actors {
+
+/// 0 to 0: the program has no processor for the group, and the replica only stores its log.
+struct version_range {
+  std::uint32_t lowest = 1;
+  std::uint32_t highest = 1;
+  [[nodiscard]] bool contains(std::uint32_t v) const { return lowest <= v && v <= highest; }
+};
+
+/// What follows for a replica from the reports of the other replicas.
+struct peer_advice {
+  raft::node_id successor{};         ///< a healthy voter that can lead instead of a faulty replica
+  bool is_majority_healthy = false;  ///< the group can serve without this faulty replica
+  std::uint32_t version_to_activate = 0;  ///< 0: none
+  std::set<entry_id> suspended{};         ///< entries at which some replica is suspended
+  std::set<raft::node_id> out_of_service{};  ///< peers; filled only for a faulty replica
+  friend bool operator==(const peer_advice&, const peer_advice&) = default;
+};
+
+struct replica_facts {
+  std::uint64_t start = 0;  ///< counts the replica's starts
+  bool is_loading = true;
+  raft::log_index applied{};
+  raft::configuration members{};
+  version_range supported{};
+  persistence::version_record version{};
+  raft::log_index last_skipped{};
+  checkpoint_window checkpoints{};  ///< since the watch last took them
+
+  /// Why entries are not applied: suspended, unsupported_version or applied_skipped.
+  replica_fault halted{};
+  replica_fault difference{};  ///< diverged or no_majority
+  activity stuck_in = activity::none;
+  bool waits_for_request = false;  ///< the stuck call has made a request to a group
+  raft::log_index replies_differ_at{};
+  raft::log_index kept_at{};     ///< see codec::replica_report
+  raft::log_index rebuilt_at{};  ///< see codec::replica_report
+  std::set<entry_id> to_skip{};  ///< found by reading ahead in the committed log
+  peer_advice advice{};
+
+  /// The most serious fault, and the index that another replica needs to take this one's place.
+  [[nodiscard]] replica_fault fault() const;
+};
+
+/// A sample of what the processor is doing. Two equal busy samples mean no progress between them.
+struct processor_progress {
+  activity busy_with = activity::none;
+  raft::log_index entered{};  ///< the highest index that apply was called with
+  std::uint64_t steps = 0;
+  friend bool operator==(const processor_progress&, const processor_progress&) = default;
+};
+
+struct deferred_proposal {
+  clock::time_point deadline;
+  std::function<void()> send;
+  completion fail;
+};
+
+/// What the monitors of one node share.
+class apply_monitors {
+ public:
+  apply_monitors() = default;
+  apply_monitors(std::string fault_path, process_identity identity)
+      : faults_(std::move(fault_path), identity) {}
+
+  [[nodiscard]] fault_log& faults() { return faults_; }
+  void declare(raft::group_id group, version_range supported);
+  [[nodiscard]] version_range declared(raft::group_id group) const;
+
+  void add_changed(raft::group_id group);
+  /// The groups whose monitors changed since the last call; each is listed once.
+  std::vector<raft::group_id> take_changed();
+
+ private:
+  fault_log faults_;
+  mutable std::mutex guard_;
+  std::map<raft::group_id, version_range> declared_;
+  std::vector<raft::group_id> changed_;
+};
+
+class apply_monitor {
+ public:
+  apply_monitor(std::string name, raft::group_id group) : name_(std::move(name)), group_(group) {}
+
+  [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] raft::group_id group() const { return group_; }
+
+  /// The replica starts from its stored state. Returns the number of this start.
+  std::uint64_t begin(const std::shared_ptr<apply_monitors>& node);
+
+  // ---- facts ------------------------------------------------------------------------------------
+  [[nodiscard]] replica_facts facts() const;
+  /// facts().fault().state, without a lock.
+  [[nodiscard]] codec::replica_state state() const { return state_.load(); }
+  /// Changes the facts, and has the watch look at them.
+  template <class Change>
+  void update(const Change& change) {
+    record(change);
+    mark_changed();
+  }
+  /// The same for the watch itself.
+  template <class Change>
+  void record(const Change& change) {
+    const std::scoped_lock lock(guard_);
+    change(facts_);
+    state_ = facts_.fault().state;
+    has_version_to_activate_ = facts_.advice.version_to_activate > facts_.version.active;
+  }
+  [[nodiscard]] bool has_version_to_activate() const { return has_version_to_activate_.load(); }
+  /// Has no effect if the replica was restarted or kept since `seen`. Both calls also write to the
+  /// node's fault log.
+  void set_difference(const replica_fault& fault, const replica_facts& seen);
+  void clear_difference();
+  void mark_changed();
+  /// Called by the watch before it reads the facts.
+  void clear_changed() { is_listed_ = false; }
+
+  // ---- progress ---------------------------------------------------------------------------------
+  /// A batch is with the processor. Only its reply ends that, not a restart of the replica.
+  void set_awaited(bool is_awaited);
+  /// Long work that is not stuck calls it now and then.
+  void note_step() { steps_.fetch_add(1, std::memory_order_relaxed); }
+  [[nodiscard]] processor_progress progress() const;
+  /// A message to the processor would now wait for a call that may never return.
+  [[nodiscard]] bool is_blocked() const;
+  [[nodiscard]] bool is_inside_processor() const {
+    return inside_ != activity::none || pooled_queries_ > 0;
+  }
+  [[nodiscard]] bool has_requested() const { return has_requested_.load(); }
+
+  // ---- faults -----------------------------------------------------------------------------------
+  /// Counts it, and logs it unless one was logged within the last second.
+  void note_exception(std::string_view where, std::string_view what);
+  [[nodiscard]] std::uint64_t exceptions() const { return exceptions_.load(); }
+  /// The entries at which this program crashed in earlier runs.
+  [[nodiscard]] std::map<entry_id, std::uint32_t> crashes() const;
+  [[nodiscard]] bool suspends(entry_id at) const;
+
+  // ---- proposals from apply ---------------------------------------------------------------------
+  /// From level 2 on: before that, a node of an older release would apply the entry differently.
+  void start_deferring() { defers_ = true; }
+  /// Fails the deferred proposals whose deadline is not after `now`.
+  void expire_deferred(clock::time_point now);
+
+ private:
+  friend class processor_call;
+  void enter(activity what, raft::log_index index);
+  void leave(activity what);
+  void note_request() { has_requested_ = true; }
+  bool note_proposal_from_apply();
+  void defer(deferred_proposal proposal);
+  void release_requests();
+  void record_crash(entry_id at) const noexcept;
+
+  const std::string name_;
+  const raft::group_id group_;
+  std::once_flag attached_;
+  std::shared_ptr<apply_monitors> shared_;
+  std::atomic<apply_monitors*> node_{nullptr};  ///< `shared_`, once it is set
+
+  mutable std::mutex guard_;
+  replica_facts facts_;
+  std::vector<deferred_proposal> deferred_;  ///< of one call of apply
+
+  std::atomic<codec::replica_state> state_{codec::replica_state::loading};
+  std::atomic<bool> has_version_to_activate_{false};
+  std::atomic<bool> is_listed_{false};
+  std::atomic<bool> is_awaited_{false};
+  std::atomic<activity> inside_{activity::none};
+  std::atomic<std::uint32_t> pooled_queries_{0};
+  std::atomic<raft::log_index> entered_{};
+  std::atomic<std::uint64_t> steps_{0};
+  std::atomic<bool> has_requested_{false};
+  std::atomic<bool> defers_{false};
+  std::atomic<bool> has_warned_of_proposal_{false};
+  std::atomic<std::uint64_t> exceptions_{0};
+  std::atomic<clock::time_point> next_exception_line_{};
+};
+
+}  // namespace troupe::actors

@@ -1,0 +1,129 @@
+#include "actors/applying/monitored_state.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "codec/big_endian.hpp"
+#include "codec/checksum.hpp"
+#include "persistence/group_agreement.hpp"
+
+namespace troupe::actors {
+namespace {
+
+/// In the place of a value's hash.
+constexpr std::uint64_t erased_value = 0;
+
+/// Stored and compared between nodes: change it only with a new level.
+std::uint64_t hash_of_pair(std::uint64_t first, std::uint64_t second) {
+  std::array<char, 2 * sizeof(std::uint64_t)> both{};
+  codec::store_big_endian(first, both.data());
+  codec::store_big_endian(second, both.data() + sizeof(first));
+  return codec::checksum64({both.data(), both.size()});
+}
+
+}  // namespace
+
+std::shared_ptr<monitored_state> monitored_state::open(
+    std::shared_ptr<group_state> stored, std::shared_ptr<apply_monitor> monitor,
+    const std::shared_ptr<apply_monitors>& node) {
+  const auto start = monitor->begin(node);
+  std::shared_ptr<monitored_state> state(
+      new monitored_state(std::move(stored), std::move(monitor), start));
+  state->reload();
+  return state;
+}
+
+std::shared_ptr<monitored_state> monitored_state::of(const std::shared_ptr<group_state>& state) {
+  if (auto monitored = std::dynamic_pointer_cast<monitored_state>(state)) return monitored;
+  return open(state, std::make_shared<apply_monitor>(std::string{}, raft::group_id{}),
+              std::make_shared<apply_monitors>());
+}
+
+void monitored_state::reload() {
+  const auto own = stored_->own_view();
+  const auto version = persistence::version_of(*own);
+  const auto at = stored_->point();
+  std::unique_lock lock(guard_);
+  digests_.is_enabled = persistence::agreement_of(*own).level >= codec::group_level::third;
+  digests_.stored = persistence::digest_of(*own);
+  const auto now = digests_;
+  lock.unlock();
+  reloaded_ = own->read_status();
+  if (!reloaded_.ok()) return;
+  if (now.is_enabled) monitor_->start_deferring();
+  update([&](replica_facts& f) {
+    f.is_loading = false;
+    f.applied = at.index;
+    f.members = at.peers;
+    f.version = version;
+    if (std::exchange(f.last_skipped, now.stored.last_skipped) != now.stored.last_skipped) {
+      f.checkpoints = {};
+    }
+    if (!now.is_enabled) return;
+    f.checkpoints.add(now.stored.index, {now.stored.index, now.stored.writes, now.replies});
+  });
+}
+
+std::unique_ptr<persistence::state_write> monitored_state::begin() {
+  return std::make_unique<monitored_write>(shared_from_this());
+}
+
+monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
+    : state_(std::move(state)), stored_(state_->stored_->begin()) {
+  const std::scoped_lock lock(state_->guard_);
+  digests_ = state_->digests_;
+}
+
+void monitored_write::put(std::string_view key, std::string_view value) {
+  stored_->put(key, value);
+  if (digests_.is_enabled) writes_.push_back({codec::checksum64(key), codec::checksum64(value)});
+}
+
+void monitored_write::erase(std::string_view key) {
+  stored_->erase(key);
+  if (digests_.is_enabled) writes_.push_back({codec::checksum64(key), erased_value});
+}
+
+void monitored_write::set_savepoint() {
+  stored_->set_savepoint();
+  writes_.clear();
+}
+
+void monitored_write::rollback() {
+  stored_->rollback();
+  writes_.clear();
+}
+
+void monitored_write::end_command(raft::log_index index, const reply& r) {
+  if (!digests_.is_enabled) return;
+  if (writes_.size() > 1) std::ranges::stable_sort(writes_, {}, &hashed_write::key);
+  std::uint64_t net = index.value();
+  for (std::size_t i = 0; i < writes_.size(); ++i) {
+    const bool is_overwritten = i + 1 < writes_.size() && writes_[i + 1].key == writes_[i].key;
+    if (!is_overwritten) net += hash_of_pair(writes_[i].key, writes_[i].value);
+  }
+  writes_.clear();
+  auto& digest = digests_.stored;
+  digest.writes = hash_of_pair(digest.writes, net);
+  digests_.replies += r.success ? codec::checksum64(r.data) : ~codec::checksum64(r.error);
+  checkpoints_.add(std::exchange(digest.index, index), {index, digest.writes, digests_.replies});
+  has_commands_ = true;
+}
+
+persistence::status monitored_write::commit(const persistence::applied_change& at) {
+  if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);
+  auto done = stored_->commit(at);
+  if (!done.ok()) return done;
+  if (has_commands_) {
+    const std::scoped_lock lock(state_->guard_);
+    state_->digests_ = digests_;
+  }
+  state_->update([&](replica_facts& f) {
+    f.applied = at.index;
+    f.checkpoints.add(checkpoints_);
+  });
+  return done;
+}
+
+}  // namespace troupe::actors

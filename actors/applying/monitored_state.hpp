@@ -1,0 +1,112 @@
+// monitored_state: a group's state as its processor receives it. It keeps a running digest of the
+// net writes of each command, stores the digest in the same batch, and reports to the replica's
+// apply_monitor. Independent of what the keys mean, and of how digests are compared.
+//
+// The digest covers the last put or erase of each key within a command, in any order. It does not
+// depend on how commands are batched, and a difference stays in it until the state is replaced.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "actors/applying/apply_monitor.hpp"
+#include "actors/processing.hpp"
+#include "persistence/group_state.hpp"
+
+namespace troupe::actors {
+
+class monitored_state final : public persistence::group_state,
+                              public std::enable_shared_from_this<monitored_state> {
+ public:
+  /// Starts the replica in `monitor`. `stored` must have been opened just now.
+  static std::shared_ptr<monitored_state> open(std::shared_ptr<group_state> stored,
+                                               std::shared_ptr<apply_monitor> monitor,
+                                               const std::shared_ptr<apply_monitors>& node);
+  /// `state` itself if it is monitored; else `state` with a monitor that no node watches.
+  static std::shared_ptr<monitored_state> of(const std::shared_ptr<group_state>& state);
+
+  [[nodiscard]] persistence::applied_state point() const override { return stored_->point(); }
+  [[nodiscard]] raft::log_index applied() const override { return stored_->applied(); }
+  [[nodiscard]] std::unique_ptr<persistence::state_write> begin() override;
+  [[nodiscard]] std::unique_ptr<persistence::state_view> view() const override {
+    return stored_->view();
+  }
+  [[nodiscard]] std::unique_ptr<persistence::state_view> own_view() const override {
+    return stored_->own_view();
+  }
+
+  [[nodiscard]] apply_monitor& monitor() const { return *monitor_; }
+  /// Changes the monitor's facts, unless the replica has started again since.
+  template <class Change>
+  void update(const Change& change) const {
+    monitor_->update([&](replica_facts& f) {
+      if (f.start == start_) change(f);
+    });
+  }
+  /// Reads the level, version and digest again, after an entry that may have changed them.
+  void reload();
+  /// Not ok if that failed, here or in open(): nothing may be applied then.
+  [[nodiscard]] const persistence::status& reload_status() const { return reloaded_; }
+
+ private:
+  friend class monitored_write;
+  struct digests {
+    bool is_enabled = false;  ///< from level 2 on
+    persistence::digest_record stored;
+    std::uint64_t replies = 0;
+  };
+
+  monitored_state(std::shared_ptr<group_state> stored, std::shared_ptr<apply_monitor> monitor,
+                  std::uint64_t start)
+      : stored_(std::move(stored)), monitor_(std::move(monitor)), start_(start) {}
+
+  const std::shared_ptr<group_state> stored_;
+  const std::shared_ptr<apply_monitor> monitor_;
+  const std::uint64_t start_;
+  persistence::status reloaded_;
+  std::mutex guard_;
+  digests digests_;
+};
+
+/// One batch of a monitored_state. Only the writes of apply_command() count in the digest.
+class monitored_write final : public persistence::state_write {
+ public:
+  explicit monitored_write(std::shared_ptr<monitored_state> state);
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    return stored_->get(key);
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    stored_->scan(prefix, from, visit);
+  }
+  [[nodiscard]] persistence::status read_status() const override { return stored_->read_status(); }
+  void put(std::string_view key, std::string_view value) override;
+  void erase(std::string_view key) override;
+  state_batch& own() override { return stored_->own(); }
+  void set_savepoint() override;
+  void rollback() override;
+  void fail(const persistence::status& why) override { stored_->fail(why); }
+  persistence::status commit(const persistence::applied_change& at) override;
+
+  [[nodiscard]] apply_monitor& monitor() const { return state_->monitor(); }
+  /// Adds the writes since the last savepoint, and the reply, to the digests.
+  void end_command(raft::log_index index, const reply& r);
+
+ private:
+  struct hashed_write {
+    std::uint64_t key;
+    std::uint64_t value;
+  };
+
+  const std::shared_ptr<monitored_state> state_;
+  const std::unique_ptr<persistence::state_write> stored_;
+  monitored_state::digests digests_;
+  std::vector<hashed_write> writes_;  ///< since the last savepoint
+  checkpoint_window checkpoints_;
+  bool has_commands_ = false;
+};
+
+}  // namespace troupe::actors

@@ -1,0 +1,72 @@
+// troupectl group pin, unpin, skip and keep: docs/processors.md.
+#include <cstdint>
+#include <string>
+
+#include "apps/ctl/commands.hpp"
+
+namespace troupe::apps {
+namespace {
+
+struct control_arguments {
+  std::string group;
+  std::uint32_t version = 0;
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+  std::uint64_t node = 0;
+};
+
+outcome post_control(session& s, const std::string& group, const char* action,
+                     const nlohmann::json& body, const std::string& done) {
+  const auto answer = send_for_json(s, {"POST",
+                                        group_target(group) + "/" + action,
+                                        body.dump(),
+                                        {{"Content-Type", "application/json"}}});
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  return report(s, *answer, "group " + group + ": " + done);
+}
+
+outcome pin_version(session& s, const control_arguments& a) {
+  return post_control(s, a.group, "pin", {{"version", a.version}},
+                      a.version == 0
+                          ? "not pinned; the highest version that all nodes support becomes active"
+                          : "no version above " + std::to_string(a.version) + " becomes active");
+}
+
+outcome skip_entry(session& s, const control_arguments& a) {
+  return post_control(s, a.group, "skip", {{"index", a.index}, {"term", a.term}},
+                      "entry " + std::to_string(a.index) +
+                          " is skipped; replicas that have applied it are rebuilt");
+}
+
+outcome keep_replica(session& s, const control_arguments& a) {
+  return post_control(s, a.group, "keep", {{"node", a.node}},
+                      "the other replicas are rebuilt from node " + std::to_string(a.node));
+}
+
+}  // namespace
+
+void add_control_commands(CLI::App& group, command& selected) {
+  const auto add = [&](const char* name, const char* help,
+                       outcome (*run)(session&, const control_arguments&)) {
+    auto added = add_command(group, name, help, selected, run);
+    added.first->add_option("group", added.second->group, "name of the group")->required();
+    return added;
+  };
+  const auto [pin, pinned] =
+      add("pin", "keeps a group from activating a later processor version", pin_version);
+  pin->add_option("version", pinned->version, "the highest version that may become active")
+      ->required()
+      ->check(CLI::Range(std::uint32_t{1}, UINT32_MAX));
+  add("unpin", "lets a group activate later processor versions again", pin_version);
+
+  const auto [skip, skipped] =
+      add("skip", "discards a command that crashes the processor, on every replica", skip_entry);
+  skip->add_option("--index", skipped->index, "of the entry, as doctor shows it")->required();
+  skip->add_option("--term", skipped->term, "of the entry, as doctor shows it")->required();
+
+  const auto [keep, kept] =
+      add("keep", "where replicas differ, discards the data of all but one", keep_replica);
+  keep->add_option("--node", kept->node, "id of the node whose replica is kept")->required();
+}
+
+}  // namespace troupe::apps

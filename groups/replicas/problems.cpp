@@ -1,0 +1,148 @@
+#include "groups/replicas/problems.hpp"
+
+#include <string_view>
+
+namespace troupe::groups {
+namespace {
+
+using codec::replica_state;
+
+std::string_view summary_of(replica_state state) {
+  switch (state) {
+    case replica_state::stuck:
+      return "its processor is stuck";
+    case replica_state::suspended:
+      return "it is suspended because an entry crashes its processor";
+    case replica_state::unsupported_version:
+      return "its processor does not support the active version";
+    case replica_state::applied_skipped:
+    case replica_state::diverged:
+      return "it holds different data than other replicas and waits to be rebuilt";
+    case replica_state::no_majority:
+      return "its replicas hold different data and no majority agrees";
+    case replica_state::healthy:
+    case replica_state::loading:
+      break;
+  }
+  return {};
+}
+
+std::string keep_command(const std::string& group) {
+  return "troupectl group keep " + group + " --node N";
+}
+
+std::string rebuild_advice(const std::string& group) {
+  return ". It serves again once it is rebuilt from a healthy replica. If there is none, choose "
+         "the replica to keep: " +
+         keep_command(group);
+}
+
+group_problem stuck_problem(const actors::replica_facts& facts) {
+  const bool is_apply = facts.stuck_in == actors::activity::apply;
+  std::string text = "the processor is stuck in " + std::string(name_of(facts.stuck_in));
+  if (is_apply) text += " after entry " + to_string(facts.applied);
+  text += facts.waits_for_request
+              ? ", where it called propose or query. It must not wait for the result there"
+              : ": it sleeps, hangs or does not reply. Restart the node if it does not recover";
+  return {problem_kind::stuck, text, is_apply ? next(facts.applied) : raft::log_index{}};
+}
+
+group_problem suspended_problem(const std::string& group, actors::entry_id at) {
+  const auto index = to_string(at.index);
+  const auto term = to_string(at.term);
+  return {problem_kind::suspended,
+          "entry " + index + " of term " + term +
+              " crashed the process twice, so this replica is suspended. Deploy a fixed program, "
+              "or skip the entry on every replica: troupectl group skip " +
+              group + " --index " + index + " --term " + term,
+          at.index, at.term};
+}
+
+group_problem version_problem(const actors::replica_facts& facts) {
+  if (facts.supported.highest == 0) {
+    return {problem_kind::not_founded,
+            "this node's program does not have the group's processor yet; it only stores the log"};
+  }
+  const auto active = std::to_string(facts.version.active);
+  const auto* fix = facts.version.active > facts.supported.highest
+                        ? ". Deploy a program that supports it"
+                        : ". It continues once all nodes support a later version and the group, "
+                          "at level 2 and not pinned, has activated it";
+  return {problem_kind::unsupported_version,
+          "version " + active + " is active, but the processor supports versions " +
+              std::to_string(facts.supported.lowest) + " to " +
+              std::to_string(facts.supported.highest) + fix,
+          facts.halted.at.index, facts.halted.at.term};
+}
+
+}  // namespace
+
+std::optional<group_problem> fault_of(const std::string& group,
+                                      const actors::replica_facts& facts) {
+  const auto differs_at = facts.difference.at.index;
+  switch (facts.fault().state) {
+    case replica_state::stuck:
+      return stuck_problem(facts);
+    case replica_state::suspended:
+      return suspended_problem(group, facts.halted.at);
+    case replica_state::unsupported_version:
+      return version_problem(facts);
+    case replica_state::applied_skipped:
+      return group_problem{problem_kind::diverged,
+                           "this replica has applied an entry that entry " +
+                               to_string(facts.halted.at.index) + " skips" + rebuild_advice(group),
+                           facts.halted.at.index};
+    case replica_state::diverged:
+      return group_problem{problem_kind::diverged,
+                           "this replica holds different data than the others at entry " +
+                               to_string(differs_at) + rebuild_advice(group),
+                           differs_at};
+    case replica_state::no_majority:
+      return group_problem{
+          problem_kind::no_majority,
+          "the replicas hold different data" +
+              (differs_at.is_none() ? "" : " at entry " + to_string(differs_at)) +
+              " and no majority agrees, so the group has stopped. Start the nodes that are down, "
+              "or make apply deterministic and choose the replica to keep: " +
+              keep_command(group),
+          differs_at};
+    case replica_state::healthy:
+    case replica_state::loading:
+      break;
+  }
+  return std::nullopt;
+}
+
+void describe_processor(const actors::apply_monitor& monitor, group_status& status) {
+  const auto facts = monitor.facts();
+  status.versions = {facts.version.active, facts.supported.lowest, facts.supported.highest,
+                     facts.version.pinned};
+  status.processor_exceptions = monitor.exceptions();
+  if (auto fault = fault_of(monitor.name(), facts)) status.problems.push_back(*std::move(fault));
+  if (facts.difference.state != replica_state::healthy) status.replicas_differ = true;
+  if (!facts.replies_differ_at.is_none()) {
+    status.problems.push_back({problem_kind::replies_differ,
+                               "the replicas store the same data but returned different responses "
+                               "up to entry " +
+                                   to_string(facts.replies_differ_at) +
+                                   ". Make the responses of apply deterministic",
+                               facts.replies_differ_at});
+  }
+}
+
+error out_of_service(const std::string& group, replica_state state) {
+  return {error_code::no_leader,
+          "group '" + group + "' is out of service on this node: " +
+              std::string(summary_of(state)) + "; see troupectl doctor",
+          {}};
+}
+
+std::string readiness_reason(const actors::apply_monitor& monitor) {
+  const auto facts = monitor.facts();
+  const auto summary = summary_of(facts.fault().state);
+  const bool has_processor = facts.supported.highest != 0;
+  if (summary.empty() || !has_processor || !facts.advice.is_majority_healthy) return {};
+  return monitor.name() + ": " + std::string(summary);
+}
+
+}  // namespace troupe::groups

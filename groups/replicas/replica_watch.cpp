@@ -1,0 +1,129 @@
+#include "groups/replicas/replica_watch.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "groups/replicas/control.hpp"
+#include "groups/replicas/watched_replica.hpp"
+
+namespace troupe::groups {
+namespace {
+
+constexpr const char* reports_question = "#replicas";
+constexpr std::chrono::milliseconds reports_timeout{2'000};
+constexpr std::chrono::seconds stuck_after_min{2};
+constexpr std::size_t groups_per_turn = 256;
+
+struct watch_state {
+  static inline const char* name = "replica_watch";
+  watch_state() = default;
+  watch_state(const watch_state&) = delete;
+  watch_state& operator=(const watch_state&) = delete;
+  ~watch_state() {  // NOLINT(bugprone-exception-escape): only an allocation can fail
+    if (!node) return;
+    // A node that stops must not wait for a processor that waits for this watch.
+    for (const auto& entry : node->groups->all()) {
+      entry->monitor()->expire_deferred(clock::time_point::max());
+    }
+  }
+
+  std::optional<node_parts> node;
+  std::shared_ptr<report_table> reports;
+  std::map<raft::group_id, watched_replica> replicas;
+  std::set<raft::group_id> due;   ///< in this interval
+  std::set<raft::group_id> next;  ///< in the next one
+};
+
+using watch_pointer = actors::woken_actor::stateful_pointer<watch_state>;
+
+void request_reports(const watch_state& state, clock::time_point now) {
+  const auto& node = *state.node;
+  for (const auto& member : node.facts->nodes->addresses()) {
+    const auto peer = member.first;
+    const auto cursor =
+        peer == node.facts->self ? std::nullopt : state.reports->begin_request(peer);
+    if (!cursor) continue;
+    ask_part(*node.links, peer, reports_question, raft::bytes(codec::encode_report_cursor(*cursor)),
+             now, reports_timeout, [reports = state.reports, peer](const result& answer) {
+               if (!answer) {
+                 const bool is_older = answer.error().code == error_code::unknown_group;
+                 return reports->request_failed(peer, is_older);
+               }
+               auto batch = codec::decode_report_batch(answer->data.view());
+               batch ? reports->received(peer, *std::move(batch))
+                     : reports->request_failed(peer, false);
+             });
+  }
+}
+
+void watch_group(watch_state& state, raft::group_id group, clock::time_point now) {
+  const auto& facts = *state.node->facts;
+  const auto entry = state.node->groups->find(group);
+  if (!entry) return;
+  const auto stuck_after =
+      std::max<clock::duration>(stuck_after_min, 2 * facts.election_timeout_ticks * facts.tick);
+  auto& replica = state.replicas.try_emplace(group, entry, facts.self, stuck_after).first->second;
+  const auto outcome = replica.look(*state.reports, now);
+  if (outcome.looks_again) state.next.insert(group);
+  if (!outcome.wakes_member) return;
+  if (const auto member = entry->actor()) actors::send(*member, actors::flush{});
+}
+
+void watch_turn(watch_pointer self) {
+  auto& state = self->state;
+  const auto now = self->clock().now();
+  if (state.due.empty()) {
+    state.due = std::exchange(state.next, {});
+    state.due.merge(state.reports->take_changed());
+    for (const auto group : state.node->monitors->take_changed()) state.due.insert(group);
+  }
+  for (std::size_t i = 0; i < groups_per_turn && !state.due.empty(); ++i) {
+    watch_group(state, state.due.extract(state.due.begin()).value(), now);
+  }
+  if (!state.due.empty()) return actors::send(actors::woken_actor(self), actors::woken{});
+  request_reports(state, now);
+  self->delayed_send(actors::woken_actor(self), watch_interval, actors::woken{});
+}
+
+actors::woken_actor::behavior_type make_watch(watch_pointer self, node_parts node,
+                                              std::shared_ptr<report_table> reports) {
+  // A predecessor may have ended in the middle of an interval.
+  for (const auto& entry : node.groups->all()) self->state.next.insert(entry->id());
+  self->state.node = std::move(node);
+  self->state.reports = std::move(reports);
+  actors::send(actors::woken_actor(self), actors::woken{});
+  return {[self](actors::woken) { watch_turn(self); }};
+}
+
+void reject_question(const completion& done, const codec::decode_error& why) {
+  done(raft::unexpected(error{error_code::invalid_argument, why.what, {}}));
+}
+
+}  // namespace
+
+std::shared_ptr<report_table> serve_replica_watch(neighbours& others, const node_parts& node,
+                                                  std::uint64_t run) {
+  auto reports = std::make_shared<report_table>(run);
+  others.serve(reports_question, [reports](const raft::bytes& question, const completion& done) {
+    const auto cursor = codec::decode_report_cursor(question.view());
+    if (!cursor) return reject_question(done, cursor.error());
+    done(
+        response{raft::bytes(codec::encode_report_batch(reports->changes_since(*cursor))), {}, {}});
+  });
+  others.serve(std::string(control_question),
+               [groups = node.groups](const raft::bytes& question, completion done) {
+                 const auto asked = codec::decode_group_control(question.view());
+                 if (!asked) return reject_question(done, asked.error());
+                 send_control(groups->find(asked->group), asked->wanted, false, std::move(done));
+               });
+  return reports;
+}
+
+actors::woken_actor spawn_replica_watch(caf::actor_system& system, node_parts node,
+                                        std::shared_ptr<report_table> reports) {
+  return system.spawn(make_watch, std::move(node), std::move(reports));
+}
+
+}  // namespace troupe::groups

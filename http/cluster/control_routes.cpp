@@ -1,0 +1,64 @@
+#include "http/cluster/control_routes.hpp"
+
+#include <array>
+#include <optional>
+#include <string>
+
+#include "http/wire/json_answer.hpp"
+#include "http/wire/json_body.hpp"
+
+namespace troupe::http {
+namespace {
+
+struct control_route {
+  const char* path;
+  codec::control_kind kind;
+  const char* field;  ///< of the body, with the control's number
+  std::uint64_t least;
+  std::uint64_t most;
+  const char* form;  ///< of the body, for the error
+};
+
+constexpr std::array<control_route, 3> control_route_table{{
+    {"/admin/v1/groups/{group}/pin", codec::control_kind::pin, "version", 0, UINT32_MAX,
+     R"({"version":N}, with 0 to remove the pin)"},
+    {"/admin/v1/groups/{group}/skip", codec::control_kind::skip, "index", 1, UINT64_MAX,
+     R"({"index":N,"term":N})"},
+    {"/admin/v1/groups/{group}/keep", codec::control_kind::keep, "node", 1, UINT64_MAX,
+     R"({"node":N})"},
+}};
+
+std::optional<codec::control> control_in(std::string_view body, const control_route& route) {
+  const auto read = parse_json(body);
+  const auto has = [&read](const char* field) {
+    return read.is_object() && read.contains(field) && read[field].is_number_unsigned();
+  };
+  const bool needs_term = route.kind == codec::control_kind::skip;
+  if (!has(route.field) || (needs_term && !has("term")) || read.size() != (needs_term ? 2U : 1U)) {
+    return std::nullopt;
+  }
+  const auto number = read[route.field].get<std::uint64_t>();
+  if (number < route.least || number > route.most) return std::nullopt;
+  return codec::control{route.kind, number,
+                        raft::term{needs_term ? read["term"].get<std::uint64_t>() : 0}};
+}
+
+}  // namespace
+
+void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
+  for (const auto& route : control_route_table) {
+    routes.add(
+        "POST", route.path, [running, &route](const exchange_ptr& call, const std::string& group) {
+          const auto wanted = control_in(call->request().body, route);
+          if (!wanted) {
+            return call->respond(invalid_argument(std::string("body: is not ") + route.form));
+          }
+          control_group(*running, group, *wanted, [call](const error& e) {
+            call->respond(e.code == error_code::ok ? json_answer({{"accepted", true}})
+                                                   : answer_of(e));
+          });
+        });
+  }
+}
+
+}  // namespace troupe::http

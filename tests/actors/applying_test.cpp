@@ -1,0 +1,174 @@
+// The digest of a replica's writes, its log of faults, and the threads for processors.
+#include <unistd.h>
+
+#include <catch2/catch.hpp>
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <sstream>
+
+#include "actors/apply_command.hpp"
+#include "actors/applying/control_entry.hpp"
+#include "actors/applying/monitored_state.hpp"
+#include "actors/applying/processor_threads.hpp"
+#include "codec/control.hpp"
+#include "persistence/group_agreement.hpp"
+#include "persistence/memory_state.hpp"
+
+namespace applying_test {
+namespace {
+
+using namespace troupe;
+using raft::log_index;
+
+/// Each word of a command is "KEY=VALUE", "KEY" to erase it, or "no" to reject the command.
+reply write_words(const command& c, persistence::state_batch& batch) {
+  std::istringstream words{std::string(c.data.view())};
+  for (std::string word; words >> word;) {
+    if (word == "no") return reply::refused("no");
+    const auto is = word.find('=');
+    is == std::string::npos ? batch.erase(word)
+                            : batch.put(word.substr(0, is), word.substr(is + 1));
+  }
+  return reply::ok();
+}
+
+using batches = std::vector<std::vector<std::string>>;
+
+/// The replica restarts before each batch.
+std::uint64_t digest_after(const batches& all,
+                           codec::group_level level = codec::group_level::third) {
+  const auto stored = std::make_shared<persistence::memory_state>();
+  log_index index{1};
+  const auto first = stored->begin();
+  persistence::agree(first->own(), {level, 1});
+  REQUIRE(first->commit({index, raft::term{1}, {}}).ok());
+  for (const auto& batch : all) {
+    const auto write = actors::monitored_state::of(stored)->begin();
+    for (const auto& text : batch) {
+      index = next(index);
+      actors::apply_command({index, raft::term{1}, raft::bytes(text)}, *write, write_words);
+    }
+    REQUIRE(write->commit({index, raft::term{1}, {}}).ok());
+  }
+  return persistence::digest_of(*stored->own_view()).writes;
+}
+
+struct fault_file {
+  fault_file() { std::filesystem::remove(path); }
+  fault_file(const fault_file&) = delete;
+  fault_file& operator=(const fault_file&) = delete;
+  ~fault_file() { ::unlink(path.c_str()); }
+
+  void crash(actors::process_identity as, actors::entry_id at) const {
+    actors::fault_log(path, as).record_crash(group, at);
+  }
+  [[nodiscard]] bool suspends(actors::process_identity as, actors::entry_id at) const {
+    return actors::fault_log(path, as).suspends(group, at);
+  }
+
+  std::string path =
+      std::filesystem::temp_directory_path() / ("troupe-faults-" + std::to_string(getpid()));
+  raft::group_id group{7};
+};
+
+constexpr actors::entry_id poison{log_index{5}, raft::term{2}};
+
+}  // namespace
+
+TEST_CASE("the digest depends on each command's net writes, not on their order or on batches") {
+  const auto expected = digest_after({{"a=1 b=2", "a"}});
+  CHECK(digest_after({{"b=2 a=1"}, {"a"}}) == expected);
+  CHECK(digest_after({{"a=0 b a=1 b=2", "a=5 a"}}) == expected);
+  CHECK(digest_after({{"a=2 b=1", "a"}}) != expected);
+  CHECK(digest_after({{"a=1 b=2", "a="}}) != expected);
+  CHECK(digest_after({{"a", "a=1 b=2"}}) != expected);
+  CHECK(digest_after({{"a=1 no"}}) == digest_after({{""}}));
+}
+
+TEST_CASE("the digest is stored from level 2 on, and its value never changes") {
+  CHECK(digest_after({{"a=1 b"}}, codec::group_level::second) == 0);
+  CHECK(digest_after({{"a=1 b"}}) == 1);
+}
+
+TEST_CASE("replicas that report at different moments choose common checkpoints") {
+  const auto chosen = [](std::uint64_t from, std::uint64_t to) {
+    actors::checkpoint_window window;
+    for (auto i = from; i <= to; ++i) window.add(log_index{i - 1}, {log_index{i}});
+    std::vector<std::uint64_t> indexes;
+    for (const auto& at : window.chosen()) indexes.push_back(at.index.value());
+    return indexes;
+  };
+  CHECK(chosen(1000, 4200) == std::vector<std::uint64_t>{1024, 2048, 3072, 4096, 4200});
+  CHECK(chosen(2001, 5300) == std::vector<std::uint64_t>{2048, 3072, 4096, 5120, 5300});
+  CHECK(chosen(7, 8) == std::vector<std::uint64_t>{7, 8});
+}
+
+TEST_CASE("a pin holds a version back, and cannot take an active one back") {
+  persistence::memory_state state;
+  const auto write = state.begin();
+  const auto decide = [&](codec::control_kind kind, std::uint64_t number) {
+    raft::entry e;
+    e.type = raft::entry_type::control;
+    e.data = raft::bytes(codec::encode_control({kind, number}));
+    return actors::apply_control(write->own(), e).success;
+  };
+  CHECK(decide(codec::control_kind::pin, 2));
+  CHECK(decide(codec::control_kind::activate, 3));
+  CHECK(persistence::version_of(write->own()) == persistence::version_record{1, 2});
+  CHECK(decide(codec::control_kind::activate, 2));
+  CHECK_FALSE(decide(codec::control_kind::pin, 1));
+  CHECK(decide(codec::control_kind::activate, 1));
+  CHECK(write->own().get("version") == std::string("\0\0\0\2\0\0\0\2", 8));
+}
+
+TEST_CASE("two crashes of one program at one entry suspend it, and only that program") {
+  const fault_file file;
+  file.crash({1, 1}, poison);
+  file.crash({1, 1}, {log_index{6}, raft::term{2}});
+  CHECK_FALSE(file.suspends({1, 1}, poison));
+  file.crash({1, 2}, poison);
+  CHECK(file.suspends({1, 3}, poison));
+  CHECK(file.suspends({1, 3}, poison));
+  CHECK_FALSE(file.suspends({1, 3}, {poison.index, raft::term{3}}));
+  CHECK_FALSE(file.suspends({2, 3}, poison));
+}
+
+TEST_CASE("other settings get one more attempt at a suspended entry") {
+  const fault_file file;
+  file.crash({1, 1}, poison);
+  file.crash({1, 1}, poison);
+  REQUIRE(file.suspends({1, 1}, poison));
+  CHECK_FALSE(file.suspends({1, 2}, poison));
+  file.crash({1, 2}, poison);
+  CHECK(file.suspends({1, 3}, poison));
+}
+
+TEST_CASE("a difference outlives the process, and lines that cannot be read are ignored") {
+  const fault_file file;
+  const actors::replica_fault open{codec::replica_state::no_majority, {log_index{9}, {}}};
+  actors::fault_log(file.path, {}).record_difference(file.group, open);
+  std::ofstream(file.path, std::ios::app) << "\xff nonsense\ndata 7 0 0 0";
+  CHECK(actors::fault_log(file.path, {}).difference(file.group) == open);
+  actors::fault_log(file.path, {}).record_difference(file.group, {});
+  CHECK(actors::fault_log(file.path, {}).difference(file.group) == actors::replica_fault{});
+  CHECK_FALSE(std::filesystem::exists(file.path));
+}
+
+TEST_CASE("a job for processors runs although more jobs hang than there are usual threads") {
+  std::promise<void> last_ran;
+  const auto released = last_ran.get_future().share();
+  std::atomic<int> begun = 0;
+  std::atomic<int> timed_out = 0;
+  actors::processor_threads threads(1, [&](auto) {
+    if (++begun == 4) last_ran.set_value();
+    timed_out += released.wait_for(std::chrono::minutes(1)) == std::future_status::ready ? 0 : 1;
+    return false;
+  });
+  for (int i = 0; i < 4; ++i) threads.add(nullptr);
+  released.wait_for(std::chrono::minutes(1));
+  CHECK(threads.stop().empty());
+  CHECK(timed_out == 0);
+}
+
+}  // namespace applying_test
