@@ -66,6 +66,12 @@ TEST_CASE("a group that is not founded yet is left out without a warning") {
   CHECK(found.warning.empty());
 }
 
+TEST_CASE("a stopped group that shows no state is left out with a warning") {
+  const auto found = plan({replica(1, "conflict", 0, 0)});
+  CHECK(found.is_empty);
+  CHECK_FALSE(found.warning.empty());
+}
+
 TEST_CASE("a group is saved under its real name if any node knows it") {
   const auto placeholder = codec::unnamed_group(codec::group_id_of("orders"));
   const auto found = plan({stored(1, 4, 4), replica(2, "unregistered", 9, 9, "", placeholder)});

@@ -98,6 +98,14 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
       count([](const auto& r) { return r.is_unregistered(); }) == replicas.size();
   // A group that is just being introduced must not fail the backup of the others.
   plan.is_empty = newest.index("applied") == 0 && (impaired > 0 || replicas.size() < listings);
+  const auto may_hide_data = [](const auto& r) {
+    const bool is_running = r.shown->value("available", true) && !is_impaired(*r.shown);
+    return !is_running && !r.is_unregistered() && !has_problem(*r.shown, "not_founded");
+  };
+  if (plan.is_empty && count(may_hide_data) > 0) {
+    plan.warning = "no endpoint shows any state of it; see troupectl status";
+    return plan;
+  }
   if (impaired == 0 || (has_leader && impaired < replicas.size())) return plan;
   plan.endpoint = newest.endpoint;
   plan.name_there = newest.name();
