@@ -325,7 +325,7 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
   auto placed = place_groups(wanted.groups, wanted.optional, status_now());
-  if (!placed) return raft::unexpected(std::move(placed.error()));
+  if (!placed) return raft::unexpected(placed.error());
   if (auto why = objection_to(placed->groups, wanted.replace); why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }

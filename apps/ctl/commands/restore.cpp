@@ -40,6 +40,13 @@ struct restore_candidates {
   failure last{};                      ///< of an endpoint that is not among them
 };
 
+std::string left_out_warning(const std::string& group) {
+  return "group " + group +
+         " is not restored, because this cluster has no processor for it. Keep the file: once the "
+         "nodes register it, restore it with --group " +
+         group;
+}
+
 class restore_run {
  public:
   restore_run(session& s, restore_arguments given) : session_(s), given_(std::move(given)) {}
@@ -308,10 +315,7 @@ class restore_run {
     }
     for (const auto& group : left_out_) {
       std::erase_if(saved_, [&group](const auto& each) { return each.group.name == group; });
-      print_warning("group " + group +
-                    " is not restored, because this cluster has no processor for it. Keep the "
-                    "file: once the nodes register it, restore it with --group " +
-                    group);
+      print_warning(left_out_warning(group));
     }
     if (!left_out_.empty()) {
       said += "; not restored: " + names_text(left_out_);
