@@ -63,7 +63,8 @@ majority_check core::check_poll(const member_poll& poll, const configuration& ta
   std::vector<node_id> responding{options_.self};
   if (const auto* l = std::get_if<leader_state>(&role_)) {
     for (const auto& p : l->followers) {
-      if (p.answered_poll >= poll.number) {
+      // One that has acknowledged no entry may be unable to vote: see vote_guard.hpp.
+      if (!p.match().is_none() && p.answered_poll >= poll.number) {
         responding.push_back(p.id);
       }
     }

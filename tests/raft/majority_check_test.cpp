@@ -40,6 +40,15 @@ TEST_CASE("a joint configuration needs a responding majority in both halves") {
   CHECK(check_majority(now, joint, ids({1, 2, 4})).result == vote_result::won);
 }
 
+TEST_CASE("a voter that responds but has acknowledged no entry does not count") {
+  auto h = leader_with(disk_of({1, 2, 3}));
+  const auto poll = h->poll_members();
+  h.receive(2, 1, heartbeat_response{});
+  CHECK(h->check_poll(poll, with_voters({1, 2})).result == vote_result::pending);
+  h.receive(2, 1, accepted_to(1));
+  CHECK(h->check_poll(poll, with_voters({1, 2})).result == vote_result::won);
+}
+
 TEST_CASE("a poll counts only responses that arrive after it began") {
   const bool quiesces = GENERATE(false, true);
   cluster c(3, [=](core_options& o) { o.quiesce_after_ticks = quiesces ? 2 : 0; });
