@@ -50,6 +50,8 @@ void poll_and_check(const node_poller& poll, raft::node_id self, std::vector<gro
   if (!poll || check_changes(changes, {self}).code == error_code::ok) return done({});
   poll([self, changes = std::move(changes),
         done = std::move(done)](std::vector<raft::node_id> responding) {
+    // A node that no peer responds to is partitioned or removed, and its view proves nothing.
+    if (responding.empty()) return done({});
     responding.push_back(self);
     done(check_changes(changes, responding));
   });

@@ -24,7 +24,8 @@ struct group_change {
 error check_changes(const std::vector<group_change>& changes,
                     const std::vector<raft::node_id>& responding);
 
-/// The same with `self` and the nodes that respond to `poll`. `done` is called once, on any thread.
+/// The same with `self` and the nodes that respond to `poll`; passes if none does. `done` is called
+/// once, on any thread.
 void poll_and_check(const node_poller& poll, raft::node_id self, std::vector<group_change> changes,
                     std::function<void(const error&)> done);
 
