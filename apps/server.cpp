@@ -228,8 +228,9 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
       configs,
       cluster,
       [running](const std::string& group) { return running->takes_part_in(group); },
-      [running] { return running->inside().refusals->current(); }};
+      [running] { return running->inside().facts->nodes->rejection_messages(); }};
   parts.forms = forms;
+  parts.rejections = [running] { return running->inside().facts->nodes->rejections(); };
   parts.cluster.poll_nodes = [running](auto done) {
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));

@@ -81,7 +81,7 @@ void describe(CLI::App& app) {
       "Exit codes: 0 stopped as asked, 2 bad setting, 3 the machine refuses (port in use, data\n"
       "directory locked or not writable, wrong format version), 4 it can no longer keep its "
       "promises\n"
-      "(a failed sync, or the others know this node with other data).");
+      "(a failed sync, or it holds data and the others know it with other data).");
   app.get_formatter()->column_width(38);
   app.allow_extras();
 }

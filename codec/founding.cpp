@@ -9,12 +9,12 @@ namespace {
 
 constexpr std::uint32_t founding_state_fields = 6;
 constexpr std::uint32_t group_record_fields = 7;
-constexpr std::uint32_t peer_report_fields = 6;
+constexpr std::uint32_t peer_report_fields = 7;
 constexpr std::uint32_t group_records_max = 1U << 20U;
 /// Distinct foundings, and distinct confirmations, in one state.
 constexpr std::uint32_t distinct_values_max = 4096;
 /// Records share their lists when encoded but not when decoded, so the sum needs its own limit.
-constexpr std::size_t decoded_members_per_byte = 16;
+constexpr std::size_t decoded_members_max = 1U << 23U;
 
 template <class Container>
 void pack_size(string_packer& p, const Container& items) {
@@ -107,7 +107,8 @@ std::size_t members_in(const group_record& record) {
          (confirmed ? confirmed->by.members.size() + confirmed->value.members.size() : 0);
 }
 
-founding_state take_founding_state(cursor& c, std::size_t members_left) {
+founding_state take_founding_state(cursor& c) {
+  auto members_left = decoded_members_max;
   founding_state state;
   c.array("state", founding_state_fields, founding_state_fields);
   std::vector<founding> foundings;
@@ -155,6 +156,9 @@ peer_report take_peer_report(cursor& c) {
   report.version = c.number("report.version");
   report.seen_version = c.number("report.seen_version");
   report.state = c.binary("report.state");
+  for (auto n = c.array("report.wanted", 0, wanted_groups_max); n > 0 && c.ok(); --n) {
+    report.wanted.emplace_back(c.text("report.wanted.name", request_group_bytes_max));
+  }
   return report;
 }
 
@@ -198,9 +202,7 @@ std::string encode_founding_state(const founding_state& state) {
 }
 
 raft::expected<founding_state, decode_error> decode_founding_state(std::string_view record) {
-  return decode_whole(record, "founding state", record.size(), [&](cursor& c) {
-    return take_founding_state(c, decoded_members_per_byte * record.size());
-  });
+  return decode_whole(record, "founding state", record.size(), take_founding_state);
 }
 
 std::string encode_peer_report(const peer_report& report) {
@@ -220,11 +222,14 @@ std::string encode_peer_report(const peer_report& report) {
   p.pack_uint64(report.version);
   p.pack_uint64(report.seen_version);
   pack_binary(p, report.state);
+  pack_size(p, report.wanted);
+  for (const auto& name : report.wanted) pack_text(p, name);
   return out;
 }
 
 raft::expected<peer_report, decode_error> decode_peer_report(std::string_view record) {
-  constexpr std::size_t tokens_max = 1 + peer_report_fields + (4 * std::size_t{members_max});
+  constexpr std::size_t tokens_max =
+      1 + peer_report_fields + wanted_groups_max + (4 * std::size_t{members_max});
   return decode_whole(record, "peer report", tokens_max, take_peer_report);
 }
 

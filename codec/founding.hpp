@@ -84,6 +84,8 @@ struct process_claim {
   friend bool operator==(const process_claim&, const process_claim&) = default;
 };
 
+constexpr std::uint32_t wanted_groups_max = 64;
+
 /// The request and the response of the part `#peers`.
 struct peer_report {
   raft::node_id node;
@@ -92,6 +94,8 @@ struct peer_report {
   std::uint64_t version = 0;       ///< of the sender's founding_state
   std::uint64_t seen_version = 0;  ///< of the receiver's, as far as the sender has it
   std::string state{};             ///< encoded; empty if the receiver has this version
+  /// Names of new groups for which a node without the processor is to run a stand-in replica.
+  std::vector<std::string> wanted{};
   friend bool operator==(const peer_report&, const peer_report&) = default;
 };
 

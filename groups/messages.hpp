@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "codec/control.hpp"
 #include "codec/membership.hpp"
 #include "groups/backup/rescue.hpp"
+#include "groups/cluster/founder.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
 
@@ -83,12 +85,18 @@ struct status_request {
   std::shared_ptr<std::function<void(group_status, std::string not_ready)>> done;
 };
 
+/// For the anchor's leader: propose this `founding` entry.
+struct found_groups {
+  raft::bytes entry;
+};
+
 using group_actor =
     actors::member_actor::extend<caf::reacts_to<propose_request>, caf::reacts_to<query_request>,
                                  caf::reacts_to<request_batch>, caf::reacts_to<transfer_request>,
                                  caf::reacts_to<change_request>, caf::reacts_to<snapshot_request>,
                                  caf::reacts_to<status_request>, caf::reacts_to<rescue_request>,
-                                 caf::reacts_to<control_request>, caf::reacts_to<actors::flush>>;
+                                 caf::reacts_to<found_groups>, caf::reacts_to<control_request>,
+                                 caf::reacts_to<actors::flush>>;
 
 // ---- forwarder ---------------------------------------------------------------------------------
 
@@ -146,6 +154,8 @@ struct group_spec {
   raft::group_id id;
   processor_maker make_processor;
   bool followers_may_lag = false;  ///< processor::followers_may_lag
+  /// The program lacks the processor: the replica votes and stores the log, but applies nothing.
+  bool is_stand_in = false;
 };
 
 struct add_group {
@@ -185,6 +195,53 @@ using roster_keeper_actor = caf::typed_actor<caf::reacts_to<nodes_changed>>;
 using registry_actor = caf::typed_actor<
     caf::replies_to<add_group>::with<added>, caf::replies_to<resolve_peer>::with<resolved_peer>,
     caf::reacts_to<restart_group>, caf::reacts_to<group_settled>, caf::reacts_to<nodes_changed>>;
+
+// ---- cluster keeper ----------------------------------------------------------------------------
+
+struct peer_question {
+  raft::bytes report;
+  promise_ptr done;
+};
+
+struct peer_response {
+  raft::node_id peer;
+  std::uint64_t round = 0;  ///< of process_choice, when the peer was asked
+  error_code code = error_code::ok;
+  raft::bytes report;
+};
+
+/// See founder::receive_legacy.
+struct legacy_report {
+  raft::node_id peer;
+  std::vector<raft::node_id> members;
+  std::set<raft::group_id> registered;
+};
+
+struct anchor_status {
+  raft::group_id group;
+  std::optional<anchor_view> view;  ///< none while the replica is not ready
+};
+
+/// See founder::holds and founder::committed.
+struct held_replica {
+  raft::group_id group;
+  codec::founding derived;
+  std::uint64_t lineage = 0;
+  codec::founding_state committed;
+  raft::node_id leader;
+};
+
+struct forget_founding {
+  raft::group_id group;
+  promise_ptr done;
+};
+
+struct groups_added {};
+
+using cluster_keeper_actor = caf::typed_actor<
+    caf::reacts_to<actors::flush>, caf::reacts_to<actors::woken>, caf::reacts_to<peer_question>,
+    caf::reacts_to<peer_response>, caf::reacts_to<anchor_status>, caf::reacts_to<held_replica>,
+    caf::reacts_to<legacy_report>, caf::reacts_to<groups_added>, caf::reacts_to<forget_founding>>;
 
 // ---- client ------------------------------------------------------------------------------------
 
@@ -231,6 +288,14 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::restart_group)    \
   X(troupe::groups::group_settled)    \
   X(troupe::groups::nodes_changed)    \
+  X(troupe::groups::found_groups)     \
+  X(troupe::groups::peer_question)    \
+  X(troupe::groups::peer_response)    \
+  X(troupe::groups::legacy_report)    \
+  X(troupe::groups::anchor_status)    \
+  X(troupe::groups::held_replica)     \
+  X(troupe::groups::forget_founding)  \
+  X(troupe::groups::groups_added)     \
   X(troupe::groups::client_request)   \
   X(troupe::groups::client_answer)    \
   X(troupe::groups::rescue_request)   \

@@ -111,6 +111,7 @@ raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options opt
   if (auto failed = parts->start()) return raft::unexpected(std::move(*failed));
   parts->stored = std::make_shared<groups::stored_groups>(*parts->log, *parts->states,
                                                           parts->options.data_directory);
+  parts->stored->after_erasing = [&inside = *parts](auto id) { return inside.forget_group(id); };
   groups::serve_removals(removal_parts_of(*parts));
   return std::unique_ptr<node>(new node(std::move(parts)));
 }
@@ -140,7 +141,9 @@ error node::versions(const std::string& group, std::uint32_t lowest, std::uint32
     return wrong(std::to_string(lowest) + " to " + std::to_string(highest) +
                  " is not a range of versions; they start at 1");
   }
-  if (internals_->groups->find(group)) return wrong("declare them before the group is added");
+  const bool has_stand_in = internals_->monitors->declared(codec::group_id_of(group)).highest == 0;
+  if (internals_->groups->find(group) && !has_stand_in)
+    return wrong("declare them before the group is added");
   internals_->monitors->declare(codec::group_id_of(group), {lowest, highest});
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include <boost/asio/post.hpp>
 #include <cstdlib>
+#include <future>
 
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
@@ -13,9 +14,12 @@
 #include "actors/links/peer_link.hpp"
 #include "actors/logging.hpp"
 #include "groups/address.hpp"
-#include "groups/registry/address_finder.hpp"
-#include "groups/registry/lineage_file.hpp"
-#include "groups/registry/roster_keeper.hpp"
+#include "groups/cluster/address_finder.hpp"
+#include "groups/cluster/cluster_keeper.hpp"
+#include "groups/cluster/founding_file.hpp"
+#include "groups/cluster/lineage_file.hpp"
+#include "groups/cluster/roster_keeper.hpp"
+#include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/pauses.hpp"
 #include "persistence/condemned_state.hpp"
@@ -46,6 +50,22 @@ start_failure from_status(const std::string& path, const persistence::status& s)
   return {"data-dir", message.find(path) == std::string::npos ? path + ": " + message : message};
 }
 
+/// Of a stand-in replica, which supports no version and so is never given a command.
+class absent_processor : public processor {
+ public:
+  explicit absent_processor(std::string name) : name_(std::move(name)) {}
+  [[nodiscard]] std::string group() const override { return name_; }
+  reply apply(const command&, persistence::state_batch&) override { return absent(); }
+  [[nodiscard]] reply query(std::string_view, const persistence::state_view&) const override {
+    return absent();
+  }
+
+ private:
+  static reply absent() { return reply::refused("this node does not have the processor"); }
+
+  std::string name_;
+};
+
 /// So many at most that sums of them fit, too.
 std::uint32_t ticks_in(std::chrono::milliseconds time, std::chrono::milliseconds tick) {
   constexpr std::int64_t most = std::int64_t{1} << 29U;
@@ -62,6 +82,7 @@ node::internals::internals(node_options o)
   make_link = [this](raft::node_id peer, const actors::ticker_actor& ticker) {
     return link_to(peer, ticker);
   };
+  add_stand_in = [this](const std::string& group) { start_stand_in(group); };
   // The registry begins after the listener and ends before it.
   node_left = [this] { listener->review_members(); };
 }
@@ -82,7 +103,8 @@ std::optional<start_failure> node::internals::start() {
 
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
-  others = std::make_shared<groups::neighbours>(facts, links, levels);
+  others = std::make_shared<groups::neighbours>(facts, links);
+  groups::serve_peer_reports(*others, *this);
   groups::serve_addresses(*others, *this);
   monitors = std::make_shared<actors::apply_monitors>(options.data_directory + "/faults",
                                                       actors::identity_of_this_process());
@@ -109,9 +131,9 @@ std::shared_ptr<const groups::node_facts> node::internals::make_facts() const {
   known->cluster = options.cluster;
   known->nodes = nodes_;
   if (!options.join) {
-    for (const auto& [id, address] : options.members) known->founders.push_back(id);
+    for (const auto& [id, address] : options.members) known->listed.push_back(id);
   }
-  known->strangers = strangers_;
+  known->begin_incomplete = options.begin_incomplete;
   known->tick = std::max(options.heartbeat / ticks_per_heartbeat, one);
   known->heartbeat_ticks = ticks_per_heartbeat;
   known->election_timeout_ticks = ticks_in(options.election_timeout, known->tick);
@@ -121,7 +143,6 @@ std::shared_ptr<const groups::node_facts> node::internals::make_facts() const {
   known->disk_stall_max = bounded(options.disk_stall_max);
   known->reads = options.lease_reads ? raft::read_policy::lease : raft::read_policy::quorum;
   known->birth = directory_->birth();
-  known->is_new = !options.begin_incomplete && !log->has_history();
   known->seed = (incarnation << 20U) + options.id.value();
   known->requests_max = options.requests_max;
   known->log_entries_max = options.log_entries_max;
@@ -178,10 +199,10 @@ std::optional<start_failure> node::internals::open_stores() {
   incarnation = directory_->incarnation();
   roster_path = directory_->roster_path();
   lineage_path = directory_->lineage_path();
+  foundings_path = directory_->foundings_path();
   snapshots_path = directory_->snapshots_path();
   // What was agreed on is not taken back.
   options.level_max = std::max(options.level_max, directory_->level());
-  levels->agreed(directory_->level());
   raise_level = [this](codec::group_level level) {
     auto raised = directory_->raise_level(level);
     if (raised.ok() && level >= codec::group_level::second) log->salt_segments();
@@ -225,7 +246,7 @@ std::optional<start_failure> node::internals::look_for_copy() {
     return noted.ok() ? std::nullopt : std::optional(from_status(path, noted));
   }
   actors::log_warning("{} is a copy: it may lack writes that this node has acknowledged", path);
-  copies = std::make_shared<groups::copied_groups>(std::move(*found));
+  copied_ = std::move(*found);
   return std::nullopt;
 }
 
@@ -266,7 +287,7 @@ node::internals::open_states() {
 
 bool node::internals::is_one_of_several() const {
   const auto remembered = groups::read_roster(roster_path);
-  return remembered && groups::roster(options.members, *remembered).addresses().size() > 1;
+  return remembered && groups::peer_table(options.members, *remembered).addresses().size() > 1;
 }
 
 std::optional<start_failure> node::internals::open_roster() {
@@ -274,24 +295,30 @@ std::optional<start_failure> node::internals::open_roster() {
   if (!remembered) return start_failure{"data-dir", remembered.error()};
   const auto lineage = groups::read_lineage(lineage_path);
   if (!lineage) return start_failure{"data-dir", lineage.error()};
-  lineages->learn(*lineage);
+  if (const auto foundings = groups::read_foundings(foundings_path); !foundings) {
+    return start_failure{"data-dir", foundings.error()};
+  }
   for (const auto& [id, address] : options.members) {
     const auto known = remembered->find(id);
     const bool is_known =
         known != remembered->end() && (known->second.birth != 0 || known->second.added != 0);
     if (id == options.id) continue;
-    if (!is_known) strangers_.push_back(id);
     const auto last = is_known ? split_address(known->second.address) : std::nullopt;
     if (last && known->second.address != address) last_met_at_.emplace(id, *last);
   }
-  beginning = std::make_shared<groups::beginning>(!options.join && !options.begin_incomplete &&
-                                                  !log->has_history());
-  nodes_ = std::make_shared<groups::roster>(options.members, *remembered);
-  nodes_->on_change([weak = weak_from_this()] {
-    const auto self = weak.lock();
-    const auto keeper = self ? self->registry() : std::nullopt;
-    if (keeper) actors::send(*keeper, groups::nodes_changed{});
-  });
+  nodes_ = std::make_shared<groups::peer_table>(options.members, *remembered, options.id,
+                                                options.election_timeout);
+  nodes_->agreed(directory_->level(), *lineage);
+  nodes_->set_copied(std::move(copied_));
+  nodes_->on_change(
+      [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        const auto running = self ? self->registry() : std::nullopt;
+        if (running) actors::send(*running, groups::nodes_changed{});
+      },
+      [running = keeper] {
+        if (const auto to = running->get()) actors::send(*to, actors::woken{});
+      });
   return std::nullopt;
 }
 
@@ -314,7 +341,6 @@ std::optional<start_failure> node::internals::listen() {
   l.identity.incarnation = incarnation;
   l.identity.birth = directory_->birth();
   l.identity.level = options.level_max;
-  l.identity.lineage = lineages->own();
   l.connections_max = options.clients_max + actors::listener_options::members_room_max;
   l.clients_max = options.clients_max;
   l.tls = options.tls;
@@ -334,8 +360,8 @@ std::optional<start_failure> node::internals::listen() {
   if (!l.client_memory) {
     l.client_memory = std::make_shared<actors::memory_budget>(persistence::client_memory_share());
   }
-  inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, levels,
-                                                      lineages, snapshotter, refusals, others);
+  inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, snapshotter,
+                                                      others);
   listener = std::make_unique<actors::peer_listener>(io, std::move(l), inbound);
   const auto failed = listener->start();
   if (failed.empty()) return std::nullopt;
@@ -379,17 +405,51 @@ std::optional<groups::registry_actor> node::internals::registry() {
 }
 
 error node::internals::add(groups::group_spec spec) {
+  const std::lock_guard turn(adding_);
+  if (monitors->declared(spec.id).highest == 0) monitors->declare(spec.id, {});  // had a stand-in
+  return add_to_registry(std::move(spec));
+}
+
+void node::internals::start_stand_in(const std::string& name) {
+  const std::lock_guard turn(adding_);
+  const auto id = codec::group_id_of(name);
+  // A program that has declared versions is about to add the group.
+  const bool is_expected = monitors->declared(id).highest > 1;
+  if (!codec::is_valid_group_name(name) || groups->find(id) || is_expected) return;
+  actors::log_info(
+      "group {}: other nodes use it; storing its log until this program has its processor", name);
+  monitors->declare(id, {0, 0});
+  add_to_registry({name, id, groups::host_maker(std::make_shared<absent_processor>(name), queries),
+                   false, true});
+}
+
+error node::internals::add_to_registry(groups::group_spec spec) {
   stored->claim(spec.name);
-  const auto keeper = registry();
-  if (!keeper) return {error_code::shutting_down, "the node is stopping", {}};
+  const auto running = registry();
+  if (!running) return {error_code::shutting_down, "the node is stopping", {}};
   error why{error_code::shutting_down, "the node is stopping", {}};
   caf::scoped_actor asking{*system_};
-  asking->request(*keeper, std::chrono::seconds(10), groups::add_group{spec})
+  asking->request(*running, std::chrono::seconds(10), groups::add_group{spec})
       .receive([&](const groups::added& a) { why = a.why; }, [&](const caf::error&) {});
   if (why.code == error_code::ok) {
     std::lock_guard lock(guard_);
     specs.push_back(std::move(spec));
   }
+  return why;
+}
+
+error node::internals::forget_group(raft::group_id group) {
+  std::promise<error> forgotten;
+  auto outcome = forgotten.get_future();
+  auto done = std::make_shared<actors::promise>(
+      [promised = std::make_shared<std::promise<error>>(std::move(forgotten))](const result& r) {
+        promised->set_value(r ? error{} : r.error());
+      },
+      error{error_code::shutting_down, "the node is starting or stopping", {}});
+  if (const auto to = keeper->get()) actors::send(*to, groups::forget_founding{group, done});
+  done.reset();
+  auto why = outcome.get();
+  if (why.code == error_code::ok) nodes_->forget(group);
   return why;
 }
 
@@ -409,13 +469,9 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.hello.address = facts->address_of(options.id);
   l.hello.birth = directory_->birth();
   l.hello.level = options.level_max;
-  l.hello.lineage = lineages->own();
+  l.cluster_id = [nodes = nodes_] { return nodes->cluster_id(); };
   l.io = &io;
   l.tls = actors::for_dialing(options.tls);
-  l.tls_failed = [refusals = refusals](const std::string& why) {
-    actors::log_warning("{}", why);
-    refusals->note(why);
-  };
   l.line = std::make_shared<actors::direct_line>();
   links->put_line(peer, l.line);
   // For all groups together, also for those that are silent: a node that cannot be reached is
@@ -424,38 +480,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.suspect_after = l.ping_interval * (pings_per_timeout - 1);
   l.ticker = ticker;
   l.lost = [this, peer](std::optional<raft::group_id> group) { messages_lost(peer, group); };
-  l.closed = [levels = levels, peer] { levels->disconnected(peer); };
-  l.accept = [nodes = nodes_, levels = levels, lineages = lineages, heard = said_of_us,
-              refusals = refusals, peer](const codec::hello_reply& said) {
-    heard->welcomed(peer);
-    auto why = groups::objection_to(said.node, said.level, *levels);
-    if (why.empty()) why = groups::objection_to(said.node, said.lineage, *lineages);
-    if (!why.empty()) {
-      actors::log_error("{}", why);
-      refusals->note(why);
-      return false;
-    }
-    const auto met = nodes->meet(said.node, said.birth, {});
-    if (met == groups::acquaintance::wiped) {
-      const auto found =
-          "node " + to_string(said.node) + " came back with other data: it is refused";
-      actors::log_error("{}", found);
-      refusals->note(found);
-    }
-    if (met == groups::acquaintance::welcome) levels->connected(said.node, said.level);
-    return met == groups::acquaintance::welcome;
-  };
-  l.refused = [this, peer, over_tls = 0U](const codec::hello_reply& said) mutable {
-    if (said.code != error_code::overloaded) {
-      refusals->note("node " + to_string(peer) + " refuses this node: " + said.message);
-    }
-    // It may hold our certificate against the host of a node that this one has replaced.
-    if (said.code == error_code::refused && actors::for_dialing(options.tls) &&
-        ++over_tls % refusals_before_help == 0) {
-      let_another_lead_for(peer);
-    }
-    refused_by(peer, said.code);
-  };
+  watch_handshakes(l);
   l.gone = [this, peer] {
     for (const auto& entry : groups->all()) {
       if (const auto member = entry->actor()) actors::send_urgent(*member, actors::peer_gone{peer});
@@ -464,14 +489,52 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   return actors::spawn_peer_link(*system_, std::move(l));
 }
 
-/// Each member judges by itself what that means: see groups/member/standing.hpp.
-void node::internals::refused_by(raft::node_id peer, error_code why) {
-  const bool is_about_us = why == error_code::unknown_peer || why == error_code::wiped_node;
-  if (!is_about_us) return;
-  const auto heard = said_of_us->refused(
-      peer, why == error_code::wiped_node ? groups::verdict::other_data : groups::verdict::unknown);
-  if (heard.is_news) messages_lost(peer, std::nullopt);
-  if (heard.in_a_row % refusals_before_help == 0) let_another_lead_for(peer);
+void node::internals::watch_handshakes(actors::peer_link_options& link) {
+  using groups::reach;
+  const auto peer = link.peer;
+  // Whether the peer has responded to the current attempt. Only the link's strand uses it.
+  const auto has_responded = std::make_shared<bool>(false);
+  const auto reject = [nodes = nodes_, peer](groups::rejection why) {
+    why.address = nodes->address_of(peer);
+    nodes->note(std::move(why));
+    nodes->reached(peer, reach::rejection);
+  };
+  link.tls_failed = [reject, has_responded, peer](const std::string& why) {
+    *has_responded = true;
+    actors::log_warning("{}", why);
+    reject({peer, {}, false, groups::rejection_reason::other, why});
+  };
+  link.accept = [nodes = nodes_, reject, has_responded, peer](const codec::hello_reply& said) {
+    *has_responded = true;
+    auto rejected = nodes->admit({peer, said.birth, said.level, said.lineage});
+    if (!rejected) {
+      nodes->connected(peer, said.level);
+      return true;
+    }
+    actors::log_error("{}", rejected->message);
+    reject(std::move(*rejected));
+    return false;
+  };
+  link.refused = [this, has_responded, peer](const codec::hello_reply& said) {
+    *has_responded = true;
+    refused_by(peer, said);
+  };
+  link.closed = [nodes = nodes_, peer] { nodes->disconnected(peer); };
+  link.attempt_ended = [nodes = nodes_, has_responded, peer] {
+    if (!std::exchange(*has_responded, false)) nodes->reached(peer, reach::unreachable);
+  };
+}
+
+/// Each member judges by itself what that means: see groups/cluster/standing.hpp.
+void node::internals::refused_by(raft::node_id peer, const codec::hello_reply& said) {
+  const auto in_a_row = nodes_->rejected_by(peer, said);
+  const bool is_about_us = groups::reason_of(said.code) != groups::rejection_reason::other;
+  // It may hold our certificate against the host of a node that this one has replaced.
+  const bool is_over_tls = said.code == error_code::refused && actors::for_dialing(options.tls);
+  if (is_about_us && in_a_row == 1) messages_lost(peer, std::nullopt);
+  if ((is_about_us || is_over_tls) && in_a_row % refusals_before_help == 0) {
+    let_another_lead_for(peer);
+  }
 }
 
 void node::internals::messages_lost(raft::node_id peer, std::optional<raft::group_id> group) {
@@ -523,6 +586,7 @@ void node::internals::stop() {
     actors::kill(child);
   }
   links->clear();
+  keeper->set(std::nullopt);
   intake->set(std::nullopt);
   snapshotter->set(std::nullopt);
   if (queries) queries->stop();

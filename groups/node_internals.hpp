@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "actors/links/peer_link.hpp"
 #include "actors/links/peer_listener.hpp"
 #include "groups/address.hpp"
 #include "groups/node.hpp"
@@ -30,6 +31,8 @@ class node::internals : public groups::registry_options,
   /// Empty on success.
   [[nodiscard]] std::optional<start_failure> start();
   error add(groups::group_spec spec);
+  /// For a group that is being removed: its name may be founded again. Blocks; idempotent.
+  error forget_group(raft::group_id group);
   void hand_over_leadership(std::chrono::milliseconds patience);
   void finish_requests(std::chrono::milliseconds patience);
   void stop();
@@ -60,6 +63,8 @@ class node::internals : public groups::registry_options,
   [[nodiscard]] bool is_one_of_several() const;
   std::optional<start_failure> open_roster();
   std::optional<start_failure> listen();
+  void start_stand_in(const std::string& name);
+  error add_to_registry(groups::group_spec spec);
   void start_registry();
   void registry_ended();
   void end_registry();
@@ -69,12 +74,13 @@ class node::internals : public groups::registry_options,
                         std::function<void(std::size_t)> done);
   actors::peer_link_actor link_to(raft::node_id peer, const actors::ticker_actor& ticker);
   void messages_lost(raft::node_id peer, std::optional<raft::group_id> group);
-  void refused_by(raft::node_id peer, error_code why);
+  void watch_handshakes(actors::peer_link_options& link);
+  void refused_by(raft::node_id peer, const codec::hello_reply& said);
   void let_another_lead_for(raft::node_id peer);
 
   std::unique_ptr<persistence::data_directory> directory_;
-  std::shared_ptr<groups::roster> nodes_;
-  std::vector<raft::node_id> strangers_;  ///< of the members in the options: never met
+  std::shared_ptr<groups::peer_table> nodes_;
+  persistence::copied_logs copied_;  ///< as found at the start
   /// Where others were when this node last ran, if the options say something else: either may be
   /// out of date.
   std::map<raft::node_id, groups::host_port> last_met_at_;
@@ -84,7 +90,8 @@ class node::internals : public groups::registry_options,
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
   std::vector<std::thread> io_threads_;
 
-  std::mutex guard_;  ///< of what follows, and of the specs
+  std::mutex adding_;  ///< a stand-in must not overtake the processor that it stands in for
+  std::mutex guard_;   ///< of what follows, and of the specs
   std::optional<groups::registry_actor> registry_;
   bool stopping_ = false;
   bool stopped_ = false;

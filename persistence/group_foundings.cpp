@@ -3,12 +3,6 @@
 #include <utility>
 
 namespace troupe::persistence {
-namespace {
-
-/// On disk: do not change.
-constexpr std::string_view foundings_key = "foundings";
-
-}  // namespace
 
 codec::founding_state foundings_in(const state_view& own) {
   const auto record = own.get(foundings_key);

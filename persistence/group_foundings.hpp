@@ -9,6 +9,9 @@
 
 namespace troupe::persistence {
 
+/// Of the record. On disk: do not change.
+inline constexpr std::string_view foundings_key = "foundings";
+
 /// `own` are the group's own records.
 codec::founding_state foundings_in(const state_view& own);
 /// Applies a `founding` entry: for each group, the first entry since its last removal counts.

@@ -316,7 +316,13 @@ raft::expected<raft::restored_state, status> log_store::impl::load(
     begun.begins_unwritten = true;
     found = contents_.groups.find(group);
   }
-  const auto& log = found->second;
+  auto& log = found->second;
+  const bool is_unsettled = log.point.peers.voters.empty() || log.last().is_none();
+  if (log.point.index.is_none() && is_unsettled && !initial.voters.empty() &&
+      log.point.peers != initial) {
+    log.point.peers = initial;
+    log.begins_unwritten = true;
+  }
   raft::restored_state state;
   state.hard = log.hard;
   state.snapshot = log.point;

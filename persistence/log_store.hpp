@@ -54,7 +54,8 @@ class log_store {
 
   /// What the store knows of the group. A group that never wrote anything gets `initial` as its
   /// configuration at index 0, durable with its first write: before that it has promised nobody
-  /// anything. `applied` is left 0.
+  /// anything. Initial voters also replace those of a group without entries, and fill in
+  /// for a replica that received entries before it knew them. `applied` is left 0.
   raft::expected<raft::restored_state, status> load(raft::group_id group,
                                                     const raft::configuration& initial);
 

@@ -140,6 +140,9 @@ class state_store::impl {
     }
     const auto& owner = found->second;
     const std::lock_guard turn(owner->mutex);
+    if (auto written = adopt_initial(*db_, *owner, initial); !written.ok()) {
+      return unexpected(std::move(written));
+    }
     ++owner->epoch;
     return std::shared_ptr<group_state>(
         std::make_shared<stored_group>(state_database{db_, writer_, damage_}, owner, owner->epoch));

@@ -38,6 +38,8 @@ struct dialer_options {
   std::shared_ptr<direct_line> line;  ///< when given: open while the connection is up
   /// One name, asked for at each dialing: a node may have moved.
   name_lookup_options names{1, 1, 1, std::chrono::milliseconds{0}, {}};
+  /// Asked for each hello, as a node learns it while it runs; empty: that of `hello`.
+  std::function<codec::lineage()> cluster_id{};
   tls_ptr tls{};  ///< the certificate of the other side has to name the host; null: no TLS
 };
 

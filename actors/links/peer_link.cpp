@@ -175,7 +175,8 @@ dialer_events events_for(self_pointer self) {
     if (replies) return tell(link_replies{std::move(*replies)});
     log_error("node {} sent replies that cannot be read: {}", to_string(to), replies.error().what);
   };
-  on.failed = [to, logged](const std::string& why) {
+  on.failed = [to, logged, ended = self->state.options.attempt_ended](const std::string& why) {
+    ended();
     if (!logged->exchange(true)) log_info("node {} is away: {}", to_string(to), why);
   };
   return on;
@@ -216,6 +217,7 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   dial.suspect_after = o.suspect_after;
   dial.silence_max = o.silence_max;
   dial.tls = o.tls;
+  dial.cluster_id = o.cluster_id;
   dial.line = o.line;
   state.socket = o.dial ? o.dial(std::move(dial), events_for(self))
                         : std::make_unique<peer_dialer>(*o.io, std::move(dial), events_for(self));

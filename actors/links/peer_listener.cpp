@@ -145,6 +145,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   void on_frame(codec::frame_kind kind, const raft::bytes& body) {
     heard_at_ = std::chrono::steady_clock::now();
     if (!greeted_) return on_hello(kind, body);
+    if (!peer_.is_none() && !service_->heard(hello_)) {
+      return connection_->close("another process runs as this node");
+    }
     switch (kind) {
       case codec::frame_kind::raft_messages:
         return on_messages(body);
@@ -165,7 +168,10 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     protocol_ = std::clamp(said->protocol, codec::protocol_oldest, codec::protocol_version);
     if (const auto why = tls_objection_to(*said); !why.empty()) return turn_away(said->node, why);
     const auto mismatch = mismatch_of(*said);
-    if (!mismatch.empty()) return greet(*said, {error_code::invalid_argument, mismatch, {}});
+    if (!mismatch.empty()) {
+      if (!said->node.is_none()) service_->refused(*said, mismatch);
+      return greet(*said, {error_code::invalid_argument, mismatch, {}});
+    }
     if (!said->node.is_none() || !options_.check_client) return greet(*said, {});
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
@@ -181,6 +187,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   void greet(const codec::hello& said, const error& refused) {
     auto answer = options_.identity;
     answer.protocol = protocol_;
+    answer.lineage = service_->cluster_id().value_or(answer.lineage);
     const auto objection =
         refused.code == error_code::ok ? admit_(said, shared_from_this()) : refused;
     if (said.node.is_none()) answer = without_identity();
@@ -193,14 +200,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
     if (answer.code != error_code::ok) {
       // Of clients that find no place there may be many, and they come again.
-      if (answer.code != error_code::overloaded) {
-        log_refusal(answer.message);
-        if (!said.node.is_none()) service_->refused(said, answer.message);
-      }
+      if (answer.code != error_code::overloaded) log_refusal(answer.message);
       return connection_->close(answer.message);
     }
     greeted_ = true;
     peer_ = said.node;
+    hello_ = said;
     auto* const memory = peer_.is_none() ? options_.client_memory.get() : nullptr;
     const auto body_bytes_max =
         memory == nullptr
@@ -290,6 +295,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
         return connection_->close("a message is not from the node that said hello, to this one");
       }
     }
+    service_->filter(hello_, *arrived);
     service_->messages(std::move(*arrived));
   }
 
@@ -351,6 +357,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   bool greeted_ = false;
   std::uint32_t protocol_ = codec::protocol_version;  ///< of the other side
   raft::node_id peer_;
+  codec::hello hello_;
   std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
 
   std::mutex replying_;
@@ -508,22 +515,21 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   /// a lower count, and nobody else is connected then.
   error admit(const codec::hello& said, const std::shared_ptr<session>& from) {
     if (said.node.is_none()) return admit_client(*from);
-    if (auto copied = refuse_copy(said); copied.code != error_code::ok) return copied;
+    if (auto stale = refuse_earlier_start(said); stale.code != error_code::ok) {
+      service_->refused(said, stale.message);
+      return stale;
+    }
     if (auto refused = service_->welcome(said); refused.code != error_code::ok) return refused;
     std::shared_ptr<session> replaced;
     {
       std::lock_guard lock(guard_);
       auto& last = last_starts_[said.node];
       const auto running = last.connection.lock();
-      const bool is_same_start = said.incarnation == last.incarnation && said.birth == last.birth;
-      if (said.incarnation < last.incarnation && said.birth == last.birth && is_heard(running)) {
-        return {error_code::invalid_argument,
-                "node " + to_string(said.node) + " has started again since",
-                {}};
-      }
+      const bool is_same_start = said.incarnation == last.said.incarnation &&
+                                 said.birth == last.said.birth && said.address == last.said.address;
       if (newcomers_.erase(from->number) == 0) return no_place();
       if (!is_same_start) replaced = running;
-      last = {said.incarnation, said.birth, said.address, from, said};
+      last = {from, said};
     }
     if (replaced) replaced->close("the node has started again");
     return {};
@@ -534,17 +540,16 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
     return member && member->was_heard_within(silence_max);
   }
 
-  /// Two processes with one node's data would both vote for it.
-  error refuse_copy(const codec::hello& said) {
+  error refuse_earlier_start(const codec::hello& said) {
     std::lock_guard lock(guard_);
-    const auto& last = last_starts_[said.node];
-    const auto running = last.connection.lock();
-    const bool is_copy = last.birth == said.birth && !said.address.empty() &&
-                         last.address != said.address && is_heard(running);
-    if (!is_copy) return {};
+    const auto last = last_starts_.find(said.node);
+    if (last == last_starts_.end()) return {};
+    const auto& newest = last->second.said;
+    const bool is_earlier = said.birth == newest.birth && said.address == newest.address &&
+                            said.incarnation < newest.incarnation;
+    if (!is_earlier || !is_heard(last->second.connection.lock())) return {};
     return {error_code::invalid_argument,
-            "node " + to_string(said.node) + " runs at " + last.address + ", and " + said.address +
-                " runs with a copy of its data: end one of the two",
+            "node " + to_string(said.node) + " has started again since",
             {}};
   }
 
@@ -571,9 +576,6 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   }
 
   struct last_start {
-    std::uint64_t incarnation = 0;
-    std::uint64_t birth = 0;
-    std::string address;
     std::weak_ptr<session> connection;
     codec::hello said;
   };

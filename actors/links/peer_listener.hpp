@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,8 +46,15 @@ class peer_service {
   virtual ~peer_service() = default;
   /// Whether a node that introduces itself belongs here; else unknown_peer or wiped_node, and why.
   [[nodiscard]] virtual error welcome(const codec::hello& said) = 0;
-  /// A node that introduced itself was turned away, by whatever rule.
+  /// A node that introduced itself was turned away before welcome() was asked.
   virtual void refused(const codec::hello& /*said*/, const std::string& /*why*/) {}
+  /// For the response to a hello; none: that of listener_options::identity.
+  [[nodiscard]] virtual std::optional<codec::lineage> cluster_id() const { return std::nullopt; }
+  /// A frame has arrived from a node that was welcome. False closes the connection.
+  [[nodiscard]] virtual bool heard(const codec::hello& /*from*/) { return true; }
+  /// Removes the messages that are not to reach messages().
+  virtual void filter(const codec::hello& /*from*/,
+                      std::vector<codec::group_message>& /*arrived*/) {}
   virtual void messages(std::vector<codec::group_message> arrived) = 0;
   /// What one frame brought. Each request is answered exactly once through `sink`.
   virtual void requests(std::vector<codec::request> arrived,
@@ -73,8 +81,7 @@ struct listener_options {
   std::shared_ptr<memory_budget> client_memory;  ///< null: not counted
   std::size_t requests_max = 16384;              ///< unanswered of one connection; more are refused
   std::uint32_t silence_max_ms = 60'000;         ///< clients ping more often than that
-  /// A node that was heard within this time runs. Whoever says that it is the same one, at another
-  /// address, has a copy of its data, and is refused.
+  /// A node that was heard within this time runs: a connection from an earlier start is refused.
   std::uint32_t member_silence_max_ms = 1'000;
   tls_ptr tls{};  ///< null: no TLS
   /// Where a member is known; nowhere for any other node. Its certificate has to name one of them.

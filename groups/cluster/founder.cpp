@@ -25,6 +25,23 @@ bool is_same_electorate(const codec::electorate& a, const codec::electorate& b) 
          a.members == b.members;
 }
 
+bool has_replica(const codec::founding_state& state) {
+  return std::ranges::any_of(state.groups, [](const auto& group) { return group.second.is_held; });
+}
+
+/// Unlike are_different_foundings(), this also compares groups without a replica.
+bool is_other_cluster(const codec::founding_state& own, const codec::founding_state& other) {
+  return std::ranges::any_of(own.groups, [&](const auto& group) {
+    const auto theirs = other.groups.find(group.first);
+    if (theirs == other.groups.end() || theirs->second.removals != group.second.removals) {
+      return false;
+    }
+    const auto& a = group.second.founded;
+    const auto& b = theirs->second.founded;
+    return a && b && a->is_confirmed && b->is_confirmed && !is_same_founding(*a, *b);
+  });
+}
+
 }  // namespace
 
 replica_start start_of(const std::optional<codec::founding>& founded, raft::node_id self,
@@ -38,7 +55,11 @@ replica_start start_of(const std::optional<codec::founding>& founded, raft::node
     (member.is_voter ? start.initial.voters : start.initial.learners).push_back(member.id);
   }
   start.may_have_lost_all = own->storage != storage;
-  start.first_election_needs_all = !founded->is_confirmed;
+  // Nodes that were skipped on purpose are not waited for, but must wait for the others.
+  const bool has_skipped =
+      std::ranges::count(founded->members, 0U, &codec::initial_member::storage) > 0;
+  start.first_election_needs_all = own->storage == 0 || (!founded->is_confirmed && !has_skipped);
+  start.joins_first_election = own->storage == storage || !founded->is_confirmed;
   return start;
 }
 
@@ -127,6 +148,14 @@ void founder::receive(raft::node_id peer, codec::founding_state state) {
   if (conflicts_with(peer).empty()) merge(known.reported);
 }
 
+void founder::follows(raft::node_id leader, raft::group_id group) {
+  const auto* theirs = record_of(leader, group);
+  if (has_replica(state_) || theirs == nullptr || !theirs->founded) return;
+  merge(peers_.at(leader).reported);
+  state_.groups[group].is_held = true;
+  ++version_;
+}
+
 void founder::receive_legacy(raft::node_id peer, const std::vector<raft::node_id>& members,
                              const std::set<raft::group_id>& registered) {
   auto& known = peers_[peer] = {std::nullopt, {}, true};
@@ -134,7 +163,17 @@ void founder::receive_legacy(raft::node_id peer, const std::vector<raft::node_id
   for (const auto group : registered) known.reported.groups[group].is_registered = true;
 }
 
+/// A node without a replica may be connected to two clusters. It keeps the records of one at a
+/// time, and no node with a replica takes them from it.
 void founder::merge(const codec::founding_state& other) {
+  const bool knows_cluster = std::ranges::any_of(
+      state_.groups, [](const auto& group) { return group.second.founded.has_value(); });
+  if (knows_cluster && !has_replica(other)) return;
+  if (has_replica(state_) && is_other_cluster(state_, other)) return;
+  if (knows_cluster && !has_replica(state_)) {
+    for (auto& [id, record] : state_.groups) record.founded.reset();
+    ++version_;
+  }
   for (const auto& [id, record] : other.groups) {
     if (record.founded || record.removals != 0) learn(id, record);
   }
@@ -149,12 +188,9 @@ void founder::learn(raft::group_id group, const codec::group_record& other) {
   }
   if (other.removals != record.removals || !other.founded) return;
   const auto& value = *other.founded;
-  // A node without a replica only passes the record on, so a node with one knows better.
-  const bool is_corrected = record.founded && other.is_held && !record.is_held &&
-                            value.is_confirmed && !is_same_founding(*record.founded, value);
   const bool is_completed =
       record.founded && record.founded->members.empty() && !value.members.empty();
-  if (!record.founded || is_corrected || is_completed) found(record, value);
+  if (!record.founded || is_completed) found(record, value);
 }
 
 // ---- deciding -----------------------------------------------------------------------------------

@@ -37,6 +37,9 @@ struct replica_start {
   bool may_have_lost_all = true;
   /// Other nodes may rely on their flags instead of this founding.
   bool first_election_needs_all = false;
+  /// If false, vote requests of candidates with an empty log are dropped. A data directory that the
+  /// founding does not name may replace one that has voted already.
+  bool joins_first_election = false;
   friend bool operator==(const replica_start&, const replica_start&) = default;
 };
 
@@ -64,6 +67,7 @@ struct founding_inputs {
   bool may_skip = false;              ///< --begin-incomplete, and peers have had time to respond
   std::map<raft::node_id, std::uint64_t> storage_ids;  ///< of the peers that were ever connected
   std::optional<anchor_view> anchor;                   ///< of the group founder::anchor()
+  friend bool operator==(const founding_inputs&, const founding_inputs&) = default;
 };
 
 /// Why a member of the electorate has not agreed.
@@ -95,6 +99,9 @@ class founder {
   void unreachable(raft::node_id peer);
   void rejected(raft::node_id peer, bool has_history);
   void receive(raft::node_id peer, codec::founding_state state);
+  /// `leader` has added this node to `group` and begins to send it the log. If the node has no
+  /// replica yet, this decides which cluster it belongs to: what others reported is discarded.
+  void follows(raft::node_id leader, raft::group_id group);
   /// A peer without this protocol has these processors, and founds their groups with `members`.
   void receive_legacy(raft::node_id peer, const std::vector<raft::node_id>& members,
                       const std::set<raft::group_id>& registered);

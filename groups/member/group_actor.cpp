@@ -13,6 +13,7 @@ struct group_state {
   static inline const char* name = "group";
   group_state() = default;
   groups::member member;
+  bool is_loading = false;  ///< false until the founding says how the replica starts
   bool flush_sent = false;
   bool waits_for_data = false;  ///< until another node has sent its own
 };
@@ -33,6 +34,7 @@ void flush_now(self_pointer self) {
   const auto now = self->clock().now();
   state.member.advance(now);
   state.member.flush(now);
+  if (state.member.is_outdated_by_founding()) self->quit(caf::exit_reason::user_shutdown);
 }
 
 role_host host_of(self_pointer self) {
@@ -71,7 +73,7 @@ void take_data(self_pointer self, const services& node, const group_spec& spec,
 }
 
 void begin(self_pointer self, actors::loaded_member& loaded, const services& node,
-           const group_spec& spec) {
+           const group_spec& spec, const replica_start& start) {
   if (loaded.status.code() == persistence::status_code::absent) {
     return wait_for_data(self, node, spec, loaded.status);
   }
@@ -82,14 +84,16 @@ void begin(self_pointer self, actors::loaded_member& loaded, const services& nod
   if (!loaded.status.ok()) {
     return node.fatal("a group cannot be loaded: " + persistence::with_remedy(loaded.status));
   }
-  self->state.member.begin(std::move(loaded), self->clock().now());
+  self->state.member.begin(std::move(loaded), start, self->clock().now());
   flush_later(self);
 }
 
 void load(self_pointer self, const services& node, const group_spec& spec) {
-  self->request(node.log_writer, caf::infinite,
-                actors::load_job{spec.id, raft::make_configuration(node.facts->founders)})
-      .then([=](actors::loaded_member& loaded) { begin(self, loaded, node, spec); },
+  const auto start = node.facts->nodes->founding_of(spec.id).start;
+  if (!start) return;
+  self->state.is_loading = true;
+  self->request(node.log_writer, caf::infinite, actors::load_job{spec.id, start->initial})
+      .then([=](actors::loaded_member& loaded) { begin(self, loaded, node, spec, *start); },
             [=](const caf::error& why) { self->quit(why); });
 }
 
@@ -153,7 +157,10 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
         self->quit(caf::exit_reason::user_shutdown);
       },
       [=](const actors::log_compacted& c) { step(self, [&](auto& m) { m.compacted(c); }); },
-      [=](actors::due) { step(self, [](auto& m) { m.woken(); }); },
+      [=](actors::due) {
+        if (!self->state.is_loading) return load(self, node, spec);
+        step(self, [](auto& m) { m.woken(); });
+      },
       [=](const actors::peer_lost& p) {
         step_at_present(self, [&](auto& m, auto now) { m.peer_lost(p.peer, now); });
       },
@@ -182,6 +189,7 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
         }
         step(self, [&](auto& m) { m.snapshot(r); });
       },
+      [=](const found_groups& groups) { step(self, [&](auto& m) { m.found(groups); }); },
       [=](const status_request& r) {
         (*r.done)(member().status(self->clock().now()), member().not_ready());
       },
@@ -192,6 +200,11 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       },
       [=](const rescue_request& r) {
         flush_now(self);  // the log writer has all that the core has
+        if (!self->state.is_loading) {
+          r.view->self = node.facts->self;
+          r.view->quorum = quorum_state::outside;
+          if (r.plan.empty()) return r.done->answer(response{});
+        }
         if (!member().serving()) {
           return r.done->fail(error_code::no_leader, member().not_ready());
         }

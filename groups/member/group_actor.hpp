@@ -1,11 +1,12 @@
 // group_actor: one member of one group: owns the core, is its only door in and out, and interprets
 // each of its outputs once. Decides nothing about consensus itself.
 //
-//   states   loading (stores are being read) -> serving
+//   states   waiting for its founding -> loading (stores are being read) -> serving
 //   accepts  from other nodes   peer_messages, peer_lost, peer_gone
 //            from callers       propose_request, query_request, request_batch, transfer_request,
 //                               change_request, snapshot_request, status_request, rescue_request,
 //                               control_request
+//            from the keeper    found_groups; due when its founding has changed
 //            from its roles     applied, reconfigured, due
 //            from the log       log_stable, fetched
 //            about snapshots    exported, snapshot_sent, installed, log_compacted

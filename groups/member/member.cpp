@@ -22,22 +22,22 @@ using actors::send;
 namespace {
 
 raft::core_options options_for(const services& node, const group_spec& spec,
-                               codec::group_level level) {
+                               codec::group_level level, const replica_start& start) {
   const auto& facts = *node.facts;
   auto o = facts.core;
   o.self = facts.self;
   o.election_timeout_ticks = facts.election_timeout_ticks;
   o.heartbeat_ticks = facts.heartbeat_ticks;
-  o.election_priority = facts.election_priority;
+  o.election_priority = spec.is_stand_in ? 1 : facts.election_priority;
   o.quiesce_after_ticks = facts.quiesce_after_ticks;
   o.commit_notice_ticks = spec.followers_may_lag ? 1 : 0;
   o.reads = facts.reads;
   // A state that was lost has taken the group's level along. Once any group has agreed on one, all
   // nodes know the question.
-  o.asks_what_is_committed = std::max(level, node.levels->agreed()) >= codec::group_level::second;
-  o.first_election_needs_all = !node.beginning->is_over();
-  o.may_have_lost_all = facts.is_new;
-  o.origin = node.copies->origin_of(spec.id);
+  o.asks_what_is_committed = std::max(level, facts.nodes->agreed()) >= codec::group_level::second;
+  o.first_election_needs_all = start.first_election_needs_all;
+  o.may_have_lost_all = start.may_have_lost_all;
+  o.origin = facts.nodes->origin_of(spec.id);
   o.seed = facts.seed ^ (spec.id.value() * 0x9e3779b97f4a7c15ULL) ^ facts.self.value();
   return o;
 }
@@ -77,18 +77,23 @@ void member::release(const caf::actor& role) {
   actors::stop(role);
 }
 
-void member::begin(actors::loaded_member loaded, clock::time_point now) {
+void member::begin(actors::loaded_member loaded, replica_start start, clock::time_point now) {
   auto& system = *host_->system;
   applied_ = loaded.state->applied;
   const auto base = loaded.state->snapshot.index;
   entry_ = node_.groups->find(spec_.id);
   follow_book(*loaded.data);
   agreed(persistence::agreement_of(*loaded.data->own_view()));
-  if (const auto why = stranger_beside(*loaded.state); !why.empty()) return node_.fatal(why);
+  start_ = std::move(start);
+  data_ = loaded.data;
+  // An earlier release may have stored its flags with a vote.
+  if (loaded.state->last.is_none()) loaded.state->snapshot.peers = start_.initial;
+  if (base.is_none()) logged_initial_ = loaded.state->snapshot.peers;
   log_bytes_ = loaded.log_bytes;
   last_term_ = raft::term_runs(*loaded.state).last_term();
-  core_.emplace(options_for(node_, spec_, level_.level()), std::move(*loaded.state));
-  origin_ = node_.copies->origin_of(spec_.id);
+  core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
+  report_replica();
+  origin_ = node_.facts->nodes->origin_of(spec_.id);
   ticks_.emplace(now, node_.facts->tick);
   candidacy_.emplace(*node_.facts, spec_.id);
   story_.emplace(node_.facts->self, node_.facts->election_timeout_ticks * node_.facts->tick);
@@ -133,6 +138,7 @@ void member::arrived(actors::peer_messages& m) {
   for (auto& message : m.messages) {
     // As if it were lost on the way: the leader sends it again until there is room.
     if (node_.room->is_spent() && brings_commands(message)) continue;
+    if (is_foreign_election(message)) continue;
     if (const auto* prepared = prepared_in(message)) {
       if (may_take(message, core_->status(), level_.level())) return install(*prepared);
       actors::log_warning("group {}: has gone on, and does not take a backup's state", spec_.name);
@@ -257,6 +263,7 @@ void member::decline(propose_request&& r, const raft::refusal& why) {
 }
 
 void member::refuse_while_loading(propose_request&& r) {
+  node_.facts->nodes->requested(spec_.id);
   decline(std::move(r), raft::refusal{});
 }
 
@@ -283,9 +290,8 @@ void member::raise_level(clock::time_point now) {
   if (core_->soft().role != raft::role::leader) return;
   const auto term = core_->soft().term;
   const auto& facts = *node_.facts;
-  const auto wanted = level_.wanted(term, now, [&] {
-    return node_.levels->common(facts.nodes->addresses(), facts.self, facts.level_max);
-  });
+  const auto wanted =
+      level_.wanted(term, now, [&] { return facts.nodes->common_level(facts.level_max); });
   if (!wanted) return;
   const codec::agreement on{*wanted, draw_lineage(facts, spec_.id, term)};
   const std::vector<raft::bytes> entry{raft::bytes(codec::encode_agreement(on))};
@@ -298,15 +304,16 @@ void member::agreed(const codec::agreement& on) {
                       static_cast<std::uint32_t>(on.level));
   }
   level_.agreed(on.level);
-  node_.levels->agreed(on.level);
   if (entry_) entry_->agreed(level_.level());
-  if (node_.lineages->learn({spec_.id, on.lineage})) send(node_.registry, nodes_changed{});
+  if (node_.facts->nodes->agreed(on.level, {spec_.id, on.lineage}))
+    send(node_.registry, nodes_changed{});
+  report_replica();
 }
 
 void member::clear_copy() {
   if (core_->is_copy()) return;
   origin_ = raft::log_origin::own;
-  node_.copies->clear(spec_.id);
+  node_.facts->nodes->clear_copied(spec_.id);
   send(node_.registry, nodes_changed{});
 }
 
@@ -331,17 +338,15 @@ void member::peer_gone(raft::node_id peer, clock::time_point now) {
 void member::flush(clock::time_point now) {
   // A candidate's votes may be on their way.
   const bool stands = candidacy_->is_due(!core_->soft().leader.is_none(), now);
-  if (stands && core_->soft().role != raft::role::candidate) {
+  if (stands && !spec_.is_stand_in && core_->soft().role != raft::role::candidate)
     core_->campaign();
-    tell_who_is_missing();
-  }
-  if (node_.beginning->is_over()) core_->begin_with_majority();
   raise_level(now);
   judge_standing(now);
   if (standing_ != standing::belongs) refuse_collected();
   tend_processor();
   propose_collected(now);
   read_collected();
+  gate_.resume(*core_, spec_.name, now, [this](change_request&& r) { change(std::move(r)); });
   promote_learner(now);
   ask_when_caught_up();
   heal_another();
@@ -377,11 +382,9 @@ bool member::carry_out(clock::time_point now) {
     if (out.makes_way_to) make_way(*out.makes_way_to, now);
     if (out.differs_at) {
       actors::log_critical(
-          "group {}: the entries from index {} on are committed, and the leader has others there. "
-          "The data of one of them was put back to an older state, as only a whole cluster can be: "
-          "troupectl restore. This node takes no part in the group any more, and its data stays as "
-          "it is",
-          spec_.name, to_string(*out.differs_at));
+          "group {}: {}. The replica has stopped and keeps its data. To return a whole cluster to "
+          "earlier data, use troupectl restore",
+          spec_.name, raft::describe(*core_->conflict()));
     }
   }
   return true;
@@ -472,10 +475,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
                         to_string(soft.term));
     }
   }
-  if (!soft.leader.is_none()) {
-    node_.beginning->end();
-    tell_of_leader(soft.leader);
-  }
+  if (!soft.leader.is_none()) tell_of_leader(soft.leader);
   if (!soft.leader.is_none() && !std::exchange(has_settled_, true)) {
     send(node_.registry, group_settled{spec_.id});
   }

@@ -1,7 +1,8 @@
 // member: the state of a group actor: the core, the roles around it, and what waits for the next
 // flush. member.cpp interprets outputs, member_administration.cpp serves operators,
 // member_standing.cpp tells whether the node takes part at all, member_rescue.cpp goes on without a
-// quorum, member_processor.cpp handles a faulty processor; group_actor.cpp routes messages.
+// quorum, member_processor.cpp handles a faulty processor, member_founding.cpp
+// connects it to the founder; group_actor.cpp routes messages.
 #pragma once
 
 #include <deque>
@@ -13,13 +14,14 @@
 #include <vector>
 
 #include "actors/election_timer.hpp"
+#include "groups/cluster/level_agreement.hpp"
+#include "groups/cluster/standing.hpp"
 #include "groups/member/candidacy.hpp"
+#include "groups/member/change_gate.hpp"
 #include "groups/member/follower_lag.hpp"
 #include "groups/member/leadership_story.hpp"
-#include "groups/member/level_agreement.hpp"
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
-#include "groups/member/standing.hpp"
 #include "groups/member/traced_entries.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/services.hpp"
@@ -44,7 +46,7 @@ class member {
 
   void configure(services node, group_spec spec, role_host host);
   /// The stores have answered: makes the core and the roles. `now` starts its time.
-  void begin(actors::loaded_member loaded, clock::time_point now);
+  void begin(actors::loaded_member loaded, replica_start start, clock::time_point now);
   [[nodiscard]] bool serving() const { return core_.has_value(); }
 
   // ---- inputs; each is followed by flush() sooner or later --------------------------------------
@@ -59,6 +61,9 @@ class member {
   bool rescue(const rescue_request& r, clock::time_point now);
   /// True: the member has to start again.
   bool control(control_request&& r);
+  void found(const found_groups& groups);
+  /// It began without members, and has since been founded with this node: it has to start again.
+  [[nodiscard]] bool is_outdated_by_founding() const;
   void reconfigured(const actors::reconfigured& now);
   void agreed(const codec::agreement& on);
   void exported(const actors::exported& e);
@@ -118,9 +123,10 @@ class member {
   void ask_when_caught_up();
   /// Tells the node once the core no longer takes its log for a copy.
   void clear_copy();
-  [[nodiscard]] std::string stranger_beside(const raft::restored_state& held) const;
-  [[nodiscard]] std::string missing_founders() const;
-  void tell_who_is_missing();
+  [[nodiscard]] bool is_foreign_election(const raft::message& m) const;
+  void report_replica();
+  [[nodiscard]] std::optional<group_problem> founding_problem() const;
+  [[nodiscard]] std::string founding_waits_for() const;
   [[nodiscard]] rescue_view what_is_left() const;
 
   void tend_processor();
@@ -163,6 +169,10 @@ class member {
   std::optional<role_host> host_;
   group_entry_ptr entry_;  ///< null where the group is in no directory
   std::optional<raft::core> core_;
+  change_gate gate_;
+  replica_start start_;
+  raft::configuration logged_initial_;  ///< empty if the log no longer begins at index 1
+  std::shared_ptr<const persistence::group_state> data_;
   std::optional<actors::tick_counter> ticks_;
   clock::time_point armed_ = clock::time_point::max();
   std::optional<candidacy> candidacy_;

@@ -6,8 +6,8 @@
 #include "actors/fsm_caller.hpp"
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
+#include "groups/cluster/next_book.hpp"
 #include "groups/member/member.hpp"
-#include "groups/member/next_book.hpp"
 #include "groups/member/staged_change.hpp"
 #include "groups/replicas/problems.hpp"
 #include "raft/promotion.hpp"
@@ -98,6 +98,7 @@ void member::change(change_request&& r) {
     if (!book) return r.done->fail(error_code::invalid_argument, book.error());
     wanted.context = context_of(*std::move(book), step.to_vote);
   }
+  if (!gate_.admit(*core_, wanted, r)) return;
   const auto at = core_->propose_configuration(wanted);
   if (!at) return refuse_change(std::move(r), at.error());
   actors::log_info("group {}: changing its members at index {}", spec_.name, to_string(at->first));
@@ -131,7 +132,7 @@ void member::promote_learner(clock::time_point now) {
   look_at_learners_at_ = now + node_.facts->heartbeat_ticks * node_.facts->tick;
   const auto ready =
       raft::next_to_vote(core_->status(), to_vote_, node_.facts->core.promotion_lag_max);
-  if (ready.is_none()) return;
+  if (!gate_.may_promote(*core_, ready)) return;
   // Its voice counts from here on, so all are told whose it is: whoever never met this node would
   // take one that has lost its data for it.
   auto others = to_vote_;
@@ -152,9 +153,9 @@ void member::refuse_change(change_request&& r, const raft::refusal& why) {
     case raft::refusal_code::invalid_change:
       return r.done->fail(error_code::invalid_argument, "changes: " + why.why);
     case raft::refusal_code::not_caught_up:
-      return r.done->fail(error_code::not_caught_up,
-                          "group '" + spec_.name +
-                              "': the learner lacks too many entries to vote yet; try again later");
+      return r.done->fail(
+          error_code::not_caught_up,
+          "group '" + spec_.name + "': " + promotion_obstacle(core_->status(), r.wanted));
     default:
       return r.done->fail(
           error_code::change_pending,
@@ -196,52 +197,7 @@ void member::reconfigured(const actors::reconfigured& now) {
   read_book(now.book);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
   node_.facts->nodes->follow(spec_.id, node_.facts->nodes->book_of(now.peers.members()));
-}
-
-/// A node that was alone would go on alone, whatever the settings say by now, and the others could
-/// begin without its data.
-std::string member::stranger_beside(const raft::restored_state& held) const {
-  const auto& facts = *node_.facts;
-  const auto& peers =
-      held.configurations.empty() ? held.snapshot.peers : held.configurations.back().second;
-  const bool is_alone = peers.members() == std::vector{facts.self} && !held.last.is_none();
-  // Who was unknown when the node started may have come and gone before this member did.
-  const auto was_member = [&](raft::node_id id) {
-    return !facts.nodes->contains(id) || held.snapshot.peers.contains(id) ||
-           std::any_of(held.configurations.begin(), held.configurations.end(),
-                       [id](const auto& each) { return each.second.contains(id); });
-  };
-  const auto stranger =
-      std::find_if_not(facts.strangers.begin(), facts.strangers.end(), was_member);
-  if (!is_alone || stranger == facts.strangers.end()) return {};
-  const auto who = to_string(*stranger);
-  const auto address = facts.address_of(*stranger);
-  const auto found = "node " + to_string(facts.self) +
-                     " has data and is alone, but --members names node " + who + ", too: ";
-  if (facts.founders.empty()) {
-    return found + "to join the others it needs an empty --data-dir; to go on alone, a list with " +
-           "its own address only";
-  }
-  return found + "start it with its own address only, the other with --join, and then: " +
-         "troupectl member add " + who + " " + address;
-}
-
-/// Whom the first election waits for.
-std::string member::missing_founders() const {
-  const auto& facts = *node_.facts;
-  std::map<raft::node_id, std::string> founders;
-  for (const auto id : facts.founders) founders.emplace(id, facts.address_of(id));
-  return missing_of(founders, facts.self, *node_.levels);
-}
-
-void member::tell_who_is_missing() {
-  if (!core_->status().is_first_election) return;
-  const auto missing = missing_founders();
-  if (missing.empty() || !node_.beginning->is_news(missing)) return;
-  actors::log_warning(
-      "a new cluster begins when all of its nodes are there; missing: {}. If they are lost for "
-      "good: --begin-incomplete",
-      missing);
+  report_replica();
 }
 
 // ---- what the log tells -------------------------------------------------------------------------
@@ -261,13 +217,12 @@ void member::tell_of_trouble(clock::time_point now) {
     return;
   }
   if (!soft.leader.is_none() || !story_->is_long_without(now)) return;
-  // Who waits to be added, and the first election, have lines of their own.
-  const bool waits = standing_ != standing::belongs || may_be_joining();
-  if (waits || core_->status().is_first_election) return;
+  // Who waits to be added has a line of its own.
+  if (standing_ != standing::belongs || may_be_joining()) return;
   std::vector<raft::node_id> away;
   for (const auto node : core_->peers().members()) {
     const bool counts = core_->peers().is_voter(node) && node != node_.facts->self;
-    if (counts && !node_.levels->is_connected(node)) away.push_back(node);
+    if (counts && !node_.facts->nodes->is_connected(node)) away.push_back(node);
   }
   tell(story_->still_without(core_->peers(), away, now));
   if (core_->is_copy()) actors::log_error("{}", refusal_of_copy(origin_));
@@ -301,7 +256,9 @@ std::vector<actors::queue_fill> queues_of(const raft::core_status& core, const g
 group_status member::status(clock::time_point now) {
   group_status s;
   s.name = spec_.name;
-  s.available = serving();
+  s.available = serving() || !node_.facts->nodes->founding_of(spec_.id).start;
+  s.core.self = node_.facts->self;
+  if (auto problem = founding_problem()) s.problems.push_back(std::move(*problem));
   if (monitor_) describe_processor(*monitor_, s);
   if (!serving()) return s;
   hear_of_storage();
@@ -321,16 +278,16 @@ group_status member::status(clock::time_point now) {
 }
 
 std::string member::not_ready() const {
+  const auto founding = node_.facts->nodes->founding_of(spec_.id);
+  if (spec_.is_stand_in || !founding.without_processor.empty()) return {};
+  if (!serving() && !founding.start) return founding_waits_for();
   if (!serving()) {
     const auto entry = node_.groups->find(spec_.id);
     const auto why = entry ? held_up(*entry) : std::string{};
     return why.empty() ? spec_.name + ": loading" : why;
   }
   const auto core = core_->status();
-  if (!core.differs_at.is_none()) {
-    return spec_.name + ": differs from the leader at index " + to_string(core.differs_at) +
-           ", where it is committed";
-  }
+  if (core.conflict) return spec_.name + ": " + describe(*core.conflict);
   if (standing_ == standing::removed) return spec_.name + ": removed";
   if (standing_ == standing::waits) return spec_.name + ": waits to be added";
   if (const auto entry = node_.groups->find(spec_.id)) {
@@ -338,8 +295,7 @@ std::string member::not_ready() const {
   }
   if (core.soft.leader.is_none()) {
     if (core_->is_copy()) return spec_.name + " (a copy): no leader";
-    const auto missing = core.is_first_election ? missing_founders() : std::string{};
-    return spec_.name + (missing.empty() ? ": no leader" : ": waits for " + missing);
+    return spec_.name + ": no leader";
   }
   if (monitor_->state() > codec::replica_state::loading) return readiness_reason(*monitor_);
   if (!caught_up_at_ || applied_ < *caught_up_at_ || core_->is_copy()) {

@@ -14,12 +14,12 @@ rescue_view member::what_is_left() const {
   view.last_term = last_term_;
   view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
   for (const auto id : known.peers.members()) {
-    const bool is_reached = id == known.self || node_.levels->is_connected(id);
+    const bool is_reached = id == known.self || node_.facts->nodes->is_connected(id);
     (is_reached ? view.reached : view.lost).push_back(id);
     if (!is_reached) view.plan += "-" + to_string(id);
   }
-  // On a node with data an empty log is that of a group which has never had a leader.
-  const bool has_no_data = known.last.is_none() && node_.facts->is_new;
+  // On an initial member an empty log is that of a group which has never had a leader.
+  const bool has_no_data = known.last.is_none() && start_.may_have_lost_all;
   // A learner never gives up on a silent leader.
   const bool is_led =
       known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;

@@ -26,9 +26,9 @@ void member::judge_standing(clock::time_point now) {
     if (!leaderless_since_) leaderless_since_ = now;
     if (may_be_joining() && now < may_join_until()) return;
     const auto known = core_->status();
-    const auto said = node_.said_of_us->all();
+    const auto said = node_.facts->nodes->rejecting_peers();
     if (!known.peers_committed &&
-        !is_said_by_most(known.peers, known.self, said, verdict::unknown)) {
+        !is_said_by_most(known.peers, known.self, said, rejection_reason::not_member)) {
       // Before its removal is committed a member may still be needed. Whoever leads then need not
       // tell it: it hears that from those who have applied it.
       leaderless_since_ = now;

@@ -1,5 +1,6 @@
 #include "groups/registry/registry.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 
@@ -10,11 +11,12 @@
 #include "actors/ticker.hpp"
 #include "codec/group_name.hpp"
 #include "groups/address.hpp"
+#include "groups/cluster/address_finder.hpp"
+#include "groups/cluster/cluster_keeper.hpp"
+#include "groups/cluster/roster_keeper.hpp"
 #include "groups/member/group_actor.hpp"
-#include "groups/registry/address_finder.hpp"
 #include "groups/registry/content_checker.hpp"
 #include "groups/registry/leader_balancer.hpp"
-#include "groups/registry/roster_keeper.hpp"
 #include "groups/registry/start_queue.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
@@ -86,7 +88,7 @@ void stop_link(self_pointer self, raft::node_id node) {
   const auto link = links.find(node);
   links.remove(node);
   if (link) actors::kill(*link);
-  self->state.options.levels->disconnected(node);  // a link that ends does not say so
+  self->state.options.facts->nodes->disconnected(node);  // a link that ends does not say so
 }
 
 /// Whether a node that is no longer in the roster has had its time.
@@ -202,7 +204,9 @@ void start_snapshotter(self_pointer self) {
 /// No member holds it: what was being received is sent again.
 void start_intake(self_pointer self) {
   auto& o = self->state.options;
-  auto deliver = [groups = o.groups](raft::group_id group, raft::message m) {
+  auto deliver = [groups = o.groups, nodes = o.facts->nodes](raft::group_id group,
+                                                             raft::message m) {
+    if (std::ranges::count(nodes->other_foundings_of(group), m.from) != 0) return;
     const auto entry = groups->find(group);
     const auto member = entry ? entry->actor() : std::nullopt;
     if (member) actors::send(*member, actors::peer_messages{{std::move(m)}});
@@ -224,8 +228,14 @@ void start_roster_keeper(self_pointer self) {
   auto& o = self->state.options;
   self->state.roster_keeper =
       adopt(self, "roster_keeper",
-            spawn_roster_keeper(self->system(), {o.roster_path, o.lineage_path}, o.facts->nodes,
-                                o.lineages, o.copies));
+            spawn_roster_keeper(self->system(), {o.roster_path, o.lineage_path}, o.facts->nodes));
+}
+
+void start_cluster_keeper(self_pointer self) {
+  auto& o = self->state.options;
+  if (o.foundings_path.empty()) return;
+  o.keeper->set(
+      adopt(self, "cluster_keeper", spawn_cluster_keeper(self->system(), o, o.foundings_path)));
 }
 
 void start_address_finder(self_pointer self) {
@@ -246,6 +256,7 @@ void start_shared(self_pointer self) {
   start_forwarder(self);
   start_replica_watch(self);
   start_roster_keeper(self);
+  start_cluster_keeper(self);
   update_links(self);
   start_address_finder(self);
   adopt(self, "leader_balancer", spawn_leader_balancer(self->system(), {o.facts, o.groups}));
@@ -257,6 +268,7 @@ void start_group(self_pointer self, running_group& g) {
   const auto member = adopt(self, "group", spawn_group(self->system(), state.shared, g.spec));
   g.started = self->clock().now();
   g.entry->set_actor(member);
+  actors::send(member, actors::due{});  // it may have missed its founding while it had no entry
   state.members.emplace(member.address(), g.spec.id);
   const auto& facts = *state.options.facts;
   self->delayed_send(registry_actor(self),
@@ -286,6 +298,12 @@ error add(self_pointer self, const group_spec& spec) {
             {}};
   }
   if (const auto taken = state.groups.find(spec.id); taken != state.groups.end()) {
+    auto& running = taken->second;
+    if (running.spec.is_stand_in && running.spec.name == spec.name) {
+      running.spec = spec;
+      if (const auto member = running.entry->actor()) actors::kill(*member);
+      return {};
+    }
     return {error_code::duplicate_group,
             "The Raft Group [" + taken->second.spec.name + "] is already used",
             {}};
@@ -294,6 +312,7 @@ error add(self_pointer self, const group_spec& spec) {
   if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id);
   state.groups.emplace(spec.id, running_group{spec, entry, 0, {}});
   state.options.groups->put(entry);
+  if (const auto keeper = state.options.keeper->get()) actors::send(*keeper, groups_added{});
   state.starts->add(spec.id);
   start_next(self);
   return {};
@@ -353,7 +372,7 @@ bool replace_link(self_pointer self, const caf::actor_addr& who) {
   for (const auto& [node, known] : std::map(self->state.linked)) {
     const auto link = s.links->find(node);
     if (!link || link->address() != who) continue;
-    self->state.options.levels->disconnected(node);
+    self->state.options.facts->nodes->disconnected(node);
     start_link(self, node, known);
     return true;
   }
@@ -372,6 +391,9 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
   }
   if (replace_link(self, m.source)) return;
   if (m.source == state.roster_keeper.address()) return start_roster_keeper(self);
+  if (const auto keeper = state.options.keeper->get(); keeper && m.source == keeper->address()) {
+    return start_cluster_keeper(self);
+  }
   if (m.source == state.address_finder.address()) return start_address_finder(self);
   if (m.source == state.replica_watch.address()) return start_replica_watch(self);
   if (m.source == state.intake.address()) return start_intake(self);

@@ -61,6 +61,7 @@ struct registry_options : node_parts {
   std::shared_ptr<report_table> reports;  ///< null: processors are not watched
   std::string roster_path;
   std::string lineage_path;
+  std::string foundings_path;  ///< empty: no cluster keeper runs; the caller fills the peer table
   std::string snapshots_path;
   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake =
       std::make_shared<actors::published<actors::snapshot_intake_actor>>();

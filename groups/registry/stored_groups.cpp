@@ -166,6 +166,9 @@ error stored_groups::erase_now(const erasure& job) {
     }
     return {error_code::storage_failed, done.message(), {}};
   }
+  if (after_erasing) {
+    if (auto why = after_erasing(job.group); why.code != error_code::ok) return why;
+  }
   if (*is_stored) actors::log_warning("group {} is removed: its log and state are erased", name);
   const std::lock_guard lock(guard_);
   unregistered_.erase(job.group);

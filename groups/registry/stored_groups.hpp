@@ -55,6 +55,9 @@ class stored_groups {
   /// Waits for disk work in progress. Idempotent.
   void stop();
 
+  /// Set before the first erase(). Called on the erasing thread, and may block.
+  std::function<error(raft::group_id)> after_erasing;
+
  private:
   struct erasure {
     raft::group_id group;

@@ -14,8 +14,7 @@ namespace {
 /// Elections and heartbeats overtake what callers have queued; appends keep their place.
 bool is_urgent(const raft::message& m) {
   return !std::holds_alternative<raft::append_request>(m.body) &&
-         !std::holds_alternative<raft::append_response>(m.body) &&
-         !std::holds_alternative<raft::install_snapshot>(m.body);
+         !std::holds_alternative<raft::append_response>(m.body);
 }
 
 completion reply_to(std::uint64_t id, std::shared_ptr<actors::reply_sink> sink) {
@@ -53,28 +52,35 @@ trace_ptr continue_trace(codec::request& r, completion& done) {
 }  // namespace
 
 error inbound_service::welcome(const codec::hello& said) {
-  auto why = objection_to(said.node, said.level, *levels_);
-  if (why.empty()) why = objection_to(said.node, said.lineage, *lineages_);
-  if (!why.empty()) {
-    return {error_code::invalid_argument, std::move(why), {}};
-  }
-  switch (facts_->nodes->meet(said.node, said.birth, said.address)) {
-    case acquaintance::welcome:
-      return {};
-    case acquaintance::unknown:
-      return {error_code::unknown_peer, "node " + to_string(said.node) + " is no member", {}};
-    case acquaintance::wiped:
-      break;
-  }
-  return {error_code::wiped_node,
-          "node " + to_string(said.node) +
-              " was a member with other data; remove it from the groups and add it again",
-          {}};
+  const auto rejected = facts_->nodes->admit(
+      {said.node, said.birth, said.level, said.lineage, said.address, said.incarnation});
+  if (!rejected) return {};
+  note(*rejected);
+  return {code_of(rejected->reason), rejected->message, {}};
 }
 
 void inbound_service::refused(const codec::hello& said, const std::string& why) {
-  const auto where = codec::split_address(said.address) ? " at " + said.address : std::string{};
-  refusals_->note("node " + to_string(said.node) + where + " is refused: " + why);
+  note({said.node, said.address, false, rejection_reason::other, why});
+}
+
+void inbound_service::note(rejection rejected) const {
+  if (!codec::split_address(rejected.address)) rejected.address.clear();
+  const auto where = rejected.address.empty() ? std::string{} : " at " + rejected.address;
+  rejected.message =
+      "node " + to_string(rejected.peer) + where + " is refused: " + rejected.message;
+  facts_->nodes->note(std::move(rejected));
+}
+
+std::optional<codec::lineage> inbound_service::cluster_id() const {
+  return facts_->nodes->cluster_id();
+}
+
+bool inbound_service::heard(const codec::hello& from) {
+  return facts_->nodes->heard(from);
+}
+
+void inbound_service::filter(const codec::hello& from, std::vector<codec::group_message>& arrived) {
+  facts_->nodes->filter(from, arrived);
 }
 
 void inbound_service::messages(std::vector<codec::group_message> arrived) {
@@ -84,6 +90,8 @@ void inbound_service::messages(std::vector<codec::group_message> arrived) {
   };
   std::map<raft::group_id, sorted> by_group;
   for (auto& m : arrived) {
+    // A snapshot comes through the intake, which sets its source to a directory of this node.
+    if (std::holds_alternative<raft::install_snapshot>(m.message.body)) continue;
     auto& group = by_group[m.group];
     auto& queue = is_urgent(m.message) ? group.urgent : group.others;
     queue.messages.push_back(std::move(m.message));

@@ -18,28 +18,24 @@ namespace troupe::groups {
 
 class inbound_service : public actors::peer_service {
  public:
-  inbound_service(
-      std::shared_ptr<const node_facts> facts, std::shared_ptr<directory> groups,
-      std::shared_ptr<local_backend> backend,
-      std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake,
-      std::shared_ptr<const known_levels> levels = std::make_shared<known_levels>(),
-      std::shared_ptr<const groups::lineages> lineages = std::make_shared<groups::lineages>(),
-      std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter =
-          std::make_shared<actors::published<actors::snapshotter_actor>>(),
-      std::shared_ptr<conflicts> refusals = std::make_shared<conflicts>(),
-      std::shared_ptr<const neighbours> parts = nullptr)
+  inbound_service(std::shared_ptr<const node_facts> facts, std::shared_ptr<directory> groups,
+                  std::shared_ptr<local_backend> backend,
+                  std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake,
+                  std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter =
+                      std::make_shared<actors::published<actors::snapshotter_actor>>(),
+                  std::shared_ptr<const neighbours> parts = nullptr)
       : facts_(std::move(facts)),
         groups_(std::move(groups)),
         backend_(std::move(backend)),
         intake_(std::move(intake)),
-        levels_(std::move(levels)),
-        lineages_(std::move(lineages)),
         snapshotter_(std::move(snapshotter)),
-        refusals_(std::move(refusals)),
         parts_(std::move(parts)) {}
 
   [[nodiscard]] error welcome(const codec::hello& said) override;
   void refused(const codec::hello& said, const std::string& why) override;
+  [[nodiscard]] std::optional<codec::lineage> cluster_id() const override;
+  [[nodiscard]] bool heard(const codec::hello& from) override;
+  void filter(const codec::hello& from, std::vector<codec::group_message>& arrived) override;
   void messages(std::vector<codec::group_message> arrived) override;
   void requests(std::vector<codec::request> arrived,
                 const std::shared_ptr<actors::reply_sink>& sink) override;
@@ -47,6 +43,7 @@ class inbound_service : public actors::peer_service {
   void refuse_requests() { is_closed_ = true; }
 
  private:
+  void note(rejection rejected) const;
   void administer(codec::request r, completion done);
   void take_snapshot_part(const codec::request& r, completion done);
   void tell_content(const codec::request& r, completion done);
@@ -55,11 +52,8 @@ class inbound_service : public actors::peer_service {
   std::shared_ptr<directory> groups_;
   std::shared_ptr<local_backend> backend_;
   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake_;
-  std::shared_ptr<const known_levels> levels_;
-  std::shared_ptr<const groups::lineages> lineages_;
   std::atomic<bool> is_closed_{false};
   std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter_;
-  std::shared_ptr<conflicts> refusals_;
   std::shared_ptr<const neighbours> parts_;  ///< null: other nodes ask none
   std::mutex guard_;
   std::weak_ptr<bool> reading_;  ///< lives while a state is read for another node

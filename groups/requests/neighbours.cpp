@@ -7,29 +7,34 @@ namespace troupe::groups {
 std::vector<neighbours::other> neighbours::others() const {
   std::vector<other> all;
   for (const auto& [node, address] : facts_->nodes->addresses()) {
-    if (node != facts_->self) all.push_back({node, levels_->is_connected(node)});
+    if (node != facts_->self) all.push_back({node, facts_->nodes->is_connected(node)});
   }
   return all;
 }
 
-void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
-              raft::bytes question, clock::time_point now, std::chrono::milliseconds patience,
-              completion done) {
+void ask_node(const actors::peer_links& links, raft::node_id node, codec::request r,
+              clock::time_point now, std::chrono::milliseconds patience, completion done) {
   const auto link = links.find(node);
   if (!link) {
     return done(raft::unexpected(
         error{error_code::unreachable, "there is no link to node " + to_string(node), {}}));
   }
-  codec::request r;
-  r.kind = codec::request_kind::query_local;
-  r.group = part;
   r.timeout_ms = static_cast<std::uint32_t>(patience.count());
   r.forwarded = true;
-  r.data = std::move(question);
   const error lost{error_code::unreachable, "the link was restarted", {}};
   actors::send(*link,
                actors::forward_request{std::move(r), now + patience,
                                        std::make_shared<actors::promise>(std::move(done), lost)});
+}
+
+void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
+              raft::bytes question, clock::time_point now, std::chrono::milliseconds patience,
+              completion done) {
+  codec::request r;
+  r.kind = codec::request_kind::query_local;
+  r.group = part;
+  r.data = std::move(question);
+  ask_node(links, node, std::move(r), now, patience, std::move(done));
 }
 
 void neighbours::ask(raft::node_id node, std::string_view part, raft::bytes question,

@@ -17,10 +17,13 @@
 
 #include "actors/links/peer_links.hpp"
 #include "groups/messages.hpp"
-#include "groups/tables/known_levels.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
+
+/// Sends a request that the other node is to handle itself, without forwarding it.
+void ask_node(const actors::peer_links& links, raft::node_id node, codec::request r,
+              clock::time_point now, std::chrono::milliseconds patience, completion done);
 
 /// Asks a part of another node; see neighbours::ask.
 void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
@@ -33,9 +36,8 @@ class neighbours {
   using handler = std::function<void(raft::bytes question, completion done)>;
 
   neighbours(std::shared_ptr<const node_facts> facts,
-             std::shared_ptr<const actors::peer_links> links,
-             std::shared_ptr<const known_levels> levels)
-      : facts_(std::move(facts)), links_(std::move(links)), levels_(std::move(levels)) {}
+             std::shared_ptr<const actors::peer_links> links)
+      : facts_(std::move(facts)), links_(std::move(links)) {}
 
   struct other {
     raft::node_id node;
@@ -56,7 +58,6 @@ class neighbours {
  private:
   const std::shared_ptr<const node_facts> facts_;
   const std::shared_ptr<const actors::peer_links> links_;
-  const std::shared_ptr<const known_levels> levels_;
   mutable std::mutex guard_;
   std::map<std::string, std::shared_ptr<const handler>> parts_;
 };

@@ -10,16 +10,10 @@
 #include "actors/disk_room.hpp"
 #include "actors/fatal.hpp"
 #include "actors/links/peer_links.hpp"
-#include "groups/tables/beginning.hpp"
-#include "groups/tables/conflicts.hpp"
-#include "groups/tables/copied_groups.hpp"
+#include "groups/cluster/peer_table.hpp"
 #include "groups/tables/directory.hpp"
-#include "groups/tables/known_levels.hpp"
-#include "groups/tables/lineages.hpp"
 #include "groups/tables/node_figures.hpp"
 #include "groups/tables/role_list.hpp"
-#include "groups/tables/roster.hpp"
-#include "groups/tables/verdicts.hpp"
 #include "persistence/log_store.hpp"
 #include "persistence/state_store.hpp"
 #include "raft/core.hpp"
@@ -30,9 +24,8 @@ namespace troupe::groups {
 struct node_facts {
   raft::node_id self;
   std::string cluster;
-  std::vector<raft::node_id> founders;  ///< voters of groups that begin here; empty when joining
-  /// Of the members in the settings those that this node, which has data, has never heard of.
-  std::vector<raft::node_id> strangers;
+  std::vector<raft::node_id> listed;  ///< the ids of --members; empty with --join
+  bool begin_incomplete = false;
   std::chrono::milliseconds tick{20};
   std::uint32_t election_timeout_ticks = 50;
   std::uint32_t heartbeat_ticks = 5;
@@ -43,8 +36,7 @@ struct node_facts {
   /// A disk that has been at one write for longer is stalled; 0: none ever is.
   std::chrono::milliseconds disk_stall_max{0};
   std::uint64_t birth = 0;  ///< of the data directory
-  bool is_new = false;  ///< it was empty at the start, and nobody said to go on without the missing
-  std::uint64_t seed = 1;  ///< differs between nodes and starts, so that timeouts do too
+  std::uint64_t seed = 1;   ///< differs between nodes and starts, so that timeouts do too
   std::uint32_t requests_max = 65536;  ///< unanswered requests a group; more are overloaded
   std::uint64_t request_bytes_max = 256U << 20U;  ///< of all of them together
   /// A group's log is cut when it has more of either; see groups/member/member_snapshots.cpp.
@@ -54,7 +46,7 @@ struct node_facts {
   std::uint64_t snapshot_bytes_per_second = 64U << 20U;
   codec::group_level level_max = codec::newest_group_level;  ///< that groups here agree on
 
-  std::shared_ptr<roster> nodes;
+  std::shared_ptr<peer_table> nodes;
 
   [[nodiscard]] std::string address_of(raft::node_id n) const { return nodes->address_of(n); }
 };
@@ -63,19 +55,18 @@ struct node_parts {
   std::shared_ptr<const node_facts> facts;
   std::shared_ptr<directory> groups = std::make_shared<directory>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
-  std::shared_ptr<known_levels> levels = std::make_shared<known_levels>();
-  std::shared_ptr<groups::beginning> beginning = std::make_shared<groups::beginning>();
-  std::shared_ptr<groups::lineages> lineages = std::make_shared<groups::lineages>();
-  std::shared_ptr<copied_groups> copies = std::make_shared<copied_groups>();
+  /// None while it starts.
+  std::shared_ptr<actors::published<cluster_keeper_actor>> keeper =
+      std::make_shared<actors::published<cluster_keeper_actor>>();
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
-  std::shared_ptr<verdicts> said_of_us = std::make_shared<verdicts>();
-  std::shared_ptr<groups::conflicts> refusals = std::make_shared<groups::conflicts>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();
   std::shared_ptr<actors::apply_monitors> monitors = std::make_shared<actors::apply_monitors>();
   std::shared_ptr<persistence::log_store> log;
   std::shared_ptr<persistence::state_store> states;
   actors::fatal_handler fatal;
+  /// See group_spec::is_stand_in. Blocks.
+  std::function<void(const std::string& group)> add_stand_in = [](const std::string&) {};
 };
 
 }  // namespace troupe::groups

@@ -4,13 +4,15 @@
 #include "persistence/apply_records.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/group_agreement.hpp"
+#include "persistence/group_foundings.hpp"
 
 namespace troupe::persistence {
 
 bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   if (r.space == static_cast<char>(state_space::own)) {
     // The other one is the address book: actors/fsm_caller.hpp.
-    return r.key == agreement_key || r.key == "book" || refers_to_log(r.key);
+    return r.key == agreement_key || r.key == foundings_key || r.key == "book" ||
+           refers_to_log(r.key);
   }
   // Where nodes serve HTTP, which each announces by itself: processors/server_list.hpp.
   static const auto announcements = codec::group_id_of("nacos_config");

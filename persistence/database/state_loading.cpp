@@ -17,6 +17,16 @@ namespace {
 
 using raft::unexpected;
 
+/// Not synced: what is lost with it is written again, out of the log, at the next opening.
+status write_initial(rocksdb::DB& db, group_ownership& owner, const raft::configuration& initial) {
+  const std::string key = state_key(owner.current(), state_space::configuration);
+  auto written =
+      to_status(db.Put({}, key, encode_applied_configuration(key, {raft::log_index{}, initial})),
+                "write state of group " + to_string(owner.group) + " in", db.GetName());
+  if (written.ok()) owner.point.peers = initial;
+  return written;
+}
+
 /// Finds a group's records.
 class group_loader {
  public:
@@ -36,7 +46,7 @@ class group_loader {
       return unexpected(std::move(dropped));
     }
     if (!has_configuration_) {
-      if (auto written = write_initial(initial); !written.ok()) {
+      if (auto written = write_initial(db_, *owner_, initial); !written.ok()) {
         return unexpected(std::move(written));
       }
     }
@@ -108,15 +118,6 @@ class group_loader {
     return failure;
   }
 
-  /// Not synced: what is lost with it is written again, out of the log, at the next opening.
-  status write_initial(const raft::configuration& initial) {
-    owner_->point.peers = initial;
-    const std::string key = state_key(owner_->current(), state_space::configuration);
-    return to_status(
-        db_.Put({}, key, encode_applied_configuration(key, {raft::log_index{}, initial})),
-        "write state of group " + to_string(owner_->group) + " in", db_.GetName());
-  }
-
   rocksdb::DB& db_;
   std::shared_ptr<group_ownership> owner_;
   bool has_configuration_ = false;
@@ -127,6 +128,13 @@ class group_loader {
 raft::expected<std::shared_ptr<group_ownership>, status> load_ownership(
     rocksdb::DB& db, raft::group_id group, const raft::configuration& initial) {
   return group_loader(db, group).load(initial);
+}
+
+status adopt_initial(rocksdb::DB& db, group_ownership& owner, const raft::configuration& initial) {
+  const auto& point = owner.point;
+  const bool is_unsettled = point.peers.voters.empty() || point.index.is_none();
+  if (!is_unsettled || initial.voters.empty() || point.peers == initial) return {};
+  return write_initial(db, owner, initial);
 }
 
 }  // namespace troupe::persistence

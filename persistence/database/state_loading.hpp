@@ -16,4 +16,8 @@ namespace troupe::persistence {
 raft::expected<std::shared_ptr<group_ownership>, status> load_ownership(
     rocksdb::DB& db, raft::group_id group, const raft::configuration& initial);
 
+/// Initial voters replace the configuration of a state that has no voters, or has applied nothing:
+/// the replica was opened before it knew its founding. The owner's mutex is held.
+status adopt_initial(rocksdb::DB& db, group_ownership& owner, const raft::configuration& initial);
+
 }  // namespace troupe::persistence

@@ -12,7 +12,7 @@ enum class entry_form : std::uint8_t { entry, configuration, session, count };
 
 enum class request_form : std::uint8_t { requests, replies, members, count };
 
-enum class membership_form : std::uint8_t { book, change, roster, count };
+enum class membership_form : std::uint8_t { book, change, roster, foundings, peer_report, count };
 
 enum class snapshot_form : std::uint8_t { part, manifest, manifest_body, count };
 

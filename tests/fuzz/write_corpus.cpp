@@ -5,6 +5,7 @@
 
 #include "codec/control.hpp"
 #include "codec/credentials.hpp"
+#include "codec/founding.hpp"
 #include "codec/frame.hpp"
 #include "codec/hello.hpp"
 #include "codec/membership.hpp"
@@ -108,6 +109,12 @@ void write_membership(const seeds& to) {
   to.add(
       "roster", form::roster,
       codec::encode_roster({{node_id{1}, {"h:1", 0, 5, false}}, {node_id{9}, {"", 3, 0, true}}}));
+  codec::founding_state state{.is_complete = true};
+  state.groups[raft::group_id{7}] = {
+      0, codec::founding{{{node_id{1}, 5, true}}, 0, true}, {}, 9, true, true};
+  to.add("foundings", form::foundings, codec::encode_founding_state(state));
+  to.add("peer_report", form::peer_report,
+         codec::encode_peer_report({node_id{1}, "h:1", {{node_id{3}, "h:3", 2}}, 4, 5, "x"}));
 }
 
 void write_snapshots(const seeds& to) {

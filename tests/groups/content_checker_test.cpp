@@ -34,7 +34,7 @@ struct checker_rig {
   explicit checker_rig(codec::group_level level) {
     auto known = std::make_shared<groups::node_facts>();
     known->self = raft::node_id{1};
-    known->nodes = std::make_shared<groups::roster>(
+    known->nodes = std::make_shared<groups::peer_table>(
         std::map<raft::node_id, std::string>{{raft::node_id{1}, "node:1"},
                                              {raft::node_id{2}, "node:2"},
                                              {raft::node_id{3}, "node:3"}},

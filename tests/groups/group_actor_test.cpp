@@ -421,10 +421,12 @@ TEST_CASE("a member that never hears of its removal's commit knows it from most 
   g.from(2, raft::term{5}, a);
   g.t.run();
   g.sync();
-  g.node.said_of_us->refused(raft::node_id{2}, groups::verdict::unknown);
+  codec::hello_reply not_member;
+  not_member.code = error_code::unknown_peer;
+  g.node.facts->nodes->rejected_by(raft::node_id{2}, not_member);
   g.t.pass(10s);
   CHECK(g.why_not_ready() == "orders: no leader");  // it may still be needed
-  g.node.said_of_us->refused(raft::node_id{3}, groups::verdict::unknown);
+  g.node.facts->nodes->rejected_by(raft::node_id{3}, not_member);
   CHECK(g.t.pass_until([&] { return g.why_not_ready() == "orders: removed"; }));
 }
 

@@ -86,12 +86,15 @@ class scripted_group {
   scripted_group() {
     auto known = std::make_shared<groups::node_facts>();
     known->self = raft::node_id{1};
-    known->founders = {raft::node_id{1}, raft::node_id{2}, raft::node_id{3}};
-    known->nodes = std::make_shared<groups::roster>(
+    known->nodes = std::make_shared<groups::peer_table>(
         std::map<raft::node_id, std::string>{{raft::node_id{1}, "node:1"},
                                              {raft::node_id{2}, "node:2"},
                                              {raft::node_id{3}, "node:3"}},
         codec::known_nodes{});
+    const auto voters =
+        raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+    known->nodes->set_founding(codec::group_id_of("orders"),
+                               {groups::replica_start{voters, false, false, true}, true});
     known->tick = 10ms;
     known->election_timeout_ticks = 30;
     node.facts = std::move(known);

@@ -1,11 +1,11 @@
-#include "groups/member/next_book.hpp"
+#include "groups/cluster/next_book.hpp"
 
 #include <catch2/catch.hpp>
 
 namespace next_book_test {
 
 using namespace troupe;
-using groups::acquaintance;
+using groups::rejection_reason;
 using raft::change_kind;
 using raft::node_id;
 
@@ -14,12 +14,12 @@ namespace {
 const raft::group_id orders{7};
 const codec::address_book first_two{{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}};
 
-groups::roster roster_of_two() {
+groups::peer_table roster_of_two() {
   return {{{node_id{1}, "h:1"}, {node_id{2}, "h:2"}}, {}};
 }
 
 /// Node 3 is added when some clock shows `added_us`, met with data directory 33, and removed.
-void see_third_come_and_go(groups::roster& r, std::uint64_t added_us) {
+void see_third_come_and_go(groups::peer_table& r, std::uint64_t added_us) {
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", added_us});
   r.follow(orders, all);
@@ -44,7 +44,7 @@ TEST_CASE("a node that is added again is accepted, whatever the clocks of the le
   REQUIRE(book);
   CHECK(book->back() == codec::member_record{node_id{3}, "h:3", ahead_us + 1});
   follower.learn_of(*book);
-  CHECK(follower.meet(node_id{3}, 34, "h:3") == acquaintance::welcome);
+  CHECK(follower.meet(node_id{3}, 34, "h:3") == std::nullopt);
 }
 
 TEST_CASE("a node that was never added gets the time of the clock") {
@@ -73,38 +73,38 @@ TEST_CASE("who never met a node knows it from the book, and refuses another dire
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", 50});
   leader.follow(orders, all);
-  REQUIRE(leader.meet(node_id{3}, 33, "h:3") == acquaintance::welcome);
+  REQUIRE(leader.meet(node_id{3}, 33, "h:3") == std::nullopt);
   auto told = leader.book_of({node_id{1}, node_id{2}, node_id{3}});
   groups::tell_births(told, leader, node_id{1}, 11);
   CHECK(groups::marked_to_vote(told).empty());
   auto stranger = roster_of_two();
   stranger.learn_of(*codec::decode_book(codec::encode_book(told)));
-  CHECK(stranger.meet(node_id{3}, 34, "h:3") == acquaintance::wiped);
-  CHECK(stranger.meet(node_id{3}, 33, "h:3") == acquaintance::welcome);
+  CHECK(stranger.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
+  CHECK(stranger.meet(node_id{3}, 33, "h:3") == std::nullopt);
 
   // Until it is added again: what an older book said of it counts for nothing then.
   all.back().added = 60;
   auto newer = roster_of_two();
   newer.learn_of(all);
   newer.learn_of(told);
-  CHECK(newer.meet(node_id{3}, 34, "h:3") == acquaintance::welcome);
+  CHECK(newer.meet(node_id{3}, 34, "h:3") == std::nullopt);
   stranger.learn_of(all);
-  CHECK(stranger.meet(node_id{3}, 34, "h:3") == acquaintance::welcome);
+  CHECK(stranger.meet(node_id{3}, 34, "h:3") == std::nullopt);
 }
 
 TEST_CASE("a book of a node's own life counts over whom it met, and an older one does not") {
   auto leader = roster_of_two();
-  REQUIRE(leader.meet(node_id{2}, 22, {}) == acquaintance::welcome);
+  REQUIRE(leader.meet(node_id{2}, 22, {}) == std::nullopt);
   auto told = leader.book_of({node_id{1}, node_id{2}});
   groups::tell_births(told, leader, node_id{1}, 11);
 
   auto second = roster_of_two();
-  REQUIRE(second.meet(node_id{1}, 12, {}) == acquaintance::welcome);
+  REQUIRE(second.meet(node_id{1}, 12, {}) == std::nullopt);
   second.learn_of(groups::as_read_by(told, node_id{2}, 23));
-  CHECK(second.meet(node_id{1}, 12, {}) == acquaintance::welcome);
+  CHECK(second.meet(node_id{1}, 12, {}) == std::nullopt);
   second.learn_of(groups::as_read_by(told, node_id{2}, 22));
-  CHECK(second.meet(node_id{1}, 12, {}) == acquaintance::wiped);
-  CHECK(second.meet(node_id{1}, 11, {}) == acquaintance::welcome);
+  CHECK(second.meet(node_id{1}, 12, {}) == rejection_reason::lost_data);
+  CHECK(second.meet(node_id{1}, 11, {}) == std::nullopt);
 }
 
 }  // namespace next_book_test

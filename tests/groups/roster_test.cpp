@@ -1,11 +1,11 @@
-#include "groups/tables/roster.hpp"
-
 #include <catch2/catch.hpp>
+
+#include "groups/cluster/peer_table.hpp"
 
 namespace roster_test {
 
 using namespace troupe;
-using groups::acquaintance;
+using groups::rejection_reason;
 using raft::node_id;
 
 namespace {
@@ -17,7 +17,7 @@ codec::address_book founders() {
   return {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}, {node_id{3}, "h:3", 0}};
 }
 
-groups::roster roster_of_three(const codec::known_nodes& remembered = {}) {
+groups::peer_table roster_of_three(const codec::known_nodes& remembered = {}) {
   return {{{node_id{1}, "h:1"}, {node_id{2}, "h:2"}, {node_id{3}, "h:3"}}, remembered};
 }
 
@@ -25,32 +25,32 @@ groups::roster roster_of_three(const codec::known_nodes& remembered = {}) {
 
 TEST_CASE("a node that comes back with another data directory is known as wiped") {
   auto r = roster_of_three();
-  CHECK(r.meet(node_id{3}, 33, "h:3") == acquaintance::welcome);
-  CHECK(r.meet(node_id{3}, 33, "h:3") == acquaintance::welcome);
-  CHECK(r.meet(node_id{3}, 34, "h:3") == acquaintance::wiped);
-  CHECK(r.meet(node_id{9}, 1, "h:9") == acquaintance::unknown);
+  CHECK(r.meet(node_id{3}, 33, "h:3") == std::nullopt);
+  CHECK(r.meet(node_id{3}, 33, "h:3") == std::nullopt);
+  CHECK(r.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
+  CHECK(r.meet(node_id{9}, 1, "h:9") == rejection_reason::not_member);
 
   SECTION("also after a restart") {
     auto again = roster_of_three(r.remembered());
-    CHECK(again.meet(node_id{3}, 34, "h:3") == acquaintance::wiped);
+    CHECK(again.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
   }
   SECTION("until it is added again") {
     r.follow(orders, founders());
     r.follow(orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}});
-    CHECK(r.meet(node_id{3}, 33, "h:3") == acquaintance::unknown);
+    CHECK(r.meet(node_id{3}, 33, "h:3") == rejection_reason::not_member);
     r.follow(orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}, {node_id{3}, "h:4", 50}});
-    CHECK(r.meet(node_id{3}, 34, "h:4") == acquaintance::welcome);
+    CHECK(r.meet(node_id{3}, 34, "h:4") == std::nullopt);
     CHECK(r.address_of(node_id{3}) == "h:4");
     SECTION("which an older book does not undo") {
       r.follow(stock, founders());
-      CHECK(r.meet(node_id{3}, 34, "h:4") == acquaintance::welcome);
-      CHECK(r.meet(node_id{3}, 33, "h:3") == acquaintance::wiped);
+      CHECK(r.meet(node_id{3}, 34, "h:4") == std::nullopt);
+      CHECK(r.meet(node_id{3}, 33, "h:3") == rejection_reason::lost_data);
     }
   }
   SECTION("nor does a book that lists it as before forgive it") {
     r.follow(orders, {{node_id{1}, "h:1", 0}});
     r.follow(orders, founders());
-    CHECK(r.meet(node_id{3}, 34, "h:3") == acquaintance::wiped);
+    CHECK(r.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
   }
 }
 
@@ -70,9 +70,9 @@ TEST_CASE("a node that moved announces its address, and that is told") {
   auto r = roster_of_three();
   int told = 0;
   r.on_change([&] { ++told; });
-  CHECK(r.meet(node_id{2}, 22, "h:2") == acquaintance::welcome);
-  CHECK(r.meet(node_id{2}, 22, "h:22") == acquaintance::welcome);
-  CHECK(r.meet(node_id{2}, 22, "h:22") == acquaintance::welcome);
+  CHECK(r.meet(node_id{2}, 22, "h:2") == std::nullopt);
+  CHECK(r.meet(node_id{2}, 22, "h:22") == std::nullopt);
+  CHECK(r.meet(node_id{2}, 22, "h:22") == std::nullopt);
   CHECK(told == 2);
   CHECK(r.address_of(node_id{2}) == "h:22");
   CHECK(r.book_of({node_id{2}}) == codec::address_book{{node_id{2}, "h:22", 0}});

@@ -1,4 +1,4 @@
-#include "groups/member/standing.hpp"
+#include "groups/cluster/standing.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -20,8 +20,9 @@ configuration voters(std::initializer_list<std::uint64_t> ids) {
 }
 
 /// What each of these nodes says.
-std::map<node_id, verdict> say(verdict what, std::initializer_list<std::uint64_t> nodes) {
-  std::map<node_id, verdict> said;
+std::map<node_id, rejection_reason> say(rejection_reason what,
+                                        std::initializer_list<std::uint64_t> nodes) {
+  std::map<node_id, rejection_reason> said;
   for (const auto id : nodes) said.emplace(id, what);
   return said;
 }
@@ -30,46 +31,51 @@ std::map<node_id, verdict> say(verdict what, std::initializer_list<std::uint64_t
 
 TEST_CASE("one node with an old record neither ends a member nor removes it") {
   const auto five = voters({1, 2, 3, 4, 5});
-  for (const auto what : {verdict::unknown, verdict::other_data}) {
+  for (const auto what : {rejection_reason::not_member, rejection_reason::lost_data}) {
     auto said = say(what, {5});
     CHECK(standing_of(self, five, said) == standing::belongs);
     said[node_id{4}] = what;
     CHECK(standing_of(self, five, said) == standing::belongs);
-    said[node_id{1}] = said[node_id{3}] = verdict::welcome;
+    said[node_id{1}] = said[node_id{3}] = rejection_reason::other;
     CHECK(standing_of(self, five, said) == standing::belongs);
   }
 }
 
 TEST_CASE("what most of the other voters say of a member is so") {
-  CHECK(standing_of(self, voters({1, 2, 3, 4, 5}), say(verdict::other_data, {1, 4, 5})) ==
+  CHECK(standing_of(self, voters({1, 2, 3, 4, 5}), say(rejection_reason::lost_data, {1, 4, 5})) ==
         standing::lost_its_data);
-  CHECK(standing_of(self, voters({1, 2, 3}), say(verdict::unknown, {1, 3})) == standing::removed);
-  CHECK(standing_of(self, voters({1, 2}), say(verdict::other_data, {1})) ==
+  CHECK(standing_of(self, voters({1, 2, 3}), say(rejection_reason::not_member, {1, 3})) ==
+        standing::removed);
+  CHECK(standing_of(self, voters({1, 2}), say(rejection_reason::lost_data, {1})) ==
         standing::lost_its_data);
   SECTION("learners and strangers do not count") {
     const auto peers = make_configuration({node_id{1}, self, node_id{3}}, {node_id{4}});
-    CHECK(standing_of(self, peers, say(verdict::unknown, {1, 4, 9})) == standing::belongs);
+    CHECK(standing_of(self, peers, say(rejection_reason::not_member, {1, 4, 9})) ==
+          standing::belongs);
   }
   SECTION("in a joint phase both majorities do") {
     auto joint = voters({2, 6, 7});
     joint.outgoing = {node_id{1}, self, node_id{3}};
-    CHECK(standing_of(self, joint, say(verdict::unknown, {1, 3})) == standing::belongs);
-    CHECK(standing_of(self, joint, say(verdict::unknown, {1, 3, 6, 7})) == standing::removed);
+    CHECK(standing_of(self, joint, say(rejection_reason::not_member, {1, 3})) == standing::belongs);
+    CHECK(standing_of(self, joint, say(rejection_reason::not_member, {1, 3, 6, 7})) ==
+          standing::removed);
   }
 }
 
 TEST_CASE("a member that its newest configuration leaves out is removed, whatever others say") {
-  CHECK(standing_of(self, voters({1, 3}), say(verdict::welcome, {1, 3})) == standing::removed);
+  CHECK(standing_of(self, voters({1, 3}), say(rejection_reason::other, {1, 3})) ==
+        standing::removed);
 }
 
 TEST_CASE("a node that nobody added yet waits, and loses nothing by being refused") {
-  for (const auto what : {verdict::unknown, verdict::other_data}) {
+  for (const auto what : {rejection_reason::not_member, rejection_reason::lost_data}) {
     CHECK(standing_of(self, {}, say(what, {1, 3})) == standing::waits);
   }
 }
 
 TEST_CASE("a member that is alone depends on nobody's word") {
-  CHECK(standing_of(self, voters({2}), say(verdict::unknown, {1, 3})) == standing::belongs);
+  CHECK(standing_of(self, voters({2}), say(rejection_reason::not_member, {1, 3})) ==
+        standing::belongs);
 }
 
 }  // namespace standing_test

@@ -90,6 +90,9 @@ class virtual_cluster {
   error add(raft::node_id id, const std::shared_ptr<processor>& p) {
     auto& n = nodes_.at(id);
     const auto name = p->group();
+    const groups::replica_start start{raft::make_configuration(n.facts->listed), false, false,
+                                      true};
+    n.facts->nodes->set_founding(codec::group_id_of(name), {start, true});
     const auto done = ask<groups::added>(
         t, *n.registry,
         groups::add_group{{name, codec::group_id_of(name), groups::host_maker(p, n.queries)}});
@@ -212,8 +215,8 @@ class virtual_cluster {
   std::shared_ptr<const groups::node_facts> facts_of(raft::node_id id) {
     auto facts = std::make_shared<groups::node_facts>();
     facts->self = id;
-    for (const auto& [member, address] : members_) facts->founders.push_back(member);
-    facts->nodes = std::make_shared<groups::roster>(members_, codec::known_nodes{});
+    for (const auto& [member, address] : members_) facts->listed.push_back(member);
+    facts->nodes = std::make_shared<groups::peer_table>(members_, codec::known_nodes{});
     facts->tick = 10ms;
     facts->election_timeout_ticks = 30;
     facts->seed = seed * 1000 + ++starts_;

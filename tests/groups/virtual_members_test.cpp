@@ -120,16 +120,18 @@ TEST_CASE("a member that the others do not know sends its callers elsewhere at o
   c.t.pass(1s);
   change(c, leader, "remove", {change_kind::remove, leaves, ""});
   c.t.pass(2s);  // it hears of nobody any more
-  c.at(leaves).said_of_us->refused(leader, groups::verdict::unknown);
+  codec::hello_reply not_member;
+  not_member.code = error_code::unknown_peer;
+  c.at(leaves).facts->nodes->rejected_by(leader, not_member);
   c.propose(leaves, "one", 60s);
   c.t.pass(5s);
   CHECK(c.heard == std::vector<std::string>{"remove ok"});
-  c.at(leaves).said_of_us->refused(other, groups::verdict::unknown);
+  c.at(leaves).facts->nodes->rejected_by(other, not_member);
   c.t.pass(1s);
   CHECK(c.heard == std::vector<std::string>{"remove ok", "one no_leader"});
   SECTION("until it is added again") {
-    c.at(leaves).said_of_us->welcomed(leader);
-    c.at(leaves).said_of_us->welcomed(other);
+    c.at(leaves).facts->nodes->connected(leader, codec::group_level::first);
+    c.at(leaves).facts->nodes->connected(other, codec::group_level::first);
     change(c, leader, "add", {change_kind::add_learner, leaves, "node:" + to_string(leaves)});
     c.t.pass(1s);
     c.propose(leaves, "two");

@@ -30,6 +30,18 @@ TEST_CASE("log: a group never seen gets the initial configuration, durable with 
   CHECK(again.last == log_index{1});
 }
 
+TEST_CASE("log: a group that received entries without voters takes the initial ones later") {
+  log_fixture log;
+  log.load({});
+  log.append_entries(1, {1}, raft::hard_state{term{1}, {}});
+  CHECK(log.load(three).snapshot.peers == three);
+  log.append_entries(2, {1}, raft::hard_state{term{1}, {}});
+  log.reopen();
+  const auto again = log.load({});
+  CHECK(again.snapshot.peers == three);
+  CHECK(again.last == log_index{2});
+}
+
 TEST_CASE("log: a group that wrote nothing has promised nothing, and begins as it is told next") {
   log_fixture log;
   log.load(three);

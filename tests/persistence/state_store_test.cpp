@@ -200,13 +200,22 @@ TEST_CASE("state: index, term and configuration come back as they were committed
   CHECK(s.state->begin()->commit({log_index{7}, raft::term{2}, {}}).code() == status_code::corrupt);
 }
 
-TEST_CASE("state: the initial configuration is the one that the group began with") {
+TEST_CASE("state: the initial configuration is fixed once an entry is applied") {
   opened_state s;
+  REQUIRE(s.state->begin()->commit(at(1)).ok());
+  REQUIRE(s.store->flush().ok());
   s.state.reset();
   s.store.reset();
   auto store = *state_store::open({s.directory.path() + "/state", 1U << 20U, 1U << 20U, nullptr});
   const auto later = raft::make_configuration({raft::node_id{9}});
   CHECK((*store->open_group(group, later))->point().peers == voters);
+}
+
+TEST_CASE("state: a group that was opened without voters takes the initial ones later") {
+  opened_state s;
+  const raft::group_id late{99};
+  REQUIRE((*s.store->open_group(late, {}))->begin()->commit(at(1)).ok());
+  CHECK((*s.store->open_group(late, voters))->point().peers == voters);
 }
 
 TEST_CASE("state: the host's records ride in the batch, unseen by the processor") {

@@ -1,10 +1,40 @@
 """How a cluster begins: with all of its nodes, and never a second time beside data."""
 
+import pathlib
+import shutil
+import tarfile
+import tempfile
 import unittest
 
-from cluster import Cluster
+from cluster import KV, Cluster
+from ctl import ctl
 from http_client import kv_target
+from programs import released_programs
 from waiting import wait_until
+
+
+def request(node, method, target, body=None):
+    client = node.client()
+    try:
+        return client.request(method, target, body)
+    finally:
+        client.close()
+
+
+def put(node, value=b"kept"):
+    wait_until(lambda: request(node, "PUT", kv_target("k"), value).status == 200, "a write")
+
+
+def get(node):
+    def read():
+        response = request(node, "GET", kv_target("k"))
+        return response if response.status in (200, 404) else None
+
+    return wait_until(read, "a read").body
+
+
+def waits_to_be_added(node):
+    return f"{KV}: waits to be added".encode() in request(node, "GET", "/health/ready").body
 
 
 class FoundingTest(unittest.TestCase):
@@ -19,34 +49,113 @@ class FoundingTest(unittest.TestCase):
             third.start()
             cluster.wait_ready()
 
-    def test_it_begins_without_a_lost_node_when_told_so(self):
-        with Cluster() as cluster:
-            for node in cluster.nodes[:2]:
-                node.start("--begin-incomplete")
-            cluster.wait_ready(cluster.nodes[:2])
-
-    def test_a_node_with_data_is_not_joined_by_a_list_of_members(self):
+    def test_a_skipped_node_joins_by_itself(self):
         with Cluster() as cluster:
             first, second, third = cluster.nodes
+            first.start("--begin-incomplete")
+            second.start()
+            cluster.wait_ready([first, second])
+            put(first)
+            third.start()
+            cluster.wait_ready()
+            self.assertEqual(get(third), b"kept")
+
+    def test_empty_nodes_beside_data_wait_to_be_added_without_join(self):
+        with Cluster() as cluster:
+            first, *others = cluster.nodes
             everybody = first.members
             first.members = f"1={first.peer_address}"
             first.start()
             cluster.wait_ready([first])
-            client = first.client()
-            self.assertEqual(client.request("PUT", kv_target("k"), b"mine").status, 200)
-            client.close()
+            put(first)
             first.terminate()
             first.members = everybody
             for node in cluster.nodes:
                 node.start()
-            self.assertEqual(first.process.wait(60), 4)
-            advice = f"troupectl member add 2 {second.peer_address}"
-            self.assertIn(advice, first.log.read_text())
-            self.assertIsNone(second.get_json("/health/ready"))
-            self.assertIsNone(third.get_json("/health/ready"))
-            first.members = f"1={first.peer_address}"
+            cluster.wait_ready([first])
+            for node in others:
+                wait_until(lambda n=node: waits_to_be_added(n), f"node {node.id} waits")
+            for node in others:
+                added = ctl(first.http_address, "member", "add", str(node.id), node.peer_address,
+                            "--promote")
+                self.assertEqual(added.returncode, 0, added.stderr)
+            cluster.wait_ready()
+            self.assertEqual([get(node) for node in cluster.nodes], [b"kept"] * 3)
+
+    def test_begin_incomplete_does_not_override_a_node_that_rejects(self):
+        with Cluster() as cluster:
+            cluster.start()
+            others = cluster.nodes[1:]
+            for node in others:
+                node.kill()
+                node.lose_data()
+                node.log.unlink()
+            for node in others:
+                node.start("--begin-incomplete")
+            for node in others:
+                wait_until(lambda n=node: waits_to_be_added(n), f"node {node.id} waits")
+            cluster.kill_all()
+            for node in others:
+                node.start("--begin-incomplete")
+            for node in others:
+                wait_until(lambda n=node: waits_to_be_added(n), f"node {node.id} still waits")
+                self.assertNotIn("--begin-incomplete", node.log.read_text())
+
+    def test_nodes_that_were_founded_separately_keep_their_own_data(self):
+        with Cluster(2, ["--level-max", "0"]) as cluster:
+            both = cluster.nodes[0].members
+            for node in cluster.nodes:
+                node.members = f"{node.id}={node.peer_address}"
+            cluster.start()
+            for node in cluster.nodes:
+                put(node, bytes([node.id]))
+                node.terminate()
+                node.members = both
+            cluster.start()
+            first, second = cluster.nodes
+            wait_until(lambda: first.get_json("/admin/v1/conflicts")["conflicts"], "a conflict")
+            ctl(first.http_address, "member", "add", "2", second.peer_address, "--group", KV,
+                timeout="2")
+            put(first, b"later")
+            self.assertEqual(get(second), bytes([2]))
+            self.assertEqual(second.group(KV)["leader"]["id"], 2)
+
+    def test_a_restarted_node_accepts_the_process_that_its_peer_accepts(self):
+        with Cluster() as cluster:
+            cluster.start()
+            first, second, original = cluster.nodes
+            original.terminate()
+            clone = cluster.add_node()
+            shutil.copytree(original.data, clone.data)
+            clone.id, clone.flags = original.id, []
+            clone.members = original.members.replace(original.peer_address, clone.peer_address)
+            clone.start()
+            cluster.wait_ready([clone])
+            first.kill()
+            original.start()
             first.start()
             cluster.wait_ready([first])
+            rejected = f"runs at {clone.peer_address}, and {original.peer_address} runs with a copy"
+            wait_until(lambda: rejected in first.log.read_text(), "the original is rejected")
+            put(first)
+            self.assertEqual(get(clone), b"kept")
+            self.assertFalse(original.is_ready())
+            self.assertTrue(second.is_ready())
+
+    def test_nodes_of_a_release_and_of_this_version_found_a_cluster_together(self):
+        archives = [path for path in released_programs() if path.parent.name == "f076c61"]
+        if not archives:
+            self.skipTest("the programs of f076c61 are not available")
+        with tempfile.TemporaryDirectory(prefix="troupe-released-") as folder:
+            with tarfile.open(archives[0]) as programs:
+                programs.extractall(folder)
+            for released in (1, 2):
+                with self.subTest(released=released), Cluster() as cluster:
+                    for node in cluster.nodes[:released]:
+                        node.program = next(pathlib.Path(folder).rglob("trouped"))
+                    cluster.start()
+                    put(cluster.nodes[2])
+                    self.assertEqual(get(cluster.nodes[0]), b"kept")
 
 
 if __name__ == "__main__":

@@ -8,9 +8,7 @@ from clients import Clients
 from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
 from load import Puts, Registrations
-from waiting import PATIENCE_S, wait_until
-
-WIPED = 4  # the exit code of a node that can no longer keep its promises
+from waiting import wait_until
 
 
 class Load:
@@ -109,10 +107,10 @@ class MembersTest(unittest.TestCase):
             load.go_on()
             node.lose_data()
             node.start()
-            self.assertEqual(node.process.wait(PATIENCE_S), WIPED)
-            complaint = node.log_tail(3)
-            self.assertIn(f"node {node.id} was a member with other data", complaint)
-            self.assertIn("remove it from the groups and add it again", complaint)
+            wait_until(lambda: f"troupectl member replace {node.id}" in node.log.read_text(),
+                       "the rejection in its log")
+            self.assertFalse(node.is_ready())
+            node.kill()
             load.go_on()
             self.member("remove", str(node.id))
             load.go_on()

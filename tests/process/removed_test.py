@@ -174,7 +174,7 @@ class ReplaceTest(Members):
         self.cluster.wait_ready([joined])
         wait_until(lambda: ask(node, "/health/live").status == 200, "node 2 is up")
         wait_until(lambda: node.group(KV)["last"] > 0
-                   or "node 2 came back with other data" in joined.log.read_text(),
+                   or "node 2 was a member with other data" in joined.log.read_text(),
                    "node 4 takes or refuses node 2")
         self.assertEqual(ctl(joined.http_address, "kv", "put", "k", "v").returncode, 0)
         self.assertEqual(node.group(KV)["last"], 0)

@@ -1,9 +1,9 @@
-#include "groups/registry/roster_keeper.hpp"
+#include "groups/cluster/roster_keeper.hpp"
 
 #include <filesystem>
 
 #include "actors/logging.hpp"
-#include "groups/registry/lineage_file.hpp"
+#include "groups/cluster/lineage_file.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
@@ -18,12 +18,12 @@ struct keeper_state {
   keeper_state() = default;
   codec::known_nodes written;
   codec::lineage written_lineage;
-  std::optional<persistence::copied_logs> unwritten_copies;
+  std::optional<persistence::copied_logs> written_copies;
 };
 
 using keeper_self = roster_keeper_actor::stateful_pointer<keeper_state>;
 
-void keep_nodes(keeper_self self, const std::string& path, const roster& nodes) {
+void keep_nodes(keeper_self self, const std::string& path, const peer_table& nodes) {
   auto known = nodes.remembered();
   if (known == self->state.written) return;
   const auto done =
@@ -32,43 +32,37 @@ void keep_nodes(keeper_self self, const std::string& path, const roster& nodes) 
   self->state.written = std::move(known);
 }
 
-void keep_lineage(keeper_self self, const std::string& path, const lineages& known) {
-  const auto own = known.own();
+void keep_lineage(keeper_self self, const std::string& path, const peer_table& nodes) {
+  const auto own = nodes.cluster_id();
   if (own == self->state.written_lineage) return;
   const auto done = write_lineage(path, own);
   if (!done.ok()) return actors::log_warning("the lineage is not kept: {}", done.message());
   self->state.written_lineage = own;
 }
 
-void keep_origin(keeper_self self, const std::string& directory, copied_groups& copies) {
-  auto& left = self->state.unwritten_copies;
-  if (auto news = copies.take_news()) left = std::move(news);
-  if (!left) return;
-  const auto done = persistence::note_copied_logs(directory, *left);
+void keep_origin(keeper_self self, const std::string& directory, const peer_table& nodes) {
+  auto left = nodes.copied();
+  if (left.origin == raft::log_origin::own || left == self->state.written_copies) return;
+  const auto done = persistence::note_copied_logs(directory, left);
   if (!done.ok()) return actors::log_warning("{} stays a copy: {}", directory, done.message());
-  if (left->groups.empty()) actors::log_info("{} no longer counts as a copy", directory);
-  left.reset();
+  if (left.groups.empty()) actors::log_info("{} no longer counts as a copy", directory);
+  self->state.written_copies = std::move(left);
 }
 
 roster_keeper_actor::behavior_type make_keeper(keeper_self self, const roster_files& files,
-                                               const std::shared_ptr<const roster>& nodes,
-                                               const std::shared_ptr<const lineages>& known,
-                                               const std::shared_ptr<copied_groups>& copies) {
+                                               const std::shared_ptr<const peer_table>& nodes) {
   return {[=](nodes_changed) {
     keep_nodes(self, files.roster, *nodes);
-    keep_lineage(self, files.lineage, *known);
-    keep_origin(self, persistence::parent_of(files.roster), *copies);
+    keep_lineage(self, files.lineage, *nodes);
+    keep_origin(self, persistence::parent_of(files.roster), *nodes);
   }};
 }
 
 }  // namespace
 
 roster_keeper_actor spawn_roster_keeper(caf::actor_system& system, roster_files files,
-                                        std::shared_ptr<const roster> nodes,
-                                        std::shared_ptr<const lineages> known,
-                                        std::shared_ptr<copied_groups> copies) {
-  return actors::spawn_blocking(system, make_keeper, std::move(files), std::move(nodes),
-                                std::move(known), std::move(copies));
+                                        std::shared_ptr<const peer_table> nodes) {
+  return actors::spawn_blocking(system, make_keeper, std::move(files), std::move(nodes));
 }
 
 raft::expected<codec::known_nodes, std::string> read_roster(const std::string& path) {

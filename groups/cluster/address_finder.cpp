@@ -1,4 +1,4 @@
-#include "groups/registry/address_finder.hpp"
+#include "groups/cluster/address_finder.hpp"
 
 #include "actors/logging.hpp"
 #include "groups/address.hpp"
@@ -6,7 +6,6 @@
 namespace troupe::groups {
 namespace {
 
-constexpr const char* addresses_question = "#addresses";
 constexpr std::chrono::milliseconds finder_pause{1'000};
 
 struct finder_state {
@@ -18,16 +17,15 @@ struct finder_state {
 using finder_pointer = actors::woken_actor::stateful_pointer<finder_state>;
 
 /// Of nodes that are away, and only where the other one speaks of the same data directory.
-void take_addresses(const codec::known_nodes& told, const node_facts& facts,
-                    const known_levels& levels) {
+void take_addresses(const codec::known_nodes& told, const node_facts& facts) {
   for (const auto& [id, ours] : facts.nodes->remembered()) {
     const auto at = told.find(id);
-    if (at == told.end() || id == facts.self || levels.is_connected(id)) continue;
+    if (at == told.end() || id == facts.self || facts.nodes->is_connected(id)) continue;
     const auto& theirs = at->second;
     if (theirs.address == ours.address || !split_address(theirs.address)) continue;
     if (theirs.removed || theirs.added < ours.added) continue;  // it lags, and tells of the past
     if (ours.birth != 0 && ours.birth != theirs.birth) continue;
-    if (facts.nodes->meet(id, ours.birth, theirs.address) == acquaintance::welcome) {
+    if (!facts.nodes->meet(id, ours.birth, theirs.address)) {
       actors::log_info("node {} has moved to {}", to_string(id), theirs.address);
     }
   }
@@ -35,19 +33,18 @@ void take_addresses(const codec::known_nodes& told, const node_facts& facts,
 
 actors::woken_actor::behavior_type make_finder(finder_pointer self,
                                                const std::shared_ptr<const node_facts>& facts,
-                                               const std::shared_ptr<actors::peer_links>& links,
-                                               const std::shared_ptr<known_levels>& levels) {
+                                               const std::shared_ptr<actors::peer_links>& links) {
   self->delayed_send(actors::woken_actor(self), finder_pause, actors::woken{});
   return {[=](actors::woken) {
     self->delayed_send(actors::woken_actor(self), finder_pause, actors::woken{});
-    auto there = neighbours(facts, links, levels).others();
+    auto there = neighbours(facts, links).others();
     const auto away = std::erase_if(there, [](const auto& other) { return !other.is_connected; });
-    if (away == 0 || there.empty() || levels->agreed() < codec::group_level::second) return;
+    if (away == 0 || there.empty() || facts->nodes->agreed() < codec::group_level::second) return;
     ask_part(*links, there[self->state.questions++ % there.size()].node, addresses_question, {},
-             self->clock().now(), finder_pause, [facts, levels](const result& answer) {
+             self->clock().now(), finder_pause, [facts](const result& answer) {
                if (!answer) return;
                const auto told = codec::decode_roster(answer->data.view());
-               if (told) take_addresses(*told, *facts, *levels);
+               if (told) take_addresses(*told, *facts);
              });
   }};
 }
@@ -55,14 +52,14 @@ actors::woken_actor::behavior_type make_finder(finder_pointer self,
 }  // namespace
 
 actors::woken_actor spawn_address_finder(caf::actor_system& system, const node_parts& node) {
-  return system.spawn(make_finder, node.facts, node.links, node.levels);
+  return system.spawn(make_finder, node.facts, node.links);
 }
 
 void serve_addresses(neighbours& others, const node_parts& node) {
-  others.serve(addresses_question, [facts = node.facts, levels = node.levels](
-                                       const raft::bytes&, const completion& done) {
+  others.serve(std::string(addresses_question), [facts = node.facts](const raft::bytes&,
+                                                                     const completion& done) {
     auto known = facts->nodes->remembered();
-    std::erase_if(known, [&](const auto& each) { return !levels->is_connected(each.first); });
+    std::erase_if(known, [&](const auto& each) { return !facts->nodes->is_connected(each.first); });
     done(response{raft::bytes(codec::encode_roster(known)), {}, {}});
   });
 }

@@ -1,4 +1,4 @@
-#include "groups/tables/roster.hpp"
+#include "groups/cluster/peer_table.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -7,37 +7,39 @@ namespace troupe::groups {
 
 using raft::node_id;
 
-roster::roster(const std::map<node_id, std::string>& configured,
-               const codec::known_nodes& remembered)
-    : nodes_(remembered) {
+peer_table::peer_table(const std::map<node_id, std::string>& configured,
+                       codec::known_nodes remembered, node_id self,
+                       std::chrono::milliseconds timeout)
+    : self_(self), nodes_(std::move(remembered)), processes_(self, timeout.count()) {
   for (const auto& [id, address] : configured) nodes_[id].address = address;
 }
 
-void roster::on_change(std::function<void()> tell) {
+void peer_table::on_change(std::function<void()> stored, std::function<void()> contact) {
   std::lock_guard lock(guard_);
-  tell_ = std::move(tell);
+  on_stored_ = std::move(stored);
+  on_contact_ = std::move(contact);
 }
 
-void roster::changed() {
+void peer_table::notify(const std::function<void()>& listener) const {
   std::unique_lock lock(guard_);
-  const auto tell = tell_;
+  const auto tell = listener;
   lock.unlock();
   if (tell) tell();
 }
 
-std::string roster::address_of(node_id n) const {
+std::string peer_table::address_of(node_id n) const {
   std::lock_guard lock(guard_);
   const auto found = nodes_.find(n);
   return found == nodes_.end() ? std::string{} : found->second.address;
 }
 
-bool roster::contains(node_id n) const {
+bool peer_table::contains(node_id n) const {
   std::lock_guard lock(guard_);
   const auto found = nodes_.find(n);
   return found != nodes_.end() && !found->second.removed;
 }
 
-std::map<node_id, std::string> roster::addresses() const {
+std::map<node_id, std::string> peer_table::addresses() const {
   std::lock_guard lock(guard_);
   std::map<node_id, std::string> all;
   for (const auto& [id, node] : nodes_) {
@@ -46,12 +48,12 @@ std::map<node_id, std::string> roster::addresses() const {
   return all;
 }
 
-codec::known_nodes roster::remembered() const {
+codec::known_nodes peer_table::remembered() const {
   std::lock_guard lock(guard_);
   return nodes_;
 }
 
-codec::address_book roster::book_of(const std::vector<node_id>& members) const {
+codec::address_book peer_table::book_of(const std::vector<node_id>& members) const {
   std::lock_guard lock(guard_);
   codec::address_book book;
   for (const auto id : members) {
@@ -65,7 +67,7 @@ codec::address_book roster::book_of(const std::vector<node_id>& members) const {
   return book;
 }
 
-bool roster::has_group(node_id n) const {
+bool peer_table::has_group(node_id n) const {
   return std::any_of(members_.begin(), members_.end(), [n](const auto& group) {
     return std::find(group.second.begin(), group.second.end(), n) != group.second.end();
   });
@@ -73,7 +75,7 @@ bool roster::has_group(node_id n) const {
 
 /// The group's word counts over our own: whom we met first may have been the successor of a lost
 /// disk.
-bool roster::learn_birth(const codec::address_book& in, const codec::member_record& told) {
+bool peer_table::learn_birth(const codec::address_book& in, const codec::member_record& told) {
   const auto added =
       std::find_if(in.begin(), in.end(), [&](const auto& record) { return record.id == told.id; });
   const auto node = nodes_.find(told.id);
@@ -83,7 +85,7 @@ bool roster::learn_birth(const codec::address_book& in, const codec::member_reco
   return is_news;
 }
 
-bool roster::learn(const codec::member_record& record) {
+bool peer_table::learn(const codec::member_record& record) {
   auto [at, is_new] = nodes_.try_emplace(record.id);
   auto& node = at->second;
   if (is_new || record.added > node.added) {
@@ -97,7 +99,7 @@ bool roster::learn(const codec::member_record& record) {
   return is_back || was_unknown;
 }
 
-void roster::learn_of(const codec::address_book& book) {
+void peer_table::learn_of(const codec::address_book& book) {
   bool is_news = false;
   {
     std::lock_guard lock(guard_);
@@ -106,10 +108,10 @@ void roster::learn_of(const codec::address_book& book) {
       is_news = is_new || is_news;
     }
   }
-  if (is_news) changed();
+  if (is_news) notify(on_stored_);
 }
 
-void roster::follow(raft::group_id group, const codec::address_book& book) {
+void peer_table::follow(raft::group_id group, const codec::address_book& book) {
   bool is_news = false;
   {
     std::lock_guard lock(guard_);
@@ -125,23 +127,30 @@ void roster::follow(raft::group_id group, const codec::address_book& book) {
       is_news = true;
     }
   }
-  if (is_news) changed();
+  if (is_news) notify(on_stored_);
 }
 
-acquaintance roster::meet(node_id n, std::uint64_t birth, const std::string& address) {
+std::optional<rejection_reason> peer_table::meet(node_id n, std::uint64_t birth,
+                                                 const std::string& address) {
+  bool is_first = false;
   {
     std::lock_guard lock(guard_);
-    const auto found = nodes_.find(n);
-    if (found == nodes_.end() || found->second.removed) return acquaintance::unknown;
-    auto& node = found->second;
-    if (node.birth != 0 && node.birth != birth) return acquaintance::wiped;
-    const bool has_moved = !address.empty() && address != node.address;
-    if (node.birth == birth && !has_moved) return acquaintance::welcome;
-    node.birth = birth;
-    if (has_moved) node.address = address;
+    if (const auto rejected = check_membership(n, birth, nodes_)) return rejected;
+    is_first = std::exchange(nodes_.at(n).birth, birth) != birth;
   }
-  changed();
-  return acquaintance::welcome;
+  if (is_first) notify(on_stored_);
+  move(n, address);
+  return std::nullopt;
+}
+
+void peer_table::move(node_id n, const std::string& address) {
+  {
+    std::lock_guard lock(guard_);
+    const auto node = nodes_.find(n);
+    if (node == nodes_.end() || node->second.removed || n == self_ || address.empty()) return;
+    if (std::exchange(node->second.address, address) == address) return;
+  }
+  notify(on_stored_);
 }
 
 }  // namespace troupe::groups

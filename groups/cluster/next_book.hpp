@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "codec/membership.hpp"
-#include "groups/tables/roster.hpp"
+#include "groups/cluster/peer_table.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 
@@ -21,7 +21,7 @@ std::uint64_t time_of_addition(std::uint64_t clock_us, std::uint64_t last_known)
 /// The records of `members`, to whom `wanted` leads.
 raft::expected<codec::address_book, std::string> book_after(
     const codec::membership_request& wanted, const std::vector<raft::node_id>& members,
-    const roster& nodes, std::uint64_t clock_us);
+    const peer_table& nodes, std::uint64_t clock_us);
 
 /// A learner that is to vote once it has caught up stands in the book twice.
 void mark_to_vote(codec::address_book& book, const std::vector<raft::node_id>& learners);
@@ -29,7 +29,7 @@ std::vector<raft::node_id> marked_to_vote(const codec::address_book& book);
 
 /// With which data directories the members take part: `self` with `birth`, the others as far as
 /// `nodes` knows. So the entry that gives a node its vote tells it whose votes to count.
-void tell_births(codec::address_book& book, const roster& nodes, raft::node_id self,
+void tell_births(codec::address_book& book, const peer_table& nodes, raft::node_id self,
                  std::uint64_t birth);
 /// The book without its births, unless ours is among them. A node that joins replays the books of
 /// the past, and by theirs it would refuse a leader whose disk was replaced since.

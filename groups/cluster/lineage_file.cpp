@@ -1,4 +1,4 @@
-#include "groups/registry/lineage_file.hpp"
+#include "groups/cluster/lineage_file.hpp"
 
 #include <filesystem>
 

@@ -12,6 +12,9 @@
 
 namespace troupe::groups {
 
+/// The part that responds with the records of the nodes that it is connected to.
+inline constexpr std::string_view addresses_question = "#addresses";
+
 actors::woken_actor spawn_address_finder(caf::actor_system& system, const node_parts& node);
 
 /// Answers the finders of other nodes from now on.

@@ -11,10 +11,8 @@
 #include <memory>
 #include <string>
 
+#include "groups/cluster/peer_table.hpp"
 #include "groups/messages.hpp"
-#include "groups/tables/copied_groups.hpp"
-#include "groups/tables/lineages.hpp"
-#include "groups/tables/roster.hpp"
 
 namespace troupe::groups {
 
@@ -24,9 +22,7 @@ struct roster_files {
 };
 
 roster_keeper_actor spawn_roster_keeper(caf::actor_system& system, roster_files files,
-                                        std::shared_ptr<const roster> nodes,
-                                        std::shared_ptr<const lineages> known,
-                                        std::shared_ptr<copied_groups> copies);
+                                        std::shared_ptr<const peer_table> nodes);
 
 /// What the keeper wrote; empty when there is nothing yet. Fails with the reason.
 raft::expected<codec::known_nodes, std::string> read_roster(const std::string& path);

@@ -1,4 +1,4 @@
-#include "groups/member/next_book.hpp"
+#include "groups/cluster/next_book.hpp"
 
 #include <algorithm>
 #include <set>
@@ -20,7 +20,7 @@ std::uint64_t time_of_addition(std::uint64_t clock_us, std::uint64_t last_known)
 
 raft::expected<codec::address_book, std::string> book_after(
     const codec::membership_request& wanted, const std::vector<raft::node_id>& members,
-    const roster& nodes, std::uint64_t clock_us) {
+    const peer_table& nodes, std::uint64_t clock_us) {
   auto book = nodes.book_of(members);
   for (const auto& c : wanted.changes) {
     const auto who = "node " + to_string(c.id);
@@ -57,7 +57,7 @@ std::vector<raft::node_id> marked_to_vote(const codec::address_book& book) {
   return marked;
 }
 
-void tell_births(codec::address_book& book, const roster& nodes, raft::node_id self,
+void tell_births(codec::address_book& book, const peer_table& nodes, raft::node_id self,
                  std::uint64_t birth) {
   auto known = nodes.remembered();
   known[self].birth = birth;

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 
-#include "groups/tables/verdicts.hpp"
+#include "groups/cluster/rejection.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 
@@ -22,9 +22,9 @@ enum class standing : std::uint8_t {
 /// Whether a majority of the voters, this node aside, says so. Any majority that could have changed
 /// the members since has one of them in it: not all of them can be behind.
 bool is_said_by_most(const raft::configuration& peers, raft::node_id self,
-                     const std::map<raft::node_id, verdict>& said, verdict what);
+                     const std::map<raft::node_id, rejection_reason>& said, rejection_reason what);
 
 standing standing_of(raft::node_id self, const raft::configuration& newest,
-                     const std::map<raft::node_id, verdict>& said);
+                     const std::map<raft::node_id, rejection_reason>& said);
 
 }  // namespace troupe::groups

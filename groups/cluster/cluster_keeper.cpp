@@ -1,0 +1,526 @@
+#include "groups/cluster/cluster_keeper.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "groups/cluster/founding_file.hpp"
+#include "groups/cluster/founding_messages.hpp"
+#include "groups/cluster/legacy_probe.hpp"
+
+namespace troupe::groups {
+namespace {
+
+constexpr const char* peers_question = "#peers";
+constexpr int questions_per_timeout = 3;
+/// A program's groups are founded together if it adds each within this many ticks of the last.
+constexpr int registration_ticks = 3;
+/// Deciding takes time in proportion to the number of groups; this bounds its share of a core.
+constexpr int pause_per_work = 5;
+constexpr std::size_t legacy_probes_max = 1024;
+
+struct peer_exchange {
+  reach outcome = reach::untried;
+  bool is_asked = false;
+  bool is_legacy = false;
+  clock::time_point ask_at;
+  clock::time_point retry_at;
+  std::vector<codec::process_claim> sent_claims;
+  std::uint64_t sent_version = 0;
+  std::size_t sent_wanted = 0;
+  std::uint64_t answered_round = 0;
+  std::uint64_t seen_version = 0;    ///< of its state, here
+  std::uint64_t acked_version = 0;   ///< of this node's state, there
+  std::uint64_t accepted_round = 0;  ///< in which it last accepted this process
+  std::size_t other_foundings = 0;
+};
+
+class keeper {
+ public:
+  keeper(node_parts node, std::string path, codec::founding_state stored)
+      : node_(std::move(node)),
+        path_(std::move(path)),
+        stored_(stored),
+        founder_(facts().self, facts().birth, std::move(stored)),
+        version_base_(static_cast<std::uint64_t>(started_.time_since_epoch().count()) ^
+                      facts().birth) {
+    for (const auto group : node_.log->groups_with_history()) founder_.holds(group, {}, 0);
+    publish();
+  }
+
+  void added() {
+    const auto now = clock::now();
+    first_added_ = std::min(first_added_, now);
+    register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + timeout());
+  }
+
+  void take(const held_replica& report) {
+    founder_.follows(report.leader, report.group);
+    founder_.holds(report.group, report.derived, report.lineage);
+    founder_.committed(report.committed);
+  }
+
+  void take(const legacy_report& report) {
+    founder_.receive_legacy(report.peer, report.members, report.registered);
+    has_changed_ = true;
+  }
+
+  void take(const anchor_status& status) {
+    is_anchor_asked_ = false;
+    if (status.group != anchor_) return;
+    if (!status.view) {
+      if (view_) view_->leads = false;
+      return;
+    }
+    const auto index =
+        view_ && view_->peers == status.view->peers ? view_->index : status.view->index;
+    view_ = status.view;
+    view_->index = index;
+  }
+
+  void take(const peer_question& question) {
+    const auto report = codec::decode_peer_report(question.report.view());
+    if (!report) return question.done->fail(error_code::invalid_argument, report.error().what);
+    if (!table().contains(report->node)) {
+      return question.done->fail(error_code::unknown_peer, "not a member");
+    }
+    receive(*report, 0);
+    question.done->answer(response{raft::bytes(report_for(peers_[report->node])), {}, {}});
+  }
+
+  void take(const peer_response& answered, const cluster_keeper_actor& self) {
+    auto& peer = peers_[answered.peer];
+    peer.is_asked = false;
+    if (answered.code == error_code::unknown_group) return receive_legacy(answered, self);
+    const auto report = codec::decode_peer_report(answered.report.view());
+    if (report && report->node == answered.peer) return receive(*report, answered.round);
+    peer.ask_at = peer.retry_at = clock::now() + facts().tick;
+  }
+
+  /// True once that is durable.
+  bool forget(raft::group_id group) {
+    founder_.removed(group);
+    return store();
+  }
+
+  /// Acts on all events so far. Returns the time by which it is to be called again.
+  clock::time_point act(const cluster_keeper_actor& self) {
+    const auto now = clock::now();
+    bool is_postponed = false;
+    follow_links(now);
+    for (const auto peer : table().settle(now)) resend_to(peer);
+    if (now >= register_at_) register_groups();
+    if (now >= decide_at_) {
+      decide(now);
+      decide_at_ = now + (pause_per_work * (clock::now() - now - std::exchange(writing_, {})));
+    } else {
+      is_postponed = true;
+    }
+    log_obstacles(now);
+    want_stand_ins(now);
+    auto next = std::min(register_at_, watch_anchor(self, now));
+    if (is_postponed) next = std::min(next, decide_at_);
+    const auto claims = table().claims(now);
+    for (auto& [id, peer] : peers_) next = std::min(next, exchange_with(id, claims, self, now));
+    return next;
+  }
+
+ private:
+  [[nodiscard]] const node_facts& facts() const { return *node_.facts; }
+  [[nodiscard]] peer_table& table() const { return *facts().nodes; }
+  [[nodiscard]] std::chrono::milliseconds timeout() const {
+    return facts().tick * facts().election_timeout_ticks;
+  }
+
+  // ---- peers ------------------------------------------------------------------------------------
+
+  void follow_links(clock::time_point now) {
+    for (const auto& [id, outcome] : table().reaches(now)) {
+      auto& peer = peers_[id];
+      if (std::exchange(peer.outcome, outcome) == outcome) continue;
+      has_changed_ = true;
+      peer.seen_version = 0;
+      peer.ask_at = {};
+      if (outcome == reach::unreachable) {
+        founder_.unreachable(id);
+      } else if (outcome >= reach::rejection) {
+        founder_.rejected(id, outcome == reach::rejects_with_data);
+      } else {
+        founder_.connected(id);
+      }
+    }
+  }
+
+  /// Messages to or from the peer were dropped until now, as if the link had been down.
+  void resend_to(raft::node_id peer) const {
+    for (const auto& entry : node_.groups->all()) {
+      if (const auto member = entry->actor()) actors::send(*member, actors::peer_lost{peer});
+    }
+  }
+
+  [[nodiscard]] std::string report_for(const peer_exchange& peer) const {
+    return codec::encode_peer_report(
+        {facts().self, facts().address_of(facts().self), table().claims(clock::now()), version_,
+         peer.seen_version, peer.acked_version == version_ ? std::string{} : encoded_, wanted_});
+  }
+
+  clock::time_point exchange_with(raft::node_id id, const std::vector<codec::process_claim>& claims,
+                                  const cluster_keeper_actor& self, clock::time_point now) {
+    auto& peer = peers_.at(id);
+    if (peer.is_asked || !table().is_connected(id)) return clock::time_point::max();
+    if (now < peer.retry_at) return peer.retry_at;
+    const auto round = table().round();
+    const bool has_update = peer.answered_round < round || peer.sent_version != version_ ||
+                            peer.sent_claims != claims || peer.sent_wanted != wanted_.size();
+    if (!has_update && now < peer.ask_at) return peer.ask_at;
+    peer.is_asked = true;
+    peer.ask_at = now + (timeout() / questions_per_timeout);
+    peer.sent_claims = claims;
+    peer.sent_version = version_;
+    peer.sent_wanted = wanted_.size();
+    const auto question =
+        peer.is_legacy ? codec::encode_peer_report({facts().self, {}}) : report_for(peer);
+    ask_part(*node_.links, id, peers_question, raft::bytes(question), now, 2 * timeout(),
+             [to = self.address(), id, round](const result& answer) {
+               send_to(to, peer_response{id, round, answer ? error_code::ok : answer.error().code,
+                                         answer ? answer->data : raft::bytes{}});
+             });
+    return clock::time_point::max();
+  }
+
+  void receive(const codec::peer_report& report, std::uint64_t asked_in_round) {
+    const auto now = clock::now();
+    follow_links(now);
+    auto& peer = peers_[report.node];
+    peer.is_legacy = false;
+    peer.acked_version = report.seen_version;
+    if (report.version != peer.seen_version) {
+      auto state = codec::decode_founding_state(report.state);
+      if (!state) {
+        // No process is accepted before its foundings are compared. The next response has them.
+        peer.ask_at = {};
+        if (!report.state.empty()) peer.retry_at = now + timeout();
+        return;
+      }
+      peer.seen_version = report.version;
+      founder_.receive(report.node, std::move(*state));
+      compare_foundings(report.node);
+      has_changed_ = true;
+    }
+    peer.answered_round = std::max(peer.answered_round, asked_in_round);
+    table().receive(report, asked_in_round, now);
+    for (const auto& name : report.wanted) stand_in(name, now);
+    if (peer.other_foundings != 0) note_other_foundings(report.node);
+    const auto own = std::ranges::find(report.claims, facts().self, &codec::process_claim::node);
+    const auto accepted = own == report.claims.end() ? 0 : own->accepted_round;
+    if (std::exchange(peer.accepted_round, accepted) != accepted && accepted != 0) {
+      resend_to(report.node);
+    }
+  }
+
+  void receive_legacy(const peer_response& answered, const cluster_keeper_actor& self) {
+    auto& peer = peers_[answered.peer];
+    peer.answered_round = std::max(peer.answered_round, answered.round);
+    if (!std::exchange(peer.is_legacy, true)) {
+      peer.seen_version = 0;
+      peer.other_foundings = 0;
+      table().set_other_foundings(answered.peer, {});
+    }
+    table().receive({answered.peer, {}}, answered.round, clock::now());
+    if (unfounded_.empty()) return;
+    probe_legacy_peer(
+        *node_.links, facts().self, answered.peer, unfounded_, timeout(),
+        [to = self.address()](legacy_report report) { send_to(to, std::move(report)); });
+  }
+
+  void compare_foundings(raft::node_id id) {
+    auto groups = founder_.conflicts_with(id);
+    peers_[id].other_foundings = groups.size();
+    table().set_other_foundings(id, std::move(groups));
+  }
+
+  void note_other_foundings(raft::node_id id) const {
+    const auto message = "nodes " + to_string(std::min(id, facts().self)) + " and " +
+                         to_string(std::max(id, facts().self)) +
+                         " hold groups that were founded separately, and exchange no messages for "
+                         "them; keep both data directories and run troupectl doctor";
+    actors::log_error("{}", message);
+    table().note({id, facts().address_of(id), false, rejection_reason::other_cluster, message});
+  }
+
+  // ---- founding ---------------------------------------------------------------------------------
+
+  void register_groups() {
+    first_added_ = register_at_ = clock::time_point::max();
+    for (const auto& entry : node_.groups->all()) founder_.registered(entry->id());
+    ask_anchor_at_ = {};
+  }
+
+  clock::time_point watch_anchor(const cluster_keeper_actor& self, clock::time_point now) {
+    const bool is_awaited = !anchor_.is_none() && (!view_ || !unfounded_.empty());
+    const auto pause = is_awaited ? facts().tick : timeout() / questions_per_timeout;
+    if (now < ask_anchor_at_) return ask_anchor_at_;
+    const auto entry = node_.groups->find(anchor_);
+    const auto member = entry ? entry->actor() : std::nullopt;
+    // A member that restarts drops the request.
+    if (member && (!is_anchor_asked_ || now >= anchor_asked_at_ + timeout())) {
+      is_anchor_asked_ = true;
+      anchor_asked_at_ = now;
+      auto done = [to = self.address(), id = anchor_](const group_status& status,
+                                                      const std::string& not_ready) {
+        send_to(to, anchor_status{id, not_ready.empty() ? view_in(status) : std::nullopt});
+      };
+      actors::send(*member,
+                   status_request{std::make_shared<std::function<void(group_status, std::string)>>(
+                       std::move(done))});
+    }
+    return ask_anchor_at_ = now + pause;
+  }
+
+  static std::optional<anchor_view> view_in(const group_status& status) {
+    const auto& core = status.core;
+    if (core.soft.leader.is_none() || !core.peers_applied) return std::nullopt;
+    return anchor_view{core.peers, core.applied, status.level >= codec::group_level::third,
+                       core.soft.role == raft::role::leader};
+  }
+
+  void decide(clock::time_point now) {
+    const bool is_dirty = std::exchange(has_changed_, false) || founder_.version() != published_;
+    if (is_dirty) follow_anchor();
+    founding_inputs inputs{
+        facts().listed, facts().begin_incomplete && now >= started_ + timeout(), {}, view_};
+    for (const auto& [id, known] : table().remembered()) {
+      if (id != facts().self && !known.removed && known.birth != 0) {
+        inputs.storage_ids[id] = known.birth;
+      }
+    }
+    if (!is_dirty && inputs == inputs_ && now < propose_again_at_) return;
+    inputs_ = std::move(inputs);
+    auto entry = founder_.step(inputs_);
+    follow_anchor();
+    if (!store()) return;
+    publish();
+    propose(std::move(entry), now);
+  }
+
+  void follow_anchor() {
+    const auto anchor = founder_.anchor();
+    if (std::exchange(anchor_, anchor) == anchor) return;
+    view_.reset();
+    ask_anchor_at_ = {};
+  }
+
+  /// An entry is proposed again if it has not been applied within an election timeout.
+  void propose(codec::founding_state entry, clock::time_point now) {
+    if (entry.groups.empty()) propose_again_at_ = clock::time_point::max();
+    if (entry.groups.empty() || (entry == proposed_ && now < propose_again_at_)) return;
+    const auto anchor = node_.groups->find(anchor_);
+    if (const auto member = anchor ? anchor->actor() : std::nullopt) {
+      actors::send(*member, found_groups{raft::bytes(codec::encode_founding_state(entry))});
+    }
+    proposed_ = std::move(entry);
+    propose_again_at_ = now + timeout();
+  }
+
+  bool store() {
+    if (founder_.version() == published_) return true;
+    auto durable = durable_part(founder_.state());
+    if (durable == stored_) return true;
+    const auto before = clock::now();
+    const auto written = write_foundings(path_, durable);
+    writing_ = clock::now() - before;
+    if (!written.ok()) {
+      actors::log_warning("no group can be founded: {}", written.message());
+      return false;
+    }
+    stored_ = std::move(durable);
+    return true;
+  }
+
+  /// Whether groups that are not founded here are another node's to hand over.
+  [[nodiscard]] bool waits_to_be_added() const {
+    const auto& deciders = founder_.state().deciders;
+    const bool is_joining = deciders && deciders->members.empty();
+    return is_joining || std::ranges::any_of(founder_.obstacles(), [&](const auto& each) {
+             const auto& [id, why] = each;
+             return why == obstacle::has_history ||
+                    (why == obstacle::other_members && peers_.contains(id) &&
+                     peers_.at(id).is_legacy);
+           });
+  }
+
+  void publish() {
+    if (std::exchange(published_, founder_.version()) != founder_.version()) {
+      version_ = std::max<std::uint64_t>(version_base_ + published_, 1);
+      encoded_ = codec::encode_founding_state(founder_.state());
+      for (const auto& [id, peer] : peers_) {
+        if (!peer.is_legacy) compare_foundings(id);
+      }
+    }
+    table().set_founding_waits_for(awaited_nodes(founder_.obstacles(), table().addresses()));
+    const bool waits = waits_to_be_added();
+    unfounded_.clear();
+    for (const auto& [id, record] : founder_.state().groups) {
+      founding_status status{std::nullopt, record.founded.has_value(),
+                             founder_.without_processor(id)};
+      if (record.founded || (waits && record.is_registered)) status.start = founder_.start_of(id);
+      const auto entry = node_.groups->find(id);
+      const bool has_changed = table().set_founding(id, std::move(status));
+      if (!entry) continue;
+      if (!record.founded && unfounded_.size() < legacy_probes_max) unfounded_.push_back(entry);
+      const auto member = has_changed ? entry->actor() : std::nullopt;
+      if (member) actors::send(*member, actors::due{});
+    }
+  }
+
+  /// A group that clients write to during a roll-out does not wait for the other nodes' programs.
+  void want_stand_ins(clock::time_point now) {
+    if (!view_ || !view_->uses_entries) return;
+    for (const auto& entry : unfounded_) {
+      const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
+      if (is_known || wanted_.size() >= codec::wanted_groups_max) continue;
+      const auto since = table().requested_since(entry->id());
+      if (since && now >= *since + (timeout() / questions_per_timeout))
+        wanted_.push_back(entry->name());
+    }
+  }
+
+  /// Not while the program may still be adding its own groups.
+  void stand_in(const std::string& name, clock::time_point now) const {
+    const bool is_adding = now < started_ + timeout() || register_at_ != clock::time_point::max();
+    const bool may_found = view_ && view_->uses_entries;
+    if (may_found && !is_adding && !node_.groups->find(name)) node_.add_stand_in(name);
+  }
+
+  void log_obstacles(clock::time_point now) {
+    const auto& deciders = founder_.state().deciders;
+    if (!deciders || deciders->order != 0 || unfounded_.empty()) return;
+    if (now < started_ + timeout()) return;
+    auto why = why_no_new_cluster(founder_.obstacles(), table().addresses());
+    if (why.empty() || why == logged_) return;
+    actors::log_warning("{}", why);
+    logged_ = std::move(why);
+  }
+
+  /// Completions outlive a keeper that has ended, and must not keep it alive.
+  template <class Message>
+  static void send_to(const caf::actor_addr& to, Message message) {
+    if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(to)) {
+      actors::send(caf::actor_cast<cluster_keeper_actor>(alive), std::move(message));
+    }
+  }
+
+  node_parts node_;
+  std::string path_;
+  clock::time_point started_ = clock::now();
+  codec::founding_state stored_;  ///< in the file
+  founder founder_;
+  bool has_changed_ = true;  ///< an input of the founder that its version does not show
+  founding_inputs inputs_;
+  clock::time_point decide_at_;
+  clock::duration writing_{};  ///< of the latest write
+
+  /// Makes the versions of different processes, also of clones, differ.
+  std::uint64_t version_base_;
+  std::uint64_t published_ = 0;  ///< the founder's version that `encoded_` and the table have
+  std::uint64_t version_ = 0;    ///< the same, as peers see it
+  std::string encoded_;
+  std::map<raft::node_id, peer_exchange> peers_;
+
+  clock::time_point first_added_ = clock::time_point::max();
+  clock::time_point register_at_ = clock::time_point::max();
+  std::vector<group_entry_ptr> unfounded_;
+  std::vector<std::string> wanted_;  ///< see codec::peer_report
+  std::string logged_;
+
+  raft::group_id anchor_;
+  std::optional<anchor_view> view_;
+  bool is_anchor_asked_ = false;
+  clock::time_point anchor_asked_at_;
+  clock::time_point ask_anchor_at_;
+  codec::founding_state proposed_;
+  clock::time_point propose_again_at_ = clock::time_point::max();
+};
+
+struct cluster_keeper_state {
+  static inline const char* name = "cluster_keeper";
+  cluster_keeper_state() = default;
+  std::unique_ptr<keeper> rules;
+  bool flush_sent = false;
+  clock::time_point wakes_at = clock::time_point::max();
+};
+
+using cluster_keeper_self = cluster_keeper_actor::stateful_pointer<cluster_keeper_state>;
+
+void act_soon(cluster_keeper_self self) {
+  if (std::exchange(self->state.flush_sent, true)) return;
+  actors::send(cluster_keeper_actor(self), actors::flush{});
+}
+
+void act_now(cluster_keeper_self self) {
+  auto& state = self->state;
+  state.flush_sent = false;
+  const auto next = state.rules->act(cluster_keeper_actor(self));
+  const auto now = clock::now();
+  if (state.wakes_at > now && state.wakes_at <= next) return;
+  state.wakes_at = next;
+  self->delayed_send(cluster_keeper_actor(self),
+                     std::chrono::ceil<std::chrono::milliseconds>(std::max(next, now) - now),
+                     actors::woken{});
+}
+
+cluster_keeper_actor::behavior_type make_cluster_keeper(cluster_keeper_self self,
+                                                        const node_parts& node,
+                                                        const std::string& path) {
+  auto stored = read_foundings(path);
+  if (!stored) {
+    node.fatal(stored.error());
+    return cluster_keeper_actor::behavior_type::make_empty_behavior();
+  }
+  self->state.rules = std::make_unique<keeper>(node, path, std::move(*stored));
+  auto* const rules = self->state.rules.get();
+  rules->added();
+  act_soon(self);
+  const auto take = [self, rules](const auto&... event) {
+    rules->take(event...);
+    act_soon(self);
+  };
+  return {
+      [=](actors::flush) { act_now(self); },
+      [=](actors::woken) { act_soon(self); },
+      [=](const peer_question& question) { take(question); },
+      [=](const peer_response& answered) { take(answered, cluster_keeper_actor(self)); },
+      [=](const anchor_status& status) { take(status); },
+      [=](const held_replica& report) { take(report); },
+      [=](const legacy_report& report) { take(report); },
+      [=](groups_added) {
+        rules->added();
+        act_soon(self);
+      },
+      [=](const forget_founding& forget) {
+        act_soon(self);
+        if (rules->forget(forget.group)) return forget.done->answer(response{});
+        forget.done->fail(error_code::storage_failed, "cannot write " + path);
+      },
+  };
+}
+
+}  // namespace
+
+cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, node_parts node,
+                                          std::string path) {
+  return actors::spawn_blocking(system, make_cluster_keeper, std::move(node), std::move(path));
+}
+
+void serve_peer_reports(neighbours& others, const node_parts& node) {
+  others.serve(peers_question, [running = node.keeper](raft::bytes report, completion done) {
+    const error dropped{error_code::shutting_down, "the node is starting or stopping", {}};
+    const auto promised = std::make_shared<actors::promise>(std::move(done), dropped);
+    if (const auto to = running->get())
+      actors::send(*to, peer_question{std::move(report), promised});
+  });
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,46 @@
+#include "groups/cluster/founding_messages.hpp"
+
+namespace troupe::groups {
+namespace {
+
+std::map<raft::node_id, obstacle> only(std::map<raft::node_id, obstacle> obstacles, obstacle kind) {
+  std::erase_if(obstacles, [kind](const auto& each) { return each.second != kind; });
+  return obstacles;
+}
+
+}  // namespace
+
+std::string awaited_nodes(const std::map<raft::node_id, obstacle>& obstacles,
+                          const node_addresses& addresses) {
+  std::string text;
+  for (const auto& [id, why] : obstacles) {
+    text += (text.empty() ? "node " : ", node ") + to_string(id);
+    if (const auto address = addresses.find(id); address != addresses.end()) {
+      text += " (" + address->second + ")";
+    }
+  }
+  return text;
+}
+
+std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacles,
+                               const node_addresses& addresses) {
+  const auto nodes = [&](obstacle kind) { return awaited_nodes(only(obstacles, kind), addresses); };
+  if (const auto holders = nodes(obstacle::has_history); !holders.empty()) {
+    return "this node is empty, and the cluster already has data on " + holders +
+           ": it waits to be added; troupectl doctor shows the command";
+  }
+  if (const auto rejecting = nodes(obstacle::rejection); !rejecting.empty()) {
+    return "no cluster is founded while the handshake with " + rejecting +
+           " is rejected; troupectl doctor shows why";
+  }
+  if (const auto others = nodes(obstacle::other_members); !others.empty()) {
+    return "no cluster is founded while " + others +
+           " has other node ids in --members, runs with --join, or has data";
+  }
+  if (obstacles.empty() || !nodes(obstacle::no_report).empty()) return {};
+  return "a new cluster begins when all of its nodes are there; missing: " +
+         nodes(obstacle::unreachable) +
+         ". If they never had data and are lost for good: --begin-incomplete";
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,197 @@
+// peer_table: what this node knows about its cluster: the nodes with their addresses and storage
+// IDs, the links to them, who rejects whom, and how each replica here may start. Readable and
+// writable from every thread; never blocks. It stores facts; the decisions are in handshake.hpp,
+// process_choice.hpp and founder.hpp. Independent of actors and sockets.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "codec/hello.hpp"
+#include "codec/membership.hpp"
+#include "codec/raft_codec.hpp"
+#include "groups/cluster/founder.hpp"
+#include "groups/cluster/handshake.hpp"
+#include "groups/cluster/process_choice.hpp"
+#include "groups/cluster/rejection.hpp"
+#include "persistence/copied_directory.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::groups {
+
+/// In a book more may follow of a member, without an address: 0 marks one that is to vote later,
+/// anything else is the birth of the data directory that takes part for it.
+inline bool tells_birth(const codec::member_record& record) {
+  return record.address.empty() && record.added != 0;
+}
+
+/// The outcome of this node's latest attempt to reach a peer.
+enum class reach : std::uint8_t {
+  untried,
+  responds,
+  unreachable,
+  rejection,          ///< by either side
+  rejects_with_data,  ///< the peer rejects this node, and its response shows that it has history
+};
+
+/// How far the founding of one group has come.
+struct founding_status {
+  std::optional<replica_start> start;  ///< none: the replica is not to be loaded yet
+  bool is_founded = false;
+  /// The nodes that may lack its processor; while there are any, readiness ignores the group.
+  std::vector<raft::node_id> without_processor{};
+  friend bool operator==(const founding_status&, const founding_status&) = default;
+};
+
+class peer_table {
+ public:
+  using clock = std::chrono::steady_clock;
+
+  /// What the settings say, over what was remembered: a node that was removed stays removed.
+  /// `timeout` is that of process_choice.
+  peer_table(const std::map<raft::node_id, std::string>& configured, codec::known_nodes remembered,
+             raft::node_id self = {}, std::chrono::milliseconds timeout = std::chrono::seconds{1});
+
+  /// Called without the table's lock, by the thread that made the change: `stored` after a change
+  /// of the nodes, `contact` after a change of a link or of a claimed process.
+  void on_change(std::function<void()> stored, std::function<void()> contact = {});
+
+  // ---- nodes ------------------------------------------------------------------------------------
+
+  [[nodiscard]] std::string address_of(raft::node_id n) const;
+  /// Whether the node belongs to the cluster.
+  [[nodiscard]] bool contains(raft::node_id n) const;
+  /// All that belong, this node included.
+  [[nodiscard]] std::map<raft::node_id, std::string> addresses() const;
+  [[nodiscard]] codec::known_nodes remembered() const;
+  /// The records of these members, as a configuration entry carries them.
+  [[nodiscard]] codec::address_book book_of(const std::vector<raft::node_id>& members) const;
+  /// These nodes are, or may become, members of a group.
+  void learn_of(const codec::address_book& book);
+  /// The members of a group as its newest committed configuration has them.
+  void follow(raft::group_id group, const codec::address_book& book);
+  /// Records the node's storage ID and, unless empty, its address, if check_membership() passes.
+  std::optional<rejection_reason> meet(raft::node_id n, std::uint64_t birth,
+                                       const std::string& address);
+
+  // ---- what the groups have agreed on -----------------------------------------------------------
+
+  /// True if that changes the cluster ID.
+  bool agreed(codec::group_level level, const codec::lineage& lineage = {});
+  /// The highest level of any group here.
+  [[nodiscard]] codec::group_level agreed() const;
+  [[nodiscard]] codec::lineage cluster_id() const;
+  /// The group was removed; its name may be founded again.
+  void forget(raft::group_id group);
+
+  // ---- links ------------------------------------------------------------------------------------
+
+  /// Checks a hello or its response, and records an accepted peer.
+  std::optional<rejection> admit(const introduction& peer, clock::time_point now = clock::now());
+  /// This node's link to the peer is up.
+  void connected(raft::node_id peer, codec::group_level supports);
+  void disconnected(raft::node_id peer);
+  void reached(raft::node_id peer, reach outcome);
+  /// Returns how often in a row the peer has rejected this node for this reason.
+  std::uint32_t rejected_by(raft::node_id peer, const codec::hello_reply& response);
+
+  [[nodiscard]] bool is_connected(raft::node_id peer) const;
+  /// Of all peers. One that sends frames responds, whatever becomes of this node's link to it.
+  [[nodiscard]] std::map<raft::node_id, reach> reaches(clock::time_point now) const;
+  /// The highest level that all nodes support; the first one while any is not connected.
+  [[nodiscard]] codec::group_level common_level(codec::group_level own) const;
+  /// The peers whose latest response was a rejection.
+  [[nodiscard]] std::map<raft::node_id, rejection_reason> rejecting_peers() const;
+
+  // ---- rejections, for operators ----------------------------------------------------------------
+
+  /// At most 64 are kept, as any process that reaches the port can cause them; more are dropped.
+  void note(rejection what, clock::time_point now = clock::now());
+  /// Those of the last 10 s, unless the same process has been accepted since.
+  [[nodiscard]] std::vector<rejection> rejections(clock::time_point now = clock::now()) const;
+  [[nodiscard]] std::vector<std::string> rejection_messages() const;
+
+  // ---- processes; see process_choice.hpp --------------------------------------------------------
+
+  /// A frame has arrived. False if another process runs as that node.
+  bool heard(const codec::hello& from, clock::time_point now = clock::now());
+  /// Drops the messages of a process that is not accepted, and those from other foundings.
+  void filter(const codec::hello& from, std::vector<codec::group_message>& messages) const;
+  [[nodiscard]] std::uint64_t round() const;
+  [[nodiscard]] std::vector<codec::process_claim> claims(clock::time_point now) const;
+  /// A report without an address is from the process that is claimed for its node.
+  void receive(const codec::peer_report& report, std::uint64_t asked_in_round,
+               clock::time_point now);
+  std::vector<raft::node_id> settle(clock::time_point now);
+
+  // ---- replicas on this node --------------------------------------------------------------------
+
+  /// True if that is a change.
+  bool set_founding(raft::group_id group, founding_status status);
+  [[nodiscard]] founding_status founding_of(raft::group_id group) const;
+  /// A client has tried to write to a group that is not founded.
+  void requested(raft::group_id group, clock::time_point now = clock::now());
+  [[nodiscard]] std::optional<clock::time_point> requested_since(raft::group_id group) const;
+  /// Why groups cannot be founded at present, e.g. "node 3 (host:port)"; empty if unknown.
+  void set_founding_waits_for(std::string nodes);
+  [[nodiscard]] std::string founding_waits_for() const;
+  void set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups);
+  /// The peers whose replica of the group is from another founding.
+  [[nodiscard]] std::vector<raft::node_id> other_foundings_of(raft::group_id group) const;
+
+  /// The logs that may be missing entries because the data directory is a copy.
+  void set_copied(persistence::copied_logs logs);
+  [[nodiscard]] persistence::copied_logs copied() const;
+  [[nodiscard]] raft::log_origin origin_of(raft::group_id group) const;
+  void clear_copied(raft::group_id group);
+
+ private:
+  struct link {
+    reach outcome = reach::untried;
+    std::optional<codec::group_level> level;  ///< that the peer supports, while connected
+    std::optional<rejection_reason> rejects;
+    std::uint32_t rejections_in_a_row = 0;
+    std::set<raft::group_id> other_foundings;
+  };
+  /// Peer, whether it is the one that rejects, its address, and the message.
+  using rejection_key = std::tuple<raft::node_id, bool, std::string, std::string>;
+
+  /// True when that is news.
+  bool learn(const codec::member_record& record);
+  bool learn_birth(const codec::address_book& in, const codec::member_record& told);
+  [[nodiscard]] bool has_group(raft::node_id n) const;
+  void notify(const std::function<void()>& listener) const;
+  std::string rival_of(const introduction& peer, clock::time_point now);
+  void move(raft::node_id n, const std::string& address);
+
+  raft::node_id self_;
+  mutable std::mutex guard_;
+  codec::known_nodes nodes_;
+  std::map<raft::group_id, std::vector<raft::node_id>> members_;
+  cluster_identity cluster_;
+  std::map<raft::node_id, link> links_;
+  std::map<rejection_key, rejection> rejections_;
+  process_choice processes_;
+  std::map<raft::group_id, founding_status> foundings_;
+  std::map<raft::group_id, clock::time_point> requested_;
+  std::string founding_waits_for_;
+  persistence::copied_logs copied_;
+  std::function<void()> on_stored_;
+  std::function<void()> on_contact_;
+};
+
+/// For operators: why a copy gives its groups no leader, and what they can do.
+std::string refusal_of_copy(raft::log_origin origin);
+
+/// E.g. "node 2, node 3".
+std::string node_names(const std::vector<raft::node_id>& nodes);
+
+}  // namespace troupe::groups

@@ -1,0 +1,93 @@
+// The peer table's handshakes, links and rejections; its nodes are in roster_test.cpp.
+#include "groups/cluster/peer_table.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace peer_table_test {
+
+using namespace troupe;
+using namespace std::chrono_literals;
+using codec::group_level;
+using groups::rejection_reason;
+using raft::group_id;
+using raft::node_id;
+
+namespace {
+
+constexpr node_id two{2};
+constexpr node_id three{3};
+
+groups::peer_table table_of_three() {
+  return {{{node_id{1}, "h:1"}, {two, "h:2"}, {three, "h:3"}}, {}, node_id{1}, 1h};
+}
+
+groups::introduction hello_of_three() {
+  return {three, 33, group_level::third, {group_id{7}, 70}, "h:3", 1};
+}
+
+}  // namespace
+
+TEST_CASE("a handshake is rejected for the level, cluster ID, membership, storage ID or a clone") {
+  auto table = table_of_three();
+  table.agreed(group_level::second, {group_id{7}, 70});
+  REQUIRE_FALSE(table.admit(hello_of_three()));
+  const auto reason_if = [&](const auto& change) {
+    auto hello = hello_of_three();
+    change(hello);
+    const auto rejected = table.admit(hello);
+    return rejected ? name_of(rejected->reason) : "accepted";
+  };
+  CHECK(reason_if([](auto& h) { h.level = group_level::first; }) == "old_level");
+  CHECK(reason_if([](auto& h) { h.lineage.number = 71; }) == "other_cluster");
+  CHECK(reason_if([](auto& h) { h.lineage = {group_id{8}, 71}; }) == "accepted");
+  CHECK(reason_if([](auto& h) { h.node = node_id{4}; }) == "not_member");
+  CHECK(reason_if([](auto& h) { h.storage = 34; }) == "lost_data");
+  CHECK(reason_if([](auto& h) { h.address = "h:4"; }) == "clone");
+  CHECK(table.address_of(three) == "h:3");
+}
+
+TEST_CASE("a rejection is reported until the same process is accepted, or for 10 s") {
+  auto table = table_of_three();
+  const groups::peer_table::clock::time_point start{1h};
+  table.note({three, "h:3", false, rejection_reason::lost_data, "wiped"}, start);
+  table.note({three, "h:4", false, rejection_reason::clone, "cloned"}, start);
+  REQUIRE_FALSE(table.admit(hello_of_three(), start));
+  const auto left = table.rejections(start);
+  REQUIRE(left.size() == 1);
+  CHECK(left.front().reason == rejection_reason::clone);
+  CHECK(table.rejections(start + 11s).empty());
+}
+
+TEST_CASE("Raft messages pass only from an accepted process, and only within one founding") {
+  auto table = table_of_three();
+  const auto now = groups::peer_table::clock::now();
+  codec::hello from;
+  from.node = three;
+  from.address = "h:3";
+  const auto passing = [&] {
+    std::vector<codec::group_message> messages{{group_id{7}, {}}, {group_id{8}, {}}};
+    table.filter(from, messages);
+    return messages.size();
+  };
+  REQUIRE_FALSE(table.admit(hello_of_three(), now));
+  CHECK(passing() == 0);
+  table.reached(two, groups::reach::unreachable);
+  table.receive({three, "h:3"}, 0, now);
+  CHECK(table.settle(now) == std::vector{three});
+  CHECK(passing() == 2);
+  table.set_other_foundings(three, {group_id{7}});
+  CHECK(passing() == 1);
+}
+
+TEST_CASE("the common level is the lowest of all nodes, and the first while one is disconnected") {
+  auto table = table_of_three();
+  table.connected(two, group_level::second);
+  CHECK(table.common_level(group_level::third) == group_level::first);
+  table.connected(three, group_level::third);
+  CHECK(table.common_level(group_level::third) == group_level::second);
+  CHECK(table.common_level(group_level::first) == group_level::first);
+  table.disconnected(two);
+  CHECK(table.common_level(group_level::third) == group_level::first);
+}
+
+}  // namespace peer_table_test
