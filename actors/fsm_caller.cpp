@@ -37,6 +37,7 @@ struct caller_state {
   std::optional<apply_gate> gate;
   std::optional<leadership> elected;  ///< held back until an entry of its term is applied
   raft::log_index applied;
+  raft::term applied_term;  ///< none until this actor has applied an entry
   std::deque<raft::entry_ptr> queued;     ///< committed, not yet given to the processor
   std::vector<raft::entry_ptr> applying;  ///< with the processor now
   clock::time_point handed_over;          ///< when `applying` was
@@ -120,7 +121,7 @@ void serve_ready_queries(caller_state& state) {
 /// A new leader's state holds every acknowledged command only once it has applied an entry of its
 /// own term (Thesis §6.4).
 void announce_election(caller_state& state) {
-  if (!state.elected || state.data->point().term < state.elected->state.term) return;
+  if (!state.elected || state.applied_term < state.elected->state.term) return;
   send(state.options.processor, *std::exchange(state.elected, std::nullopt));
 }
 
@@ -179,6 +180,7 @@ void batch_applied(self_pointer self, apply_done& done) {
   auto reply_at = done.replies.begin();
   for (; at < state.applying.size() && state.applying[at]->index <= done.applied; ++at) {
     const auto& e = *state.applying[at];
+    state.applied_term = e.term;
     const bool has_reply = e.type != raft::entry_type::no_op && reply_at != done.replies.end();
     answer_applied(state, e, has_reply ? std::move(*reply_at++) : reply{});
   }

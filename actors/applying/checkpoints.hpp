@@ -9,6 +9,7 @@
 #include <array>
 #include <bit>
 #include <cstddef>
+#include <limits>
 #include <optional>
 #include <vector>
 
@@ -24,6 +25,11 @@ class checkpoint_window {
     offer({static_cast<int>(std::bit_width(previous.value() ^ at.index.value())), at});
     last_ = at;
   }
+  /// Where the digests stand before any command: the base for comparing the next replies.
+  void add_base(const codec::checkpoint& at) {
+    offer({std::numeric_limits<int>::max(), at});
+    last_ = at;
+  }
   void add(const checkpoint_window& later) {
     for (const auto& each : later.best_) offer(each);
     if (later.last_) last_ = later.last_;
@@ -34,10 +40,11 @@ class checkpoint_window {
     std::vector<codec::checkpoint> all;
     if (!last_) return all;
     for (const auto& each : best_) {
-      if (each.rank > 0 && each.at.index != last_->index) all.push_back(each.at);
+      if (each.rank > 0) all.push_back(each.at);
     }
     all.push_back(*last_);
     std::ranges::sort(all, {}, &codec::checkpoint::index);
+    all.erase(std::unique(all.begin(), all.end()), all.end());
     return all;
   }
 

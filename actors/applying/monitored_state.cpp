@@ -61,7 +61,7 @@ void monitored_state::reload() {
       f.checkpoints = {};
     }
     if (!now.is_enabled) return;
-    f.checkpoints.add(now.stored.index, {now.stored.index, now.stored.writes, now.replies});
+    f.checkpoints.add_base({now.stored.index, now.stored.writes, now.replies});
   });
 }
 

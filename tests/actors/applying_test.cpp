@@ -88,7 +88,7 @@ TEST_CASE("the digest depends on each command's net writes, not on their order o
 
 TEST_CASE("the digest is stored from level 2 on, and its value never changes") {
   CHECK(digest_after({{"a=1 b"}}, codec::group_level::second) == 0);
-  CHECK(digest_after({{"a=1 b"}}) == 1);
+  CHECK(digest_after({{"a=1 b"}}) == 0x79ad2d08f7af122eULL);
 }
 
 TEST_CASE("replicas that report at different moments choose common checkpoints") {
@@ -102,6 +102,14 @@ TEST_CASE("replicas that report at different moments choose common checkpoints")
   CHECK(chosen(1000, 4200) == std::vector<std::uint64_t>{1024, 2048, 3072, 4096, 4200});
   CHECK(chosen(2001, 5300) == std::vector<std::uint64_t>{2048, 3072, 4096, 5120, 5300});
   CHECK(chosen(7, 8) == std::vector<std::uint64_t>{7, 8});
+}
+
+TEST_CASE("the checkpoint from which a replica starts is reported, once") {
+  actors::checkpoint_window window;
+  window.add_base({log_index{0}});
+  window.add_base({log_index{0}});
+  window.add(log_index{0}, {log_index{3}, 1, 1});
+  CHECK(window.chosen() == std::vector<codec::checkpoint>{{log_index{0}}, {log_index{3}, 1, 1}});
 }
 
 TEST_CASE("a pin holds a version back, and cannot take an active one back") {

@@ -4,6 +4,7 @@
 
 #include "codec/control.hpp"
 #include "fsm_caller_fixture.hpp"
+#include "persistence/apply_records.hpp"
 #include "persistence/group_agreement.hpp"
 
 using namespace troupe;
@@ -202,7 +203,7 @@ TEST_CASE("a configuration entry that the store does not take yet is applied lat
   CHECK(r.data->applied() == raft::log_index{});
   CHECK(r.processor->batches.empty());
   r.t.pass(100ms);
-  CHECK(r.data->applied() == raft::log_index{1});
+  CHECK_FALSE(persistence::was_skipped(*r.data->own_view(), raft::log_index{1}));
   CHECK(r.processor->commands() == std::vector<std::string>{"a"});
   CHECK(r.member->applied == std::vector{raft::log_index{1}, raft::log_index{2}});
 }
