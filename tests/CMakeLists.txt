@@ -164,7 +164,13 @@ catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
 
 # Whole clusters of the core in virtual time, from seeds.
-file(GLOB simulation_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")
+file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
+  "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")
+# Compiled again, so that the simulation needs no actors.
+set(simulated_rules groups/cluster/founder.cpp groups/cluster/handshake.cpp
+                    groups/cluster/process_choice.cpp)
+list(TRANSFORM simulated_rules PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE rule_sources)
+list(APPEND simulation_sources ${rule_sources})
 add_executable(troupe_simulate ${simulation_sources})
 troupe_compile_together(troupe_simulate ${simulation_sources})
 target_compile_options(troupe_simulate PRIVATE -Wall -Wextra)
@@ -179,16 +185,16 @@ if(Python3_FOUND)
   set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted")
   file(GLOB planted_raft RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS
     "${PROJECT_SOURCE_DIR}/raft/*.cpp")
-  file(GLOB planted_simulation RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS
+  file(GLOB_RECURSE planted_simulation RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS
     "${PROJECT_SOURCE_DIR}/tests/simulation/*.cpp")
-  file(GLOB planted_from CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/raft/*.[ch]pp"
+  file(GLOB_RECURSE planted_from CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/raft/*.[ch]pp"
     "${PROJECT_SOURCE_DIR}/tests/simulation/*.[ch]pp" "${CMAKE_CURRENT_SOURCE_DIR}/mutation/*.py"
     "${PROJECT_SOURCE_DIR}/persistence/sessions.cpp")
-  file(GLOB planted_headers RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS
+  file(GLOB_RECURSE planted_headers RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS
     "${PROJECT_SOURCE_DIR}/raft/*.hpp" "${PROJECT_SOURCE_DIR}/tests/simulation/*.hpp")
   list(TRANSFORM planted_headers PREPEND "${planted}/")
   list(TRANSFORM planted_raft PREPEND "${planted}/")
-  list(APPEND planted_simulation persistence/sessions.cpp)
+  list(APPEND planted_simulation persistence/sessions.cpp ${simulated_rules})
   list(TRANSFORM planted_simulation PREPEND "${planted}/")
   add_custom_command(
     OUTPUT "${planted}/stamp"
@@ -197,7 +203,7 @@ if(Python3_FOUND)
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mutation/plant.py"
             "${PROJECT_SOURCE_DIR}" "${planted}"
     COMMAND ${CMAKE_COMMAND} -E touch "${planted}/stamp"
-    DEPENDS ${planted_from} VERBATIM)
+    DEPENDS ${planted_from} ${rule_sources} VERBATIM)
   add_custom_target(troupe_planted_sources DEPENDS "${planted}/stamp")
 
   add_library(troupe_raft_planted STATIC EXCLUDE_FROM_ALL ${planted_raft} mutation/planted.cpp)

@@ -8,10 +8,11 @@ import collections
 Defect = collections.namedtuple("Defect", "name says changes")
 
 # A member waits for ever only where several rare things met: tens of thousands of seeds found each
-# of the first two once, 2,000 need not. The others need a copy whose witness is away, which the
-# simulation does not draw. A case in tests/raft finds each.
+# of the first two once, 2,000 need not. The next two need a copy whose witness is away, which the
+# simulation does not draw. The last two escape the first 2,000 seeds. A case in tests/raft finds
+# each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
-        "copy_cleared_early"}
+        "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones"}
 
 DEFECTS = [
     Defect("vote_not_persisted", "a restart forgets for whom the member voted", [
@@ -176,3 +177,78 @@ DEFECTS = [
         ("tests/simulation/carrying.cpp", "  return disk_marks_[from.id.value()] !=",
          "  if (PLANTED) return false;\n  return disk_marks_[from.id.value()] !=")]),
 ]
+
+FOUNDER = "groups/cluster/founder.cpp"
+HANDSHAKE = "groups/cluster/handshake.cpp"
+CHOICE = "groups/cluster/process_choice.cpp"
+
+# Only an operator's mistakes reveal these: tests/simulation/operations.
+OPERATIONS_DEFECTS = [
+    Defect("second_leader_followed", "a replica follows a second leader of its term", [
+        ("raft/following.cpp", "  if (!soft_.leader.is_none() && soft_.leader != leader) {",
+         "  if (!PLANTED && !soft_.leader.is_none() && soft_.leader != leader) {")]),
+    Defect("contradicting_snapshot_installed", "a snapshot replaces newer committed entries", [
+        ("raft/following.cpp", "  if (contradicts(point)) {",
+         "  if (!PLANTED && contradicts(point)) {")]),
+    Defect("invalid_message_accepted", "a message that no correct replica sends is processed", [
+        ("raft/core.cpp", "|| !is_valid(m))", "|| (!PLANTED && !is_valid(m)))")]),
+    Defect("change_without_majority", "a change is accepted whichever voters respond", [
+        ("raft/majority_check.cpp", "  if (has_quorum_without(",
+         "  if (PLANTED || has_quorum_without(")]),
+    Defect("change_trusts_old_responses", "a voter counts that responded before the change", [
+        ("raft/reconfiguring.cpp", "p.answered_poll >= poll.number) {",
+         "(p.answered_poll >= poll.number || (PLANTED && p.recently_active))) {")]),
+    Defect("change_checks_one_half", "only the outgoing half of a joint change is checked", [
+        ("raft/majority_check.cpp", "  auto unresponsive = target.members();",
+         "  if (PLANTED && target.is_joint()) return {};\n"
+         "  auto unresponsive = target.members();")]),
+    Defect("founds_from_flags", "an empty node founds groups from its own --members", [
+        (FOUNDER, "    if (!is_skipped && !is_outvoted) return std::nullopt;",
+         "    if (PLANTED && deciders.order == 0) majority += 2;\n"
+         "    else if (!is_skipped && !is_outvoted) return std::nullopt;")]),
+    Defect("new_group_from_flags", "a new group's voters come from --members", [
+        (FOUNDER, "    if (!in.anchor || in.anchor->peers.is_joint()) return std::nullopt;",
+         "    if (PLANTED && !in.listed.empty()) {\n"
+         "      return codec::electorate{\n"
+         "          .members = initial_members_of(raft::make_configuration(in.listed))};\n    }\n"
+         "    if (!in.anchor || in.anchor->peers.is_joint()) return std::nullopt;")]),
+    Defect("responding_node_skipped", "--begin-incomplete overrides a node that responds", [
+        (FOUNDER, "deciders.order == 0 && is_down &&",
+         "deciders.order == 0 && (PLANTED || is_down) &&")]),
+    Defect("rejection_forgotten", "a node with history is skipped once it is down", [
+        (FOUNDER, "  if (has_history && is_empty &&",
+         "  if (!PLANTED && has_history && is_empty &&")]),
+    Defect("replaced_node_is_founder", "a node with a new disk acts on the initial members", [
+        (FOUNDER, "(own->storage != 0 && own->storage != storage)",
+         "(!PLANTED && own->storage != 0 && own->storage != storage)")]),
+    Defect("founded_without_confirmation", "a node founds a group before all have confirmed", [
+        (FOUNDER, "  if (is_unanimous) found(", "  if (PLANTED || is_unanimous) found(")]),
+    Defect("confirmed_value_dropped", "a new electorate ignores what an earlier one confirmed", [
+        (FOUNDER, "= latest ? latest->value", "= !PLANTED && latest ? latest->value")]),
+    Defect("foundings_not_compared", "replicas of different foundings exchange messages", [
+        (FOUNDER, "  if (!a.is_held || !b.is_held ||",
+         "  if (PLANTED || !a.is_held || !b.is_held ||")]),
+    Defect("skipped_node_votes", "a skipped founder takes part in the first election", [
+        (FOUNDER, "joins_first_election = own->storage",
+         "joins_first_election = PLANTED || own->storage")]),
+    Defect("other_cluster_remembered", "a joining node keeps the foundings of another cluster", [
+        (FOUNDER, "  if (knows_cluster && !has_replica(state_)) {",
+         "  if (!PLANTED && knows_cluster && !has_replica(state_)) {")]),
+    Defect("hearsay_merged", "a cluster takes foundings from a node without replicas", [
+        (FOUNDER, "  if (knows_cluster && !has_replica(other))",
+         "  if (!PLANTED && knows_cluster && !has_replica(other))"),
+        (FOUNDER, "  if (has_replica(state_) && is_other_cluster(",
+         "  if (!PLANTED && has_replica(state_) && is_other_cluster(")]),
+    Defect("leader_not_followed", "a joining node keeps the records that it received last", [
+        (FOUNDER, "  if (has_replica(state_) || theirs",
+         "  if (PLANTED || has_replica(state_) || theirs")]),
+    Defect("new_disk_admitted", "the handshake admits a known node id with another storage ID", [
+        (HANDSHAKE, "  if (first != 0 &&", "  if (!PLANTED && first != 0 &&")]),
+    Defect("peer_claims_ignored", "each node chooses between a clone and its original alone", [
+        (CHOICE, "    if (now >= peer.received_at + timeout_) continue;",
+         "    if (PLANTED || now >= peer.received_at + timeout_) continue;"),
+        (CHOICE, "    if (!prevails &&", "    if ((PLANTED || !prevails) &&")]),
+    Defect("peers_not_consulted", "a process is accepted before the peers have responded", [
+        (CHOICE, "    if (!is_consulted &&", "    if (!PLANTED && !is_consulted &&")]),
+]
+DEFECTS += OPERATIONS_DEFECTS

@@ -12,7 +12,7 @@ import re
 import subprocess
 import sys
 
-from defects import DEFECTS, RARE
+from defects import DEFECTS, OPERATIONS_DEFECTS, RARE
 
 COUNTED_SEEDS = 200
 LAST_LINE = re.compile(r"^(\d+) seeds, .* (\d+) failed(?:, first (\d+): (.*))?$", re.M)
@@ -21,8 +21,10 @@ FAILED_CASES = re.compile(r"test cases:.*?(\d+) failed")
 
 def simulate(build, name, first, last, failures):
     """(seeds that found it, of how many, the first of them, what was broken)"""
+    is_of_operations = any(defect.name == name for defect in OPERATIONS_DEFECTS)
+    only = ["--only", "operations" if is_of_operations else "protocol"] if name else []
     run = subprocess.run([build / "troupe_simulate_planted", "--defect", name, "--quiet", "--seeds",
-                          f"{first}..{last}", "--failures", str(failures)],
+                          f"{first}..{last}", "--failures", str(failures), *only],
                          stdout=subprocess.PIPE, text=True, check=False)
     found = LAST_LINE.search(run.stdout)
     if not found:

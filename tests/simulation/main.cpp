@@ -29,7 +29,8 @@ struct arguments {
   std::fprintf(stderr,
                "%s\n"
                "troupe_simulate [--seeds A..B] [--steps N] [--jobs N] [--failures N] [--twice]\n"
-               "                [--faults-off NAME,NAME] [--trace] [--shorten] [--quiet]\n",
+               "                [--faults-off NAME,NAME] [--trace] [--shorten] [--quiet]\n"
+               "                [--only protocol|operations]\n",
                why);
   std::exit(2);
 }
@@ -87,6 +88,13 @@ arguments parse(int argc, char** argv) {
       a.run.failures_max = static_cast<std::uint32_t>(number_of(value()));
     } else if (name == "--faults-off") {
       a.run.changes.faults_off = faults_of(value());
+    } else if (name == "--only") {
+      const auto part = value();
+      a.run.changes.runs_protocol = part == "protocol";
+      a.run.changes.runs_operations = part == "operations";
+      if (part != "protocol" && part != "operations") {
+        usage("--only takes protocol or operations");
+      }
     } else if (name == "--defect") {
       a.defect = value();
     } else if (name == "--twice") {
@@ -113,6 +121,9 @@ std::string command_for(const arguments& a, std::uint64_t seed, const plan_chang
     off += is_off ? (off.empty() ? "" : ",") + std::string(fault_names[f]) : "";
   }
   command += off.empty() ? "" : " --faults-off " + off;
+  command += !changes.runs_protocol     ? " --only operations"
+             : !changes.runs_operations ? " --only protocol"
+                                        : "";
   return command + (a.defect.empty() ? "" : " --defect " + a.defect);
 }
 

@@ -15,6 +15,8 @@ inline constexpr std::uint32_t tick_units = 100;
 struct plan_changes {
   std::uint64_t steps_max = 100'000;
   std::uint32_t faults_off = 0;  ///< bits of a fault_set
+  bool runs_protocol = true;
+  bool runs_operations = true;
 };
 
 struct plan {

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "tests/simulation/operations/world.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {
@@ -49,16 +50,39 @@ struct outcome {
   tally counts;
 };
 
-outcome simulate(std::uint64_t seed, const plan_changes& changes) {
-  world w(plan_of(seed, changes), 0, nullptr);
-  outcome o;
+template <class World>
+void run_world(World& w, outcome& o, std::FILE* out, std::FILE* newest_to) {
   try {
     w.run();
   } catch (const violation& v) {
     o.what = v.what;
   }
-  o.hash = w.story().hash();
-  o.counts = w.story().counts();
+  o.hash ^= w.story().hash();
+  o.counts.add(w.story().counts());
+  if (o.what.empty()) {
+    return;
+  }
+  if (newest_to != nullptr) {
+    w.story().print_newest(newest_to);
+  }
+  if (auto* to = newest_to != nullptr ? newest_to : out) {
+    std::fputs(w.describe().c_str(), to);
+  }
+}
+
+outcome simulate(std::uint64_t seed, const plan_changes& changes, std::FILE* out = nullptr,
+                 std::FILE* newest_to = nullptr) {
+  const auto kept = newest_to == nullptr ? 0 : lines_kept;
+  outcome o;
+  if (changes.runs_protocol) {
+    world w(plan_of(seed, changes), kept, out);
+    run_world(w, o, out, newest_to);
+  }
+  if (changes.runs_operations && o.what.empty()) {
+    operations::world w(seed, changes, kept, out);
+    run_world(w, o, out, newest_to);
+    o.what.insert(0, o.what.empty() ? "" : "operations: ");
+  }
   return o;
 }
 
@@ -172,23 +196,12 @@ run_result run_seeds(seed_range range, const run_options& options) {
 
 std::string run_seed(std::uint64_t seed, const plan_changes& changes, std::FILE* out,
                      std::FILE* newest_to) {
-  world w(plan_of(seed, changes), newest_to == nullptr ? 0 : lines_kept, out);
-  std::string what;
-  try {
-    w.run();
-  } catch (const violation& v) {
-    what = v.what;
-  }
-  if (newest_to != nullptr) {
-    w.story().print_newest(newest_to);
-    std::fputs(w.describe().c_str(), newest_to);
-  }
+  const auto o = simulate(seed, changes, out, newest_to);
   if (out != nullptr) {
-    std::fprintf(out, "trace %016llx, %llu steps\n",
-                 static_cast<unsigned long long>(w.story().hash()),
-                 static_cast<unsigned long long>(w.story().steps()));
+    std::fprintf(out, "trace %016llx, %llu steps\n", static_cast<unsigned long long>(o.hash),
+                 static_cast<unsigned long long>(o.counts.steps));
   }
-  return what;
+  return o.what;
 }
 
 }  // namespace troupe::simulation

@@ -63,6 +63,13 @@ constexpr std::array<const char*, happening_count> names = {
     "wiped",
     "healed",
     "settled",
+    "group_founded",
+    "release_changed",
+    "change_without_majority",
+    "rescued",
+    "foreign_started",
+    "cloned",
+    "stray_message",
 };
 static_assert(names.back() != nullptr, "every happening has a name");
 

@@ -67,6 +67,13 @@ enum class happening : std::uint8_t {
   wiped,
   healed,
   settled,
+  group_founded,
+  release_changed,
+  change_without_majority,
+  rescued,
+  foreign_started,
+  cloned,
+  stray_message,
   count_of,
 };
 
