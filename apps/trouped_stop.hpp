@@ -9,8 +9,8 @@ class node;
 namespace troupe::apps {
 
 /// Like node::stop(), which waits for every processor. If one does not return within two seconds,
-/// this logs its group, flushes the state and ends the process with `exit_code`. Nothing is lost:
-/// the entry that it was applying is in the log.
+/// or another actor within four, this logs it, flushes the state and ends the process with
+/// `exit_code`. Nothing is lost: the entry that was being applied is in the log.
 void stop_or_exit(node& running, int exit_code);
 
 }  // namespace troupe::apps

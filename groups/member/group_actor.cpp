@@ -152,7 +152,8 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       [=](const actors::level_agreed& a) { step(self, [&](auto& m) { m.agreed(a.on); }); },
       [=](const actors::exported& e) { step(self, [&](auto& m) { m.exported(e); }); },
       [=](const actors::snapshot_sent& s) { step(self, [&](auto& m) { m.snapshot_sent(s); }); },
-      [=](const actors::installed&) {
+      [=](const actors::installed& i) {
+        member().installed(i.status);
         // Whether the state is the snapshot's or still the old one: both are begun from afresh.
         self->quit(caf::exit_reason::user_shutdown);
       },

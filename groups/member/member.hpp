@@ -67,6 +67,7 @@ class member {
   void reconfigured(const actors::reconfigured& now);
   void agreed(const codec::agreement& on);
   void exported(const actors::exported& e);
+  void installed(const persistence::status& outcome);
   void snapshot_sent(const actors::snapshot_sent& s);
   void compacted(const actors::log_compacted& c);
   void stable(raft::write_sequence through);
@@ -197,6 +198,7 @@ class member {
   raft::node_id to_heal_;  ///< gets the next export, too, although it has the log
   std::shared_ptr<const actors::exported_snapshot> fresh_snapshot_;  ///< until it is being sent
   std::map<raft::node_id, actors::snapshot_sender_actor> senders_;
+  raft::log_index installing_;  ///< the snapshot that ends this life of the member
   bool compacting_ = false;
   std::vector<snapshot_request> wait_for_snapshot_;  ///< for the next compaction
   std::vector<snapshot_request> in_snapshot_;        ///< for the one under way

@@ -126,15 +126,9 @@ bool member::is_healed_by(const raft::message& m) const {
 void member::install(const raft::install_snapshot& snapshot) {
   actors::log_info("group {}: installing a snapshot at index {}", spec_.name,
                    to_string(snapshot.point.index));
-  if (entry_) {
-    entry_->copied(snapshot.point.index);
-    entry_->set_differs(std::nullopt);  // comparing again will tell
-  }
-  monitor_->update([&snapshot](actors::replica_facts& f) {
-    f.is_loading = true;
-    f.rebuilt_at = snapshot.point.index;
-  });
-  monitor_->clear_difference();
+  if (entry_) entry_->copied(snapshot.point.index);
+  installing_ = snapshot.point.index;
+  monitor_->update([](actors::replica_facts& f) { f.is_loading = true; });
   monitor_->set_awaited(false);
   release(caf::actor_cast<caf::actor>(*fsm_caller_));
   release(caf::actor_cast<caf::actor>(*processor_));
@@ -148,6 +142,14 @@ void member::install(const raft::install_snapshot& snapshot) {
   }
   send(node_.snapshotter,
        actors::install_job{spec_.id, snapshot.point, snapshot.source, host_->self});
+}
+
+/// After a failure the old state is back, with whatever was wrong with it.
+void member::installed(const persistence::status& outcome) {
+  if (!outcome.ok() || !monitor_) return;
+  if (entry_) entry_->set_differs(std::nullopt);  // comparing again will tell
+  monitor_->update([this](actors::replica_facts& f) { f.rebuilt_at = installing_; });
+  monitor_->clear_difference();
 }
 
 // ---- the log -----------------------------------------------------------------------------------

@@ -79,9 +79,11 @@ class comparison {
     const auto all = weigh(own_, others_, members_, same_at());
     if (all == verdict_on_data::right) entry_->set_to_heal(others.front());
     const auto known = entry_->differs();
-    if (known && known->is_ours && all == verdict_on_data::open) return;
+    if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
     const bool is_ours = all == verdict_on_data::wrong;
+    // Below level 2 the hashes also cover the responses in sessions, which may differ.
     const bool has_no_majority =
+        entry_->level() >= codec::group_level::third &&
         agreeing(own_, others_) + others.size() == members_ &&
         weigh(own_, others_, members_, raft::log_index::max()) == verdict_on_data::open;
     const difference found{own_.content.index, is_ours, has_no_majority};

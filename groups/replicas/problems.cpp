@@ -47,14 +47,18 @@ group_problem stuck_problem(const actors::replica_facts& facts) {
   return {problem_kind::stuck, text, is_apply ? next(facts.applied) : raft::log_index{}};
 }
 
-group_problem suspended_problem(const std::string& group, actors::entry_id at) {
+group_problem suspended_problem(const std::string& group, const actors::replica_facts& facts) {
+  const auto at = facts.halted.at;
   const auto index = to_string(at.index);
   const auto term = to_string(at.term);
+  const auto* fix = facts.advice.successor.is_none()
+                        ? "Deploy a fixed program, or skip the entry on every replica: "
+                        : "Other replicas have applied it, so fix this node or its program. "
+                          "Skipping would undo a write that may have been acknowledged: ";
   return {problem_kind::suspended,
           "entry " + index + " of term " + term +
-              " crashed the process twice, so this replica is suspended. Deploy a fixed program, "
-              "or skip the entry on every replica: troupectl group skip " +
-              group + " --index " + index + " --term " + term,
+              " crashed the process twice, so this replica is suspended. " + fix +
+              "troupectl group skip " + group + " --index " + index + " --term " + term,
           at.index, at.term};
 }
 
@@ -84,7 +88,7 @@ std::optional<group_problem> fault_of(const std::string& group,
     case replica_state::stuck:
       return stuck_problem(facts);
     case replica_state::suspended:
-      return suspended_problem(group, facts.halted.at);
+      return suspended_problem(group, facts);
     case replica_state::unsupported_version:
       return version_problem(facts);
     case replica_state::applied_skipped:

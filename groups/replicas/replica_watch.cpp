@@ -38,24 +38,23 @@ struct watch_state {
 
 using watch_pointer = actors::woken_actor::stateful_pointer<watch_state>;
 
-void request_reports(const watch_state& state, clock::time_point now) {
-  const auto& node = *state.node;
-  for (const auto& member : node.facts->nodes->addresses()) {
-    const auto peer = member.first;
-    const auto cursor =
-        peer == node.facts->self ? std::nullopt : state.reports->begin_request(peer);
-    if (!cursor) continue;
-    ask_part(*node.links, peer, reports_question, raft::bytes(codec::encode_report_cursor(*cursor)),
-             now, reports_timeout, [reports = state.reports, peer](const result& answer) {
-               if (!answer) {
-                 const bool is_older = answer.error().code == error_code::unknown_group;
-                 return reports->request_failed(peer, is_older);
-               }
-               auto batch = codec::decode_report_batch(answer->data.view());
-               batch ? reports->received(peer, *std::move(batch))
-                     : reports->request_failed(peer, false);
-             });
-  }
+void request_reports(const std::shared_ptr<actors::peer_links>& links,
+                     const std::shared_ptr<report_table>& reports, raft::node_id peer) {
+  const auto cursor = reports->begin_request(peer);
+  if (!cursor) return;
+  auto receive = [weak = std::weak_ptr(links), reports, peer](const result& answer) {
+    if (!answer) {
+      return reports->request_failed(peer, answer.error().code == error_code::unknown_group);
+    }
+    auto batch = codec::decode_report_batch(answer->data.view());
+    if (!batch) return reports->request_failed(peer, false);
+    // The rest is needed now: by the next interval the first groups have changed again.
+    const bool has_more = batch->reports.size() == codec::reports_per_batch_max;
+    reports->received(peer, *std::move(batch));
+    if (const auto again = weak.lock(); again && has_more) request_reports(again, reports, peer);
+  };
+  ask_part(*links, peer, reports_question, raft::bytes(codec::encode_report_cursor(*cursor)),
+           clock::now(), reports_timeout, std::move(receive));
 }
 
 void watch_group(watch_state& state, raft::group_id group, clock::time_point now) {
@@ -83,7 +82,10 @@ void watch_turn(watch_pointer self) {
     watch_group(state, state.due.extract(state.due.begin()).value(), now);
   }
   if (!state.due.empty()) return actors::send(actors::woken_actor(self), actors::woken{});
-  request_reports(state, now);
+  const auto& node = *state.node;
+  for (const auto& [peer, address] : node.facts->nodes->addresses()) {
+    if (peer != node.facts->self) request_reports(node.links, state.reports, peer);
+  }
   self->delayed_send(actors::woken_actor(self), watch_interval, actors::woken{});
 }
 

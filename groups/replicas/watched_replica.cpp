@@ -108,6 +108,11 @@ void watched_replica::check_data(const replica_set& all, const actors::replica_f
   const auto set = [&](replica_state state, raft::log_index at) {
     monitor_.set_difference({state, {at, {}}}, facts);
   };
+  // A difference without an index is the content checker's, and only that can end it.
+  const bool is_first = !std::exchange(has_checked_data_, true);
+  if (is_first && facts.difference == actors::replica_fault{replica_state::no_majority, {}}) {
+    entry_->set_differs(difference{{}, false, true});
+  }
   if (is_superseded(all)) return set(replica_state::diverged, facts.applied);
   if (is_keep_finished(all)) {
     entry_->set_differs(std::nullopt);
@@ -132,7 +137,9 @@ void watched_replica::check_data(const replica_set& all, const actors::replica_f
   const auto content = facts.kept_at.is_none() ? entry_->differs() : std::nullopt;
   if (digests.outcome == digest_outcome::outvoted) return set(replica_state::diverged, digests.at);
   if (content && content->is_ours) return set(replica_state::diverged, content->at);
-  if (content && content->has_no_majority) return set(replica_state::no_majority, {});
+  if (content && content->has_no_majority && facts.members.learners.empty()) {
+    return set(replica_state::no_majority, {});
+  }
   if (!is_open) return set(replica_state::healthy, {});
   if (now - *open_since_ >= open_difference_grace) set(replica_state::no_majority, digests.at);
 }

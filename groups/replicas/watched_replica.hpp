@@ -57,6 +57,7 @@ class watched_replica {
   clock::duration stalled_for_{};
   std::optional<clock::time_point> open_since_;
   bool has_logged_difference_ = false;
+  bool has_checked_data_ = false;
   raft::log_index replies_differ_at_;
   std::optional<clock::time_point> replies_differ_until_;
   std::map<raft::node_id, rebuild_pace> rebuilds_;

@@ -101,16 +101,15 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
 void local_backend::propose(const std::string& group, raft::bytes command,
                             const propose_options& options, completion done) {
   auto* const call = actors::processor_call::current();
-  if (call == nullptr || !call->defers_proposals()) {
+  if (call == nullptr || !call->defers_proposals() || is_stopping_) {
     return propose(group, std::move(command), options, true, std::move(done));
   }
-  const auto entry = admit(group, command.size(), done);
-  if (!entry) return;
-  const auto held = std::make_shared<propose_request>(
-      proposal(entry, std::move(command), options, true, std::move(done), now_()));
-  call->defer(
-      held->deadline, [entry, held] { hand_over(entry, std::move(*held)); },
-      [held](result failed) { held->done->answer(std::move(failed)); });
+  // Admission waits too: its result differs between nodes, and apply must not see that.
+  const auto trace = options.trace == nullptr ? nullptr : options.trace->shared_from_this();
+  auto send = [this, group, command = std::move(command), options, done, trace] {
+    propose(group, command, options, true, done);
+  };
+  call->defer(deadline_after(now_(), options.timeout), std::move(send), std::move(done));
 }
 
 void local_backend::propose(const std::string& group, raft::bytes command,

@@ -4,7 +4,7 @@
 //   FAULTY_GROUPS    the groups' names, separated by commas; "faulty" unless set
 //   FAULTY_VERSIONS  "LOWEST HIGHEST" for every group; from version 2 on a command adds 10
 //   FAULTY_HEALTHY   if set, the words below add like any other command
-//   FAULTY_ACTOR     if set, the processors are CAF actors that know only "silent" and "quit"
+//   FAULTY_ACTOR     if set, the processors are CAF actors that know "silent", "quit" and "hang"
 //
 //   clock, reply     stores, or only returns, the time
 //   throw, segfault, abort, overflow, exit, hang
@@ -106,6 +106,7 @@ actors::processor_actor::behavior_type faulty_actor(
         const auto write = batch.data->begin();
         actors::apply_done done;
         for (const auto& c : batch.commands) {
+          if (mistake_in(c) == "hang") hang();
           if (mistake_in(c) == "quit") self->quit();
           if (mistake_in(c) == "quit" || mistake_in(c) == "silent") {
             return self->state.batch = self->make_response_promise<actors::apply_done>();

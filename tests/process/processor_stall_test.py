@@ -28,6 +28,9 @@ class Stalls(FaultyCase):
     def test_an_actor_that_never_replies_is_stuck(self):
         self.assertEqual(self.stall_leader("silent", ACTOR=1).terminate()[0], 0)
 
+    def test_an_actor_that_hangs_outside_apply_command_does_not_prevent_stopping(self):
+        self.assertEqual(self.stall_leader("hang", ACTOR=1).terminate()[0], 0)
+
     def test_an_actor_that_keeps_quitting_is_stuck(self):
         self.stall_leader("quit", ACTOR=1)
 
