@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <cstdlib>
 #include <future>
@@ -82,7 +83,10 @@ node::internals::internals(node_options o)
   make_link = [this](raft::node_id peer, const actors::ticker_actor& ticker) {
     return link_to(peer, ticker);
   };
-  add_stand_in = [this](const std::string& group) { start_stand_in(group); };
+  // On its own thread: it may wait for a removal, which waits for the cluster keeper.
+  add_stand_in = [this](const std::string& group) {
+    actors::spawn_blocking(*system_, [this, group] { start_stand_in(group); });
+  };
   // The registry begins after the listener and ends before it.
   node_left = [this] { listener->review_members(); };
 }
@@ -287,7 +291,11 @@ node::internals::open_states() {
 
 bool node::internals::is_one_of_several() const {
   const auto remembered = groups::read_roster(roster_path);
-  return remembered && groups::peer_table(options.members, *remembered).addresses().size() > 1;
+  // A node that is only listed in --members has no data.
+  return remembered && std::ranges::any_of(*remembered, [this](const auto& each) {
+           const auto& [id, known] = each;
+           return id != options.id && !known.removed && (known.birth != 0 || known.added != 0);
+         });
 }
 
 std::optional<start_failure> node::internals::open_roster() {

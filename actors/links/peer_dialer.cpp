@@ -1,5 +1,6 @@
 #include "actors/links/peer_dialer.hpp"
 
+#include <algorithm>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
 #include <charconv>
@@ -14,6 +15,9 @@ using strand_timer =
                                       boost::asio::wait_traits<std::chrono::steady_clock>, strand>;
 
 namespace {
+
+/// A node that restarts empty must hear from its cluster before it founds a new one.
+constexpr std::chrono::milliseconds closed_port_pause_max{150};
 
 std::uint16_t port_of(const std::string& digits) {
   std::uint16_t port = 0;
@@ -96,7 +100,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
       if (self->stopped_) return;
       if (!failed) return self->connected(*socket);
       if (number + 1 < self->addresses_.size()) return self->connect(number + 1);
-      self->retry_later(self->reason_of(failed));
+      self->retry_later(self->reason_of(failed), failed == boost::asio::error::connection_refused);
     });
   }
 
@@ -196,11 +200,13 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     retry_later(why);
   }
 
-  void retry_later(const std::string& why) {
+  void retry_later(const std::string& why, bool is_port_closed = false) {
     if (stopped_) return;
     if (events_.failed) events_.failed(why);
     if (!std::exchange(was_reached_, false)) look_elsewhere();
-    timer_.expires_after(backoff_.next());
+    const auto pause = backoff_.next();
+    const bool awaits_node = is_port_closed && !options_.hello.node.is_none();
+    timer_.expires_after(awaits_node ? std::min(pause, closed_port_pause_max) : pause);
     timer_.async_wait([self = shared_from_this()](auto cancelled) {
       if (!cancelled) self->dial();
     });

@@ -3,6 +3,8 @@
 #include <iostream>
 #include <thread>
 
+#include "apps/ctl/group_problems.hpp"
+
 namespace troupe::apps {
 namespace {
 
@@ -42,7 +44,12 @@ raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
   const auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
   std::vector<std::string> names;
-  for (const auto& each : answer->at("groups")) names.push_back(each.at("name"));
+  for (const auto& each : answer->at("groups")) {
+    // A group that is not founded yet will get the members of an older one.
+    const bool is_not_founded =
+        each.value("term", std::uint64_t{1}) == 0 && has_problem(each, "not_founded");
+    if (!is_not_founded) names.push_back(each.at("name"));
+  }
   return names;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "actors/logging.hpp"
@@ -19,10 +20,15 @@ constexpr int questions_per_timeout = 3;
 constexpr int registration_ticks = 3;
 /// Deciding takes time in proportion to the number of groups; this bounds its share of a core.
 constexpr int pause_per_work = 5;
+/// A cluster that has this node as a member dials it within this time; see peer_dialer.cpp.
+constexpr std::chrono::milliseconds listening_before_founding{400};
+/// A peer that has not completed a handshake within this share of the timeout is not consulted.
+constexpr int handshakes_per_timeout = 5;
 constexpr std::size_t legacy_probes_max = 1024;
 
 struct peer_exchange {
   reach outcome = reach::untried;
+  clock::time_point outcome_at = clock::now();
   bool is_asked = false;
   bool is_legacy = false;
   clock::time_point ask_at;
@@ -54,6 +60,9 @@ class keeper {
     const auto now = clock::now();
     first_added_ = std::min(first_added_, now);
     register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + timeout());
+    const bool may_found_cluster = stored_.groups.empty() && !facts().listed.empty();
+    if (may_found_cluster)
+      register_at_ = std::max(register_at_, started_ + listening_before_founding);
   }
 
   void take(const held_replica& report) {
@@ -109,6 +118,7 @@ class keeper {
   clock::time_point act(const cluster_keeper_actor& self) {
     const auto now = clock::now();
     bool is_postponed = false;
+    const auto give_up_at = give_up_on_handshakes(now);
     follow_links(now);
     for (const auto peer : table().settle(now)) resend_to(peer);
     if (now >= register_at_) register_groups();
@@ -120,7 +130,7 @@ class keeper {
     }
     log_obstacles(now);
     want_stand_ins(now);
-    auto next = std::min(register_at_, watch_anchor(self, now));
+    auto next = std::min({register_at_, give_up_at, watch_anchor(self, now)});
     if (is_postponed) next = std::min(next, decide_at_);
     const auto claims = table().claims(now);
     for (auto& [id, peer] : peers_) next = std::min(next, exchange_with(id, claims, self, now));
@@ -141,6 +151,7 @@ class keeper {
       auto& peer = peers_[id];
       if (std::exchange(peer.outcome, outcome) == outcome) continue;
       has_changed_ = true;
+      peer.outcome_at = now;
       peer.seen_version = 0;
       peer.ask_at = {};
       if (outcome == reach::unreachable) {
@@ -151,6 +162,24 @@ class keeper {
         founder_.connected(id);
       }
     }
+  }
+
+  /// A host that is switched off must not delay an election. A new cluster waits for the dialer's
+  /// own limit instead, as it may skip the peer. Returns when to look again.
+  clock::time_point give_up_on_handshakes(clock::time_point now) {
+    auto next = clock::time_point::max();
+    if (stored_.groups.empty()) return next;
+    follow_links(now);
+    for (const auto& [id, peer] : peers_) {
+      if (peer.outcome != reach::untried || !table().contains(id)) continue;
+      const auto limit = peer.outcome_at + (timeout() / handshakes_per_timeout);
+      if (now < limit) {
+        next = std::min(next, limit);
+      } else {
+        table().reached(id, reach::unreachable);
+      }
+    }
+    return next;
   }
 
   /// Messages to or from the peer were dropped until now, as if the link had been down.
@@ -377,6 +406,10 @@ class keeper {
 
   /// A group that clients write to during a roll-out does not wait for the other nodes' programs.
   void want_stand_ins(clock::time_point now) {
+    std::erase_if(wanted_, [this](const std::string& name) {
+      const auto founding = table().founding_of(codec::group_id_of(name));
+      return founding.is_founded && founding.without_processor.empty();
+    });
     if (!view_ || !view_->uses_entries) return;
     for (const auto& entry : unfounded_) {
       const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
@@ -388,10 +421,11 @@ class keeper {
   }
 
   /// Not while the program may still be adding its own groups.
-  void stand_in(const std::string& name, clock::time_point now) const {
+  void stand_in(const std::string& name, clock::time_point now) {
     const bool is_adding = now < started_ + timeout() || register_at_ != clock::time_point::max();
     const bool may_found = view_ && view_->uses_entries;
-    if (may_found && !is_adding && !node_.groups->find(name)) node_.add_stand_in(name);
+    if (!may_found || is_adding || node_.groups->find(name)) return;
+    if (standing_in_.insert(name).second) node_.add_stand_in(name);
   }
 
   void log_obstacles(clock::time_point now) {
@@ -433,6 +467,7 @@ class keeper {
   clock::time_point register_at_ = clock::time_point::max();
   std::vector<group_entry_ptr> unfounded_;
   std::vector<std::string> wanted_;  ///< see codec::peer_report
+  std::set<std::string> standing_in_;
   std::string logged_;
 
   raft::group_id anchor_;

@@ -65,8 +65,8 @@ replica_start start_of(const std::optional<codec::founding>& founded, raft::node
 
 bool are_different_foundings(const codec::group_record& a, const codec::group_record& b) {
   if (!a.is_held || !b.is_held || !a.founded || !b.founded) return false;
+  if (a.lineage != 0 && b.lineage != 0) return a.lineage != b.lineage;
   if (a.removals != b.removals) return true;
-  if (a.lineage != 0 && b.lineage != 0 && a.lineage != b.lineage) return true;
   // Healthy replicas of an unconfirmed founding may have started from different flags.
   return a.founded->is_confirmed && b.founded->is_confirmed &&
          !is_same_founding(*a.founded, *b.founded);
@@ -186,6 +186,11 @@ void founder::learn(raft::group_id group, const codec::group_record& other) {
     record = {.removals = other.removals, .is_registered = record.is_registered};
     ++version_;
   }
+  // The count starts again at 0 when DIR/foundings is lost.
+  if (other.removals > record.removals && record.lineage != 0 && record.lineage == other.lineage) {
+    record.removals = other.removals;
+    ++version_;
+  }
   if (other.removals != record.removals || !other.founded) return;
   const auto& value = *other.founded;
   const bool is_completed =
@@ -234,13 +239,16 @@ std::map<raft::node_id, obstacle> founder::obstacles() const {
   std::map<raft::node_id, obstacle> found;
   if (!state_.deciders) return found;
   const auto& deciders = *state_.deciders;
+  if (deciders.order == 0) {
+    // Also those that --members does not list: the list may be from before the cluster grew.
+    for (const auto id : state_.nodes_with_history) found[id] = obstacle::has_history;
+  }
   for (const auto& member : deciders.members) {
     if (member.id == self_) continue;
     const auto peer = peers_.find(member.id);
     const auto link = peer == peers_.end() ? obstacle::no_report : peer->second.link;
     if (link) {
-      const bool has_history = deciders.order == 0 && state_.nodes_with_history.contains(member.id);
-      found[member.id] = has_history ? obstacle::has_history : *link;
+      found.try_emplace(member.id, *link);
       continue;
     }
     const auto& theirs = peer->second.reported.deciders;
@@ -275,6 +283,7 @@ bool founder::is_skipped_by_peer(raft::node_id node) const {
 std::optional<std::vector<raft::node_id>> founder::quorum(const codec::electorate& deciders,
                                                           bool may_skip) const {
   if (find_member(deciders.members, self_) == nullptr) return std::nullopt;
+  if (deciders.order == 0 && !state_.nodes_with_history.empty()) return std::nullopt;
   const auto absent = obstacles();
   std::vector<raft::node_id> present;
   int majority = 0;
@@ -393,7 +402,7 @@ std::vector<raft::node_id> founder::without_processor(raft::group_id group) cons
     const auto* theirs = record_of(member.id, group);
     const auto peer = peers_.find(member.id);
     const bool is_current = peer != peers_.end() && !peer->second.link;
-    const bool has_processor = theirs != nullptr && (theirs->is_registered || theirs->is_held);
+    const bool has_processor = theirs != nullptr && theirs->is_registered;
     const bool is_lacking = founded ? is_current && !peer->second.is_legacy && !has_processor
                                     : !is_current || !has_processor;
     if (is_lacking) nodes.push_back(member.id);

@@ -26,8 +26,9 @@ std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacle
                                const node_addresses& addresses) {
   const auto nodes = [&](obstacle kind) { return awaited_nodes(only(obstacles, kind), addresses); };
   if (const auto holders = nodes(obstacle::has_history); !holders.empty()) {
-    return "this node is empty, and the cluster already has data on " + holders +
-           ": it waits to be added; troupectl doctor shows the command";
+    return "this node is empty, and " + holders +
+           " has or may have data: it waits to be added; troupectl doctor shows the command. If "
+           "no node has data, give all the same --members, and delete DIR/foundings here";
   }
   if (const auto rejecting = nodes(obstacle::rejection); !rejecting.empty()) {
     return "no cluster is founded while the handshake with " + rejecting +

@@ -23,7 +23,14 @@ process_choice::time choice_time(peer_table::clock::time_point now) {
 std::optional<rejection> peer_table::admit(const introduction& peer, clock::time_point now) {
   {
     const std::lock_guard lock(guard_);
-    if (auto rejected = check_handshake(self_, peer, cluster_, nodes_)) return rejected;
+    if (auto rejected = check_handshake(self_, peer, cluster_, nodes_)) {
+      // A cluster counts this node as a member, although --members here does not list its nodes.
+      const bool is_unlisted = !nodes_.contains(peer.node) && !peer.lineage.is_none();
+      if (is_unlisted && links_.size() < nodes_.size() + rejections_max) {
+        links_[peer.node].outcome = reach::rejects_with_data;
+      }
+      return rejected;
+    }
   }
   if (const auto rival = peer.address.empty() ? std::string{} : rival_of(peer, now);
       !rival.empty()) {
@@ -67,7 +74,9 @@ void peer_table::disconnected(raft::node_id peer) {
 void peer_table::reached(raft::node_id peer, reach outcome) {
   {
     const std::lock_guard lock(guard_);
-    if (std::exchange(links_[peer].outcome, outcome) == outcome) return;
+    auto& known = links_[peer];
+    if (known.level && outcome == reach::unreachable) return;  // it has just connected
+    if (std::exchange(known.outcome, outcome) == outcome) return;
   }
   notify(on_contact_);
 }
@@ -86,7 +95,8 @@ std::uint32_t peer_table::rejected_by(raft::node_id peer, const codec::hello_rep
     note({peer, address_of(peer), true, reason,
           "node " + to_string(peer) + " refuses this node: " + response.message});
   }
-  const bool has_data = reason == rejection_reason::lost_data || !response.lineage.is_none();
+  // A cluster at level 0 has no cluster ID.
+  const bool has_data = reason != rejection_reason::other || !response.lineage.is_none();
   reached(peer, has_data ? reach::rejects_with_data : reach::rejection);
   return in_a_row;
 }
@@ -101,6 +111,9 @@ std::map<raft::node_id, reach> peer_table::reaches(clock::time_point now) const 
   const std::lock_guard lock(guard_);
   const auto live = processes_.claims(choice_time(now));
   std::map<raft::node_id, reach> all;
+  for (const auto& [id, known] : links_) {
+    if (!nodes_.contains(id)) all[id] = known.outcome;
+  }
   for (const auto& [id, node] : nodes_) {
     if (id == self_ || node.removed) continue;
     const auto found = links_.find(id);

@@ -164,6 +164,23 @@ TEST_CASE("--begin-incomplete skips only a node that does not respond") {
   }
 }
 
+TEST_CASE("a node that an unlisted node with data has contacted founds no cluster") {
+  founders c;
+  c.start(1, {1});
+  c.at(1).rejected(node_id{2}, true);
+  c.exchange({1});
+  CHECK(c.initial(1) == voters({}));
+}
+
+TEST_CASE("a node that lost its count of removals is not in conflict with the same lineage") {
+  const codec::group_record lost{.founded = codec::founding{}, .lineage = 5, .is_held = true};
+  auto kept = lost;
+  kept.removals = 1;
+  CHECK_FALSE(groups::are_different_foundings(lost, kept));
+  kept.lineage = 0;
+  CHECK(groups::are_different_foundings(lost, kept));
+}
+
 TEST_CASE("the log suggests --begin-incomplete only if every obstacle is an unreachable node") {
   const auto suggests = [](obstacle second) {
     const auto text =

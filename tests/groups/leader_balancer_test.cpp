@@ -42,6 +42,7 @@ groups::group_actor spawn_told_group(test_system& t, std::shared_ptr<told_group>
                 [](const actors::peer_gone&) {},
                 [](const actors::level_agreed&) {},
                 [](groups::rescue_request&) {},
+                [](const groups::found_groups&) {},
                 [](const groups::control_request&) {},
                 [](groups::propose_request&) {},
                 [](groups::query_request&) {},

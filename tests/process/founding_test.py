@@ -82,6 +82,19 @@ class FoundingTest(unittest.TestCase):
             cluster.wait_ready()
             self.assertEqual([get(node) for node in cluster.nodes], [b"kept"] * 3)
 
+    def test_a_wiped_founder_whose_list_is_stale_waits_to_be_added(self):
+        with Cluster(1) as cluster:
+            cluster.start()
+            first, second = cluster.nodes[0], cluster.add_node()
+            second.start()
+            added = ctl(first.http_address, "member", "add", "2", second.peer_address, "--promote")
+            self.assertEqual(added.returncode, 0, added.stderr)
+            wait_until(lambda: (second.data / "lineage").exists(), "the cluster ID")
+            first.kill()
+            first.lose_data()
+            first.start()
+            wait_until(lambda: waits_to_be_added(first), "node 1 waits")
+
     def test_begin_incomplete_does_not_override_a_node_that_rejects(self):
         with Cluster() as cluster:
             cluster.start()
