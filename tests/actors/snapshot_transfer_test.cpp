@@ -114,11 +114,12 @@ struct sender_rig : small_snapshot {
   std::optional<actors::snapshot_sender_actor> sender;
 };
 
-/// What is logged while it exists.
+/// What is logged while it exists. Create it after the test_system, which turns logging off.
 struct captured_log {
   captured_log() {
     spdlog::set_default_logger(std::make_shared<spdlog::logger>(
         "captured", std::make_shared<spdlog::sinks::ostream_sink_mt>(written)));
+    spdlog::default_logger()->set_level(spdlog::level::info);
   }
   ~captured_log() { spdlog::set_default_logger(before); }
 
@@ -202,9 +203,9 @@ TEST_CASE("a snapshot whose last answer is lost may be there, one that lost anot
 }
 
 TEST_CASE("a snapshot that fails to install or export logs the reason once, not at every retry") {
-  const captured_log log;
   const persistence::scratch_directory directory;
   test_system t;
+  const captured_log log;
   actors::snapshotter_options options;
   options.states = *persistence::state_store::open({directory.path() + "/state"});
   options.name_of = [](raft::group_id) { return "unopened"; };
@@ -228,8 +229,8 @@ TEST_CASE("a snapshot that fails to install or export logs the reason once, not 
 }
 
 TEST_CASE("a snapshot that fails to send logs the group, the follower and the reason") {
-  const captured_log log;
   sender_rig r;
+  const captured_log log;
   r.last().done->fail(error_code::storage_failed, "its disk is full");
   r.t.run();
   CHECK_THAT(log.written.str(), Catch::Contains("group orders to node 2 failed: its disk is full"));
