@@ -35,6 +35,7 @@ examination healthy() {
   for (const auto* name : {"a", "b"}) {
     seen.nodes[0].groups.push_back(
         {{"name", name}, {"role", "leader"}, {"commit", 50'000U}, {"members", members}});
+    seen.nodes[1].groups.push_back({{"name", name}, {"role", "follower"}});
   }
   return seen;
 }
@@ -112,6 +113,10 @@ TEST_CASE("doctor offers to give up a node only while the others have a complete
       {{"id", 3}, {"address", "h:3"}, {"voter", true}, {"active", false}, {"match", 0U}});
   seen.nodes[0].groups[1]["members"] = members;
   CHECK_THAT(only_finding(seen), Contains("troupectl member remove 3"));
+  auto two_clusters = seen;
+  two_clusters.nodes[1].address = "elsewhere:1";
+  two_clusters.nodes[1].groups.push_back({{"name", "a"}, {"role", "follower"}, {"last", 1}});
+  CHECK_THAT(only_finding(two_clusters), !Contains("troupectl member"));
   seen.nodes[0].rejections.push_back({3, "h:3", false, "lost_data", "other data"});
   CHECK_THAT(only_finding(seen), Contains("troupectl member replace 3 h:3"));
   seen.nodes[1].groups.push_back({{"name", "leaderless"}, {"role", "follower"}});
@@ -150,6 +155,15 @@ TEST_CASE("doctor compares a setting between the nodes that report it") {
     seen.denied["h:8103"] = "no token";
     CHECK_THAT(diagnose(seen).at(0).fault, Contains("false on node 1 but true on h:8103"));
   }
+  SECTION("only empty nodes change their cluster name") {
+    seen.nodes[0].settings = {{"cluster", "prod"}};
+    seen.nodes[0].groups[0]["last"] = 5;
+    seen.nodes[1].settings = {{"cluster", "other"}};
+    CHECK_THAT(only_finding(seen),
+               Contains("empty node 2 with a new --data-dir and --cluster=prod"));
+    seen.nodes[1].groups.push_back({{"name", "a"}, {"role", "follower"}, {"last", 1}});
+    CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("--data-dir"));
+  }
   SECTION("another token key changes all fingerprints") {
     seen.nodes[0].fingerprints = {{"auth-token-key", "a"}, {"auth-identity-value", "b"}};
     seen.nodes[1].fingerprints = {{"auth-token-key", "c"}, {"auth-identity-value", "d"}};
@@ -161,7 +175,7 @@ TEST_CASE("doctor reports each kind of problem once per group, with its remedy")
   const auto [kind, remedy] = GENERATE(table<std::string, std::string>(
       {{"not_founded", "start every node"},
        {"conflict", "keep every data directory"},
-       {"diverged", "is rebuilt"},
+       {"diverged", "troupectl group keep c"},
        {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
        {"replies_differ", "deterministic"},
        {"suspended", "troupectl group skip c --index 7 --term 2"},
@@ -178,9 +192,20 @@ TEST_CASE("doctor reports each kind of problem once per group, with its remedy")
   CHECK_THAT(only_finding(seen), Contains(kind + ": group c on nodes 1, 2") && Contains(remedy));
 }
 
+TEST_CASE("doctor does not offer to skip an entry that some replica has applied") {
+  auto seen = healthy();
+  const nlohmann::json problem{{"kind", "suspended"}, {"index", 7}, {"message", "why. Skip it"}};
+  seen.nodes[0].groups[0]["applied"] = 7;
+  seen.nodes[1].groups[0]["problems"] = {problem};
+  CHECK_THAT(only_finding(seen),
+             Contains("node 1 has applied") && !Contains("group skip") && !Contains("Skip it"));
+}
+
 TEST_CASE("doctor does not offer to remove a group that some node still runs") {
   auto seen = healthy();
   const nlohmann::json problem{{"kind", "unregistered"}, {"message", "why"}};
+  seen.nodes[1].groups.erase(0);
+  CHECK_THAT(only_finding(seen), Contains("node 2 has no processor for a"));
   seen.nodes[1].unregistered.push_back({{"name", "a"}, {"problems", {problem}}});
   CHECK_THAT(only_finding(seen), Contains("still on node 1") && !Contains("group remove"));
 }

@@ -110,7 +110,9 @@ class rescue_run {
       const auto done = patiently([&] { return goes_on(each); });
       if (!done) return unfinished(done.error());
     }
-    return tell(*plan, "rescued. Add nodes with empty data directories: troupectl member add");
+    return tell(*plan,
+                "rescued. Keep what is left of the lost nodes' data, which may have later writes. "
+                "Add nodes with empty data directories: troupectl member add");
   }
 
  private:

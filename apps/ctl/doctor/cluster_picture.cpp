@@ -57,6 +57,17 @@ const nlohmann::json* replica_of(const examined_node& node, const std::string& g
   return nullptr;
 }
 
+bool has_data(const examined_node& node) {
+  return !node.unregistered.empty() ||
+         std::any_of(node.groups.begin(), node.groups.end(),
+                     [](const auto& group) { return group.value("last", std::uint64_t{0}) > 0; });
+}
+
+bool is_removed(const examined_node& node) {
+  return std::ranges::any_of(
+      node.not_ready, [](const std::string& reason) { return reason.ends_with(": removed"); });
+}
+
 bool waits_to_be_added(const examined_node& node) {
   return std::ranges::any_of(node.not_ready, [](const std::string& reason) {
     return reason.find(": waits to be added") != std::string::npos;
@@ -119,6 +130,7 @@ void cluster_picture::note_members(const nlohmann::json& group) {
     auto& report = members_[member.at("id").get<std::uint64_t>()];
     report.address = member.at("address").get<std::string>();
     report.groups.insert(name);
+    if (member.at("voter") != true) report.votes_everywhere = false;
     const auto& match = member.at("match");
     if (member.at("active") == false) {
       report.unresponsive.push_back(name);
@@ -137,12 +149,25 @@ const examined_node* cluster_picture::find(std::uint64_t id) const {
 }
 
 bool cluster_picture::is_complete_without(std::uint64_t id) const {
+  // The endpoints may include another cluster, whose leaders say nothing about this one's data.
+  const auto is_known_to = [](const examined_node* other, const examined_node* leader) {
+    return !has_data(*other) || is_removed(*other) ||
+           std::any_of(leader->groups.begin(), leader->groups.end(), [&](const auto& group) {
+             const auto members = group.value("members", nlohmann::json::array());
+             return std::any_of(members.begin(), members.end(), [&](const auto& member) {
+               return member.at("id") == other->id && member.at("address") == other->address;
+             });
+           });
+  };
   std::set<std::string> missing;
   std::set<std::string> complete;
   for (const auto* node : nodes_) {
+    const bool may_vouch = node->id != id && std::ranges::all_of(nodes_, [&](const auto* other) {
+                             return other->id == id || is_known_to(other, node);
+                           });
     for (const auto& group : node->groups) {
       if (has_problem(group, {"not_founded"})) continue;
-      const bool is_intact = node->id != id && group.at("role") == "leader" &&
+      const bool is_intact = may_vouch && group.at("role") == "leader" &&
                              has_majority_without(group, id) &&
                              !has_problem(group, {"conflict", "diverged", "no_majority"});
       (is_intact ? complete : missing).insert(group.at("name").get<std::string>());

@@ -18,7 +18,8 @@ struct member_report {
   std::set<std::string> groups;
   std::vector<std::string> unresponsive;
   std::vector<std::string> lagging;
-  std::vector<std::string> learner;
+  std::vector<std::string> learner;  ///< responds and has caught up, but does not vote
+  bool votes_everywhere = true;
 };
 
 /// A process that the cluster rejects, or that rejects the cluster.
@@ -62,6 +63,9 @@ class cluster_picture {
 nlohmann::json problems_of(const nlohmann::json& group);
 /// The JSON of the node's replica of that group, or null.
 const nlohmann::json* replica_of(const examined_node& node, const std::string& group);
+/// Whether the node has log entries or stored groups.
+bool has_data(const examined_node& node);
+bool is_removed(const examined_node& node);
 /// Whether the node reports that it has no place in its groups yet.
 bool waits_to_be_added(const examined_node& node);
 

@@ -47,7 +47,7 @@ void scrape(const std::function<std::string()>& ask, examined_node& into) {
 /// A leader forgets who answered at each check of its quorum, until the next heartbeat: a member is
 /// away only when it is so at every look.
 json groups_at_several_looks(const std::function<json()>& look) {
-  constexpr int looks_max = 4;
+  constexpr int looks_max = 10;
   constexpr std::chrono::milliseconds pause{130};
   std::set<std::pair<std::string, std::string>> heard;
   for (int looks = 1;; ++looks) {

@@ -22,8 +22,11 @@ std::string add_command_for(std::uint64_t id, const std::string& address) {
 /// The command that gives an empty node a vote, whether or not the cluster still lists it.
 std::string admit_command(const cluster_picture& cluster, std::uint64_t id,
                           const std::string& address) {
-  if (cluster.members().contains(id)) return member_command("replace", id, address);
-  return add_command_for(id, address);
+  const auto member = cluster.members().find(id);
+  if (member == cluster.members().end()) return add_command_for(id, address);
+  if (member->second.votes_everywhere) return member_command("replace", id, address);
+  // `replace` does not promote a learner that responds.
+  return member_command("remove", id) + "; then: " + add_command_for(id, address);
 }
 
 // ---- rejected nodes ----------------------------------------------------------------------------
@@ -78,7 +81,7 @@ void check_older_rejections(const examined_node& node, findings& out) {
 
 /// Leaves out the groups for which check_processors() explains the member's state.
 std::vector<std::string> unexplained(std::vector<std::string> groups, const examined_node* node) {
-  if (node == nullptr) return groups;
+  if (node == nullptr || node->groups.empty()) return groups;
   std::erase_if(groups, [node](const std::string& group) {
     const auto* replica = replica_of(*node, group);
     return replica == nullptr || !problems_of(*replica).empty();
@@ -151,7 +154,8 @@ std::string remedy_for_no_leader(const examined_node& node, const std::vector<st
   const auto start = "start " + node_names(absent) + " with the data that they had";
   if (mentions(reasons, "(a copy): no leader")) {
     return (absent.empty() ? "every voter runs" : start) +
-           ". To go back to earlier data, restore a backup on new nodes; to go on with the copy, "
+           ". To go back to earlier data, use troupectl restore on new nodes; to go on with the "
+           "copy, "
            "giving up later writes: touch DATA-DIR/accept-copy, and restart";
   }
   if (absent.empty()) return "every voter runs: check that they reach each other's addresses";
@@ -162,13 +166,18 @@ std::string remedy_for_no_leader(const examined_node& node, const std::vector<st
 
 std::string remedy_for_unready(const examined_node& node, const std::vector<std::string>& reasons,
                                const cluster_picture& cluster) {
-  const bool is_removed = mentions(reasons, ": removed");
-  if (is_removed || waits_to_be_added(node)) {
+  if (is_removed(node) || waits_to_be_added(node)) {
+    const bool has_other_name = std::ranges::any_of(cluster.nodes(), [&](const auto* other) {
+      return has_data(*other) && other->settings.contains("cluster") &&
+             node.settings.contains("cluster") &&
+             other->settings.at("cluster") != node.settings.at("cluster");
+    });
+    if (has_other_name) return "it can be added once its --cluster is that of the nodes with data";
     if (!cluster.is_complete_without(node.id)) {
       return "it can be added only while all groups have leaders among the --endpoints";
     }
     const auto admit = admit_command(cluster, node.id, node.address);
-    if (!is_removed) return "stop it, or: " + admit;
+    if (!is_removed(node)) return "stop it, or: " + admit;
     // A rescue may have removed it, and then its log contradicts the cluster's.
     return std::string("stop it; or, to add it again, ") + restart_empty + ", then: " + admit;
   }
@@ -209,7 +218,7 @@ void check_membership(const examination& seen, const cluster_picture& cluster, f
   for (const auto* node : cluster.nodes()) {
     check_older_rejections(*node, out);
     const auto member = cluster.members().find(node->id);
-    const bool is_outside = waits_to_be_added(*node) || mentions(node->not_ready, ": removed");
+    const bool is_outside = waits_to_be_added(*node) || is_removed(*node);
     const bool takes_part = member != cluster.members().end() &&
                             member->second.unresponsive.size() < member->second.groups.size();
     // A node that takes part in some groups is half added or half removed: see check_member().

@@ -22,9 +22,44 @@ struct shared_problem {
 node_set nodes_with(const cluster_picture& cluster, const std::string& group, bool has_processor) {
   node_set found;
   for (const auto* node : cluster.nodes()) {
-    if ((replica_of(*node, group) != nullptr) == has_processor) found.insert(node->id);
+    const auto* replica = replica_of(*node, group);
+    // A replica without a processor supports no version, and only stores the log.
+    const bool has_one = replica != nullptr && (!replica->contains("version") ||
+                                                replica->at("version").at("highest") != 0);
+    if (has_one == has_processor) found.insert(node->id);
   }
   return found;
+}
+
+/// The members that were not examined: what they hold is unknown.
+node_set unexamined_members(const cluster_picture& cluster) {
+  node_set ids;
+  for (const auto& [id, report] : cluster.members()) {
+    if (cluster.find(id) == nullptr) ids.insert(id);
+  }
+  return ids;
+}
+
+std::string start_first(const node_set& ids) {
+  return "start " + node_names(ids) + " and name all nodes in --endpoints";
+}
+
+/// Skipping an entry that some replica has applied may undo an acknowledged write.
+std::string remedy_for_suspended(const shared_problem& p, const cluster_picture& cluster) {
+  const auto fix = "restart " + node_names(p.nodes) + " with a fixed program";
+  for (const auto* node : cluster.nodes()) {
+    const auto* replica = replica_of(*node, p.group);
+    if (replica == nullptr || p.nodes.contains(node->id)) continue;
+    if (replica->value("applied", std::uint64_t{0}) >= p.index) {
+      return fix + "; " + node_name(node->id) +
+             " has applied the entry, so skipping it may undo an acknowledged write";
+    }
+  }
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return fix + "; before skipping the entry, " + start_first(unknown);
+  }
+  return fix + "; or, at level 2, drop that command on every replica: troupectl group skip " +
+         p.group + " --index " + std::to_string(p.index) + " --term " + std::to_string(p.term);
 }
 
 std::string remedy_for_conflict(const shared_problem& p, const cluster_picture& cluster) {
@@ -38,7 +73,10 @@ std::string remedy_for_conflict(const shared_problem& p, const cluster_picture& 
          std::to_string(id);
 }
 
-std::string remedy_for_no_majority(const shared_problem& p) {
+std::string remedy_for_no_majority(const shared_problem& p, const cluster_picture& cluster) {
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return start_first(unknown) + ": another replica may make a majority";
+  }
   std::string remedy =
       "fix the processor, and copy each node's data directory: the other replicas are "
       "overwritten by the one that you keep";
@@ -55,9 +93,9 @@ std::string remedy_for_unregistered(const shared_problem& p, const cluster_pictu
   if (const auto running = nodes_with(cluster, p.group, true); !running.empty()) {
     return "run the same program on all nodes; the processor is still on " + node_names(running);
   }
-  const bool has_all = std::ranges::all_of(
-      cluster.members(), [&](const auto& member) { return cluster.find(member.first) != nullptr; });
-  if (!has_all) return "start all nodes and name them in --endpoints: one may have the processor";
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return start_first(unknown) + ": another node may have the processor";
+  }
   return "add the processor again; or, if it was removed on purpose, save the data: troupectl "
          "backup " +
          p.group + ".backup; then: troupectl group remove " + p.group;
@@ -72,16 +110,13 @@ std::string remedy_for(const shared_problem& p, const cluster_picture& cluster) 
   }
   if (p.kind == "conflict") return remedy_for_conflict(p, cluster);
   if (p.kind == "diverged") {
+    if (p.nodes == nodes_with(cluster, p.group, true)) return remedy_for_no_majority(p, cluster);
     return "the replica is rebuilt from the majority by itself; if this recurs, make the "
            "processor deterministic";
   }
-  if (p.kind == "no_majority") return remedy_for_no_majority(p);
+  if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);
   if (p.kind == "replies_differ") return "make the processor's responses deterministic";
-  if (p.kind == "suspended") {
-    return "restart " + nodes + " with a fixed program; or, to drop that command on every " +
-           "replica: troupectl group skip " + p.group + " --index " + std::to_string(p.index) +
-           " --term " + std::to_string(p.term);
-  }
+  if (p.kind == "suspended") return remedy_for_suspended(p, cluster);
   if (p.kind == "stuck") {
     return "find out why the processor blocks, then restart " + nodes +
            ": systemctl restart troupe";
@@ -110,8 +145,26 @@ void check_problems(const cluster_picture& cluster, findings& out) {
     for (const auto& group : node->unregistered) note(*node, group);
   }
   for (const auto& [key, p] : merged) {
-    out.push_back({p.kind, "group " + p.group + " on " + node_names(p.nodes) + ": " + p.message,
+    // The rest of a node's message is advice, given without knowing the other nodes' state.
+    const auto condition =
+        p.message.substr(0, std::min(p.message.find(". "), p.message.find("; ")));
+    out.push_back({p.kind, "group " + p.group + " on " + node_names(p.nodes) + ": " + condition,
                    remedy_for(p, cluster)});
+  }
+}
+
+/// A node that has neither the processor nor data of a group reports nothing about it.
+void check_missing_processors(const cluster_picture& cluster, findings& out) {
+  for (const auto* node : cluster.nodes()) {
+    if (node->groups.empty() || !cluster.members().contains(node->id)) continue;
+    auto missing = cluster.led_groups();
+    for (const auto& group : node->groups) missing.erase(group.at("name").get<std::string>());
+    for (const auto& group : node->unregistered) missing.erase(group.at("name").get<std::string>());
+    if (missing.empty()) continue;
+    out.push_back({"version",
+                   node_name(node->id) + " has no processor for " +
+                       first_few({missing.begin(), missing.end()}),
+                   "run the same program on all nodes"});
   }
 }
 
@@ -140,6 +193,7 @@ void check_processor_versions(const cluster_picture& cluster, findings& out) {
 
 void check_processors(const cluster_picture& cluster, findings& out) {
   check_problems(cluster, out);
+  check_missing_processors(cluster, out);
   check_processor_versions(cluster, out);
 }
 

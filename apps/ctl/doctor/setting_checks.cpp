@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "apps/ctl/doctor/checks.hpp"
+#include "apps/ctl/doctor/cluster_picture.hpp"
 
 namespace troupe::apps::doctor {
 namespace {
@@ -32,11 +32,22 @@ std::string remedy_for_setting(const std::string& name, const std::string& wante
     return "anonymous clients can read and change everything: " + restart +
            " and the other nodes' --auth-token-key, --auth-identity-key and --auth-identity-value";
   }
-  if (name == "cluster")
-    return "correct --endpoints; or, with a new --data-dir, " + restart + "=" + wanted;
   if (name == "tls-mode") return "bring all nodes to one mode, step by step as in docs/tls.md";
   if (name == "level-max") return "once no rollback is needed, " + restart + "=" + wanted;
   return restart + "=" + wanted;
+}
+
+/// A data directory keeps the name that it was created with, so only empty nodes can change it.
+std::string remedy_for_cluster_name(const examination& seen, const nodes_by_value& values) {
+  std::set<std::string> with_data;
+  for (const auto& node : seen.nodes) {
+    const auto name = node.settings.find("cluster");
+    if (name != node.settings.end() && has_data(node)) with_data.insert(name->second);
+  }
+  if (with_data.size() > 1) return "correct --endpoints, and keep every data directory";
+  const auto wanted = with_data.empty() ? value_to_adopt("cluster", values) : *with_data.begin();
+  return "correct --endpoints; or restart the empty " + node_names(nodes_without(values, wanted)) +
+         " with a new --data-dir and --cluster=" + wanted;
 }
 
 void check_values(const examination& seen, findings& out) {
@@ -56,8 +67,10 @@ void check_values(const examination& seen, findings& out) {
       before = " but ";
     }
     const auto wanted = value_to_adopt(name, values);
-    out.push_back(
-        {"setting", fault, remedy_for_setting(name, wanted, nodes_without(values, wanted))});
+    out.push_back({"setting", fault,
+                   name == "cluster"
+                       ? remedy_for_cluster_name(seen, values)
+                       : remedy_for_setting(name, wanted, nodes_without(values, wanted))});
   }
 }
 
