@@ -4,21 +4,23 @@ A step fails when the product refuses what it should do, or does not say why it 
 fails unless all members agree and every acknowledged write is there.
 """
 
+import contextlib
 import ipaddress
 import os
 import pathlib
 import shutil
 import signal
 import tempfile
+import threading
 import time
 
 from catalogue import instances, register, switch_off_probes
-from cluster import Cluster, Node
+from cluster import Cluster, Node, free_port
 from ctl import ctl
 from fair_waiting import Deadline
 from http_client import kv_target
 from load import Rotating, Threads, all_keys
-from operator_steps import JOINING, LEARNER, OUT, VOTER, Plan, split
+from operator_steps import JOINING, LEARNER, NONE, OUT, VOTER, Plan, split
 from waiting import wait_until
 
 AGREE_S = 10
@@ -28,12 +30,11 @@ COMMANDS_S = 30
 UNFINISHED = (3, 4)  # what troupectl ends with when it may be run again
 REFUSED_CODE = 4  # of a node that cannot keep its promises
 # What each says that is started with data that the cluster does not take.
-OTHER_DATA = "was a member with other data"
-REFUSALS = {"alone": "has data and is alone, but --members names",
-            "three": "has the data of another cluster of the same name",
-            "stale": OTHER_DATA}
+OTHER_CLUSTER = "different clusters of the same name"
+REFUSALS = {"alone": OTHER_CLUSTER, "three": OTHER_CLUSTER, "stale": "was a member with other data"}
 DEFECTS = ("invariant broken", "unexpected failure", "the registry ended", "starting it again",
-           "start again from disk")
+           "start again from disk", "Assertion", "terminate called")
+CRASHES = (-signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE)
 SERVICE = "walked"
 LOCKS = "nacos_lock"  # a node is ready without it, and gives no reasons about it
 
@@ -58,22 +59,46 @@ class Trickle:
         self.nodes = nodes
         self.keys = {}
         self.instances = set()
-        self.threads = Threads(2, self._work)
+        self.foreign_ports = set()  # of nodes that serve another cluster: their writes do not count
+        self.turns = [threading.Lock(), threading.Lock()]
+        self.may_write = threading.Event()
+        self.may_write.set()
+        self.threads = Threads(len(self.turns), self._work)
 
     def _work(self, number, stopped):
-        client = Rotating(self.nodes, number, timeout_s=5, suffix="?timeout_ms=2000")
+        client = Rotating(self.nodes, number, timeout_s=5, suffix="?timeout_ms=500")
         named = Rotating(self.nodes, number, timeout_s=5)
         count = 0
         while not stopped.wait(self.PAUSE_S):
-            count += 1
-            key = f"k{number}-{count}"
-            if client.request("PUT", kv_target(key), key.encode()).status == 200:
-                self.keys[key] = time.time()
-            instance = (f"127.{number}.{count >> 8}.{count & 255}", 80)
-            if count % 10 == 0 and register(named, SERVICE, *instance).status == 200:
-                self.instances.add(instance)
+            with self.turns[number]:
+                if not self.may_write.is_set():
+                    continue
+                count += 1
+                key = f"k{number}-{count}"
+                if client.request("PUT", kv_target(key), key.encode()).status == 200 \
+                        and client.client.port not in self.foreign_ports:
+                    self.keys[key] = time.time()
+                instance = (f"127.{number}.{count >> 8}.{count & 255}", 80)
+                if count % 10 == 0 and register(named, SERVICE, *instance).status == 200 \
+                        and named.client.port not in self.foreign_ports:
+                    self.instances.add(instance)
+                if count % 10 == 0:
+                    client.rotate()  # a node that acknowledges writes on its own must get some
+                    named.rotate()
         client.close()
         named.close()
+
+    @contextlib.contextmanager
+    def paused(self):
+        """No write is in flight inside."""
+        self.may_write.clear()
+        for turn in self.turns:
+            with turn:
+                pass
+        try:
+            yield
+        finally:
+            self.may_write.set()
 
     def go_on(self):
         """Waits until writes are acknowledged that begin now."""
@@ -89,7 +114,8 @@ class Trickle:
 
 
 class Strangers:
-    """Directories of other clusters of the same name, made when they are first wanted."""
+    """Directories of other clusters of the same name, made when they are first wanted. Several
+    processes may share one object."""
 
     def __init__(self):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="troupe-strangers-"))
@@ -117,7 +143,9 @@ class Strangers:
             put_one(first)
             wait_until(lambda: all(has_identity(node) for node in other.nodes), "an identity")
             first.terminate()
-            shutil.copytree(first.data, made)
+            shutil.copytree(first.data, f"{made}-{os.getpid()}")
+        with contextlib.suppress(OSError):  # another process was faster
+            os.rename(f"{made}-{os.getpid()}", made)
 
 
 def addresses(nodes):
@@ -209,22 +237,33 @@ class Walk:
         self.assert_alive()
         return True
 
+    def assert_no_crash(self):
+        for node in self.cluster.nodes:
+            if node.process and node.process.poll() in CRASHES:
+                raise AssertionError(f"node {node.id} crashed: {node.log_tail(2)}")
+
     def assert_alive(self):
+        self.assert_no_crash()
         for each, known in self.plan.nodes.items():
             node = self.nodes[each]
             if known.works() and not node.is_running():
                 raise AssertionError(f"node {each} ended by itself with "
                                      f"{node.process.returncode}: {node.log_tail(1)}")
 
+    def endpoints(self):
+        return ",".join(node.http_address for each, node in self.nodes.items()
+                        if self.plan.nodes[each].role != NONE and self.plan.nodes[each].works())
+
     def command(self, *arguments):
         """troupectl member …; one that could not do everything is run again, as the manual says."""
         said = []
 
         def is_done():
-            endpoints = ",".join(node.http_address for node in self.cluster.nodes)
-            done = ctl(endpoints, "member", *arguments, timeout=COMMAND_S)
+            done = ctl(self.endpoints(), "member", *arguments, timeout=COMMAND_S)
             said.append((done.returncode, done.stdout.decode() + done.stderr.decode()))
-            if done.returncode not in (0, *UNFINISHED):
+            # A node that was restarted by the step before may not respond yet.
+            is_early = "responding majority" in said[-1][1]
+            if done.returncode not in (0, *UNFINISHED) and not is_early:
                 raise AssertionError(f"member {' '.join(arguments)}: {said}")
             return done.returncode == 0
 
@@ -279,11 +318,11 @@ class Walk:
         self.settle_at(node)
         node.start()
 
-    def join(self, node):
+    def join(self, node, flags=("--join",), listed=None):
         """Starts it without data."""
-        others = [each for each in self.members() if each is not node]
+        others = [each for each in listed or self.members() if each is not node]
         node.members = addresses([*others, node])
-        node.flags = ["--join"]
+        node.flags = list(flags)
         node.start()
         if node not in self.cluster.nodes:
             self.cluster.nodes.append(node)
@@ -342,16 +381,6 @@ class Walk:
         node.kill()
         node.lose_data()
 
-    def do_forget(self, node):
-        flags, node.flags = node.flags, []
-        node.members = addresses({each.id: each for each in (*self.members(), node)}.values())
-        self.listen_to(node)
-        node.start()
-        self.expect_refusal(node, "stale")
-        node.kill()
-        node.lose_data()
-        node.flags = flags
-
     def do_replace(self, node, way):
         if way != "early":
             self.join(node)
@@ -391,6 +420,9 @@ class Walk:
         self.stop(node)
         node.data.rename(self.aside(node))
         fill(node.data)
+        if kind == "alone":  # a cluster of one needs no other node to serve
+            node.http_port = free_port()
+            self.load.foreign_ports.add(node.http_port)
         self.listen_to(node)
         node.start()
         self.refusal[node.id] = kind
@@ -407,6 +439,7 @@ class Walk:
         node.kill()
         node.lose_data()
         self.aside(node).rename(node.data)
+        node.http_port = free_port()
         node.start()
 
     def listen_to(self, node):
@@ -485,7 +518,7 @@ class Walk:
         return all(view[0] == wanted and view == views[0] and view[1] for view in views)
 
     def assert_no_defect(self):
-        for node in self.nodes.values():
-            for line in said_by(node).splitlines():
+        for log in pathlib.Path(self.cluster.directory).glob("*.log"):
+            for line in log.read_text(errors="replace").splitlines():
                 if any(each in line for each in DEFECTS):
-                    raise AssertionError(f"node {node.id} says: {line}")
+                    raise AssertionError(f"{log.name} says: {line}")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Asks random sequences of operators' steps of real clusters under load.
 
-    operator_walks.py --sequences 200 --jobs 2       seeds 1 to 200
+    operator_walks.py --sequences 300 --jobs 6       seeds 1 to 300
     operator_walks.py --seed 17                      one of them again
     operator_walks.py --size 3 --steps "lose 2, replace 2 early"
 
@@ -22,7 +22,8 @@ import time
 import traceback
 from typing import NamedTuple
 
-from operator_cluster import Strangers, Walk
+from operator_cluster import Strangers
+from operator_mistakes import WalkWithMistakes
 from operator_steps import Plan
 
 TRIES = 2  # a shorter sequence is dropped when it passes as often
@@ -45,7 +46,7 @@ def drawn(seed, length):
 def walk(sequence, strangers, keep=None):
     """What went wrong, with the steps until then; empty when nothing did."""
     told = []
-    with Walk(sequence.size, strangers, told.append) as cluster:
+    with WalkWithMistakes(sequence.size, strangers, told.append) as cluster:
         try:
             cluster.begin()
             for step in sequence.steps:
@@ -81,13 +82,12 @@ def shortened(sequence, strangers, failure):
     return sequence, failure
 
 
-def report(name, sequence, keep, shorten):
+def report(name, sequence, strangers, keep, shorten):
     """What is to be told of one sequence, and whether it passed."""
     begin = time.monotonic()
-    with Strangers() as strangers:
-        failure = walk(sequence, strangers, keep and keep / name)
-        if failure and shorten:
-            sequence, failure = shortened(sequence, strangers, failure)
+    failure = walk(sequence, strangers, keep and keep / name)
+    if failure and shorten:
+        sequence, failure = shortened(sequence, strangers, failure)
     seconds = time.monotonic() - begin
     line = f"{name}: {'failed' if failure else 'ok'}, {seconds:.0f} s: {', '.join(sequence.steps)}"
     return "\n".join([line, *([failure, sequence.again()] if failure else [])]), not failure
@@ -119,8 +119,8 @@ def main():
     given = arguments()
     failed = 0
     # Processes, as nodes end with the thread that started them.
-    with concurrent.futures.ProcessPoolExecutor(given.jobs) as jobs:
-        under_way = [jobs.submit(report, name, sequence, given.keep, given.shorten)
+    with Strangers() as strangers, concurrent.futures.ProcessPoolExecutor(given.jobs) as jobs:
+        under_way = [jobs.submit(report, name, sequence, strangers, given.keep, given.shorten)
                      for name, sequence in sequences(given).items()]
         for done in concurrent.futures.as_completed(under_way):
             text, passed = done.result()

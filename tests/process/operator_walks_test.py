@@ -27,6 +27,11 @@ class OperatorWalksTest(unittest.TestCase):
             steps = ["intrude 4 three", "swap 2 three", "own 2", "remove 3"]
             self.assertEqual(walk(Sequence(3, steps), strangers), "")
 
+    def test_forgotten_flags_a_clone_and_a_change_without_a_majority_lose_no_write(self):
+        with Strangers() as strangers:
+            steps = ["strand 3 remove", "clone 3", "crash 1", "pair 4 incomplete", "reflag 2 alone"]
+            self.assertEqual(walk(Sequence(3, steps), strangers), "")
+
     def test_whatever_operators_do_members_agree_and_keep_every_acknowledged_write(self):
         begin = time.monotonic()
         seed = 0
