@@ -129,7 +129,7 @@ TEST_CASE("empty nodes that reach a node with history do not found its groups ag
   CHECK(c.initial(3) == voters({}));
 }
 
-TEST_CASE("--begin-incomplete skips only a node that does not respond") {
+TEST_CASE("begin_incomplete skips only a node that does not respond") {
   founders c;
   c.start(2, {1, 2, 3});
   c.start(3, {1, 2, 3});

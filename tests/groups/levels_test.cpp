@@ -30,7 +30,7 @@ TEST_CASE("a group moves on once its last node knows how, and the writes before 
   is_old = false;
   c.stop(last);
   c.start(last);
-  CHECK(eventually([&] { return all_at(c, group_level::second); }));
+  CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
   CHECK(text_of(c.at(3).group("counter").propose("1").get()) == "21");
 }
 
@@ -39,12 +39,12 @@ TEST_CASE("a node that is told to hold back what it has agreed on goes on with i
   cluster c(1, {"counter"}, [&](node_options& o) {
     if (holds_back) o.level_max = group_level::first;
   });
-  CHECK(eventually([&] { return all_at(c, group_level::second); }));
+  CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
   holds_back = true;
   c.stop(raft::node_id{1});
   c.start(raft::node_id{1});
   CHECK(text_of(c.at(1).group("counter").propose("1").get()) == "1");
-  CHECK(all_at(c, group_level::second));
+  CHECK(all_at(c, codec::newest_group_level));
 }
 
 }  // namespace levels_test
