@@ -272,6 +272,14 @@ void state_store::impl::distrust(raft::group_id group) {
 }
 
 status state_store::impl::erase(raft::group_id group) {
+  // A write or flush that fails for lack of space would leave the database unwritable.
+  constexpr std::uint64_t room_bytes_min = 16U << 20U;
+  std::uint64_t free_bytes = 0;
+  if (db_->GetEnv()->GetFreeSpace(db_->GetName(), &free_bytes).ok() &&
+      free_bytes < room_bytes_min) {
+    return {status_code::no_space,
+            "erasing a group needs 16 MiB of free space in " + db_->GetName()};
+  }
   if (const auto owner = find(group)) {
     const std::lock_guard turn(owner->mutex);
     ++owner->epoch;

@@ -111,16 +111,21 @@ error objection_to_removal(const std::string& name, const removal_results& check
                 "). Every node of the cluster must be running, without the group's processor",
             {}};
   }
-  const bool is_stored = std::any_of(checks.begin(), checks.end(), [](const auto& check) {
-    return check.second->data.view() == stores_group;
-  });
-  if (is_stored) return {};
-  return {error_code::unknown_group, "no node stores a group " + name, {}};
+  return {};
 }
 
-error outcome_of_removal(const std::string& name, const removal_results& erasures) {
+bool is_stored_anywhere(const removal_results& checks) {
+  return std::any_of(checks.begin(), checks.end(),
+                     [](const auto& check) { return check.second->data.view() == stores_group; });
+}
+
+error outcome_of_removal(const std::string& name, bool was_stored,
+                         const removal_results& erasures) {
   const auto failures = removal_failures(erasures);
-  if (failures.empty()) return {};
+  if (failures.empty()) {
+    return was_stored ? error{}
+                      : error{error_code::unknown_group, "no node stores a group " + name, {}};
+  }
   return {error_code::outcome_unknown,
           "group " + name + " may be only partly removed (" + failures +
               "). Repeat the removal before you register the name again",
@@ -145,9 +150,12 @@ void remove_everywhere(const removal_parts& node, const std::string& group,
     if (auto why = objection_to_removal(group, checks); why.code != error_code::ok) {
       return done(std::move(why));
     }
-    run_removal_round(node, removal_step::erase, id, [group, done](const auto& erasures) {
-      done(outcome_of_removal(group, erasures));
-    });
+    // Also if no node stores it: one that crashed after erasing the log still has its founding.
+    const bool was_stored = is_stored_anywhere(checks);
+    run_removal_round(node, removal_step::erase, id,
+                      [group, was_stored, done](const auto& erasures) {
+                        done(outcome_of_removal(group, was_stored, erasures));
+                      });
   };
   run_removal_round(node, removal_step::check, id, std::move(erase));
 }

@@ -4,6 +4,7 @@
 
 #include "codec/unnamed_group.hpp"
 #include "persistence/group_names.hpp"
+#include "tests/persistence/fault_env.hpp"
 #include "tests/persistence/snapshot_fixture.hpp"
 
 namespace troupe::persistence::group_erasure_test {
@@ -89,6 +90,18 @@ TEST_CASE("an erased state is empty, frees its space and leaves other groups alo
   CHECK((*states.store->open_group(state_fixture::neighbour, {}))->view()->get("sum") == "1");
   states.reopen();  // waits for the deletion of obsolete tables
   CHECK(bytes_of_files(states.path(), ".sst") < before);
+}
+
+TEST_CASE("erasing a state on a full disk is rejected, and the store stays writable") {
+  fault_env env;
+  state_fixture states(&env);
+  states.apply_up_to(5);
+  REQUIRE(states.store->flush().ok());
+  env.set_space_left(0);
+  CHECK(states.store->erase(state_fixture::group).code() == status_code::no_space);
+  env.set_space_left(std::nullopt);
+  states.apply_up_to(6);
+  CHECK(states.store->flush().ok());
 }
 
 TEST_CASE("a torn line in the file of group names costs only that name") {

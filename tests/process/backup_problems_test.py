@@ -29,6 +29,12 @@ class BackupProblemsTest(unittest.TestCase):
         self.assertEqual(saved["incomplete"], [GROUP])
         self.assertLessEqual({GROUP, KV}, {group["group"] for group in saved["groups"]})
 
+        series = pathlib.Path(node.directory) / "series"
+        for _ in range(2):
+            self.assertEqual(ctl(node.http_address, "backup", series, "--keep", "1").returncode, 1)
+        self.assertEqual(len(list(series.glob("*.backup"))), 2, "nothing is deleted")
+        self.assertTrue((series / "FAILED").exists())
+
         new = self.start()
         ctl_json(new.http_address, "restore", file)
         self.assertEqual(read(new), "1")

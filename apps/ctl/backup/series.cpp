@@ -93,6 +93,15 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                                      .earlier = old->empty() ? "" : old->front().second,
                                      .needs_leaders = true});
   if (!saved) return raft::unexpected(saved.error());
+  // An older file may be the last one with all of a group's writes.
+  std::vector<std::string> incomplete;
+  for (const auto& [group, planned] : plan->groups) {
+    if (!planned.warning.empty()) incomplete.push_back(group);
+  }
+  if (!incomplete.empty()) {
+    return backup_fails(exit_refused, name + " is kept, but may be missing writes of " +
+                                          names_text(incomplete) + ", so no backup is deleted");
+  }
   return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
 }
 
