@@ -53,12 +53,7 @@ TEST_CASE("a fourth node joins, votes, and the first leader leaves") {
 }
 
 TEST_CASE("a wiped node is refused under its old id until it is added again", "[trap-32]") {
-  std::atomic<int> stopped{0};
-  cluster c(3, {"counter"}, [&](node_options& o) {
-    o.on_fatal = [&](const std::string& why) {
-      if (why.find("other data") != std::string::npos) ++stopped;
-    };
-  });
+  cluster c(3);
   c.await_leader();
   REQUIRE(c.at(1).group("counter").propose("7").get());
   const auto wiped = c.a_follower();
@@ -66,7 +61,10 @@ TEST_CASE("a wiped node is refused under its old id until it is added again", "[
   c.stop(wiped);
   c.wipe(wiped);
   c.start(wiped);
-  REQUIRE(eventually([&] { return stopped > 0; }));
+  REQUIRE(eventually([&] { return !c.at(wiped.value()).takes_part_in("counter"); }));
+  const auto rejections = c.at(wiped.value()).inside().facts->nodes->rejections();
+  REQUIRE_FALSE(rejections.empty());
+  CHECK(rejections.front().reason == groups::rejection_reason::lost_data);
   CHECK(cluster::group_of(c.at(wiped.value())).core.soft.leader.is_none());
   c.stop(wiped);
 
