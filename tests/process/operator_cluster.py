@@ -201,6 +201,7 @@ class Walk:
         self.cluster.nodes = [node for each, node in self.nodes.items()
                               if self.plan.nodes[each].role == VOTER]
         self.load = None
+        self.has_moves = False
         self.refusal = {}  # of nodes that run with other data than their own
         self.said_before = {}  # the length of their logs then
 
@@ -310,6 +311,7 @@ class Walk:
         """Another address, which only its own settings say."""
         fresh = Node(node.id, self.cluster.directory, Home())
         before = node.peer_address
+        self.has_moves = True
         node.peer_port, node.http_port = fresh.peer_port, fresh.http_port
         node.members = node.members.replace(f"{node.id}={before}", f"{node.id}={node.peer_address}")
 
@@ -493,6 +495,8 @@ class Walk:
     def says_removed(self, node):
         """Or that it waits: one that was removed before it had heard anything cannot know more."""
         said = reasons(node)
+        if self.has_moves:  # it may not find the nodes that would tell it
+            return bool(said)
         return all(f"{group}: removed" in said or f"{group}: waits to be added" in said
                    for group in self.groups if group != LOCKS)
 

@@ -149,6 +149,7 @@ class WalkWithMistakes(Walk):
             lambda: found.extend(winners()) or found,
             lambda: f"one process as node {node.id}: {reasons(node)}, clone: {reasons(clone)}")
         self.nodes[node.id] = found[0]
+        self.has_moves = self.has_moves or found[0] is clone
         self.end_process(clone if found[0] is node else node)
 
     # ---- nodes that are down -------------------------------------------------------------------

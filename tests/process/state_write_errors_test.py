@@ -23,7 +23,7 @@ ALL_FAULTS = list(itertools.product((errno.ENOSPC, errno.EDQUOT, errno.EIO),
                                     ("write", "sync", "create"),
                                     ("*", "*.log", "*.sst", "MANIFEST-*", "OPTIONS-*", "LOG")))
 SOME_FAULTS = [(errno.ENOSPC, "write", "*"), (errno.EDQUOT, "write", "*.sst"),
-               (errno.EIO, "write", "MANIFEST-*")]
+               (errno.ENOSPC, "write", "*.log"), (errno.EIO, "write", "MANIFEST-*")]
 FAULTS = ALL_FAULTS if os.environ.get("TROUPE_ALL_FAULTS") else SOME_FAULTS
 
 
