@@ -231,6 +231,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
       [running] { return running->inside().facts->nodes->rejection_messages(); }};
   parts.forms = forms;
   parts.rejections = [running] { return running->inside().facts->nodes->rejections(); };
+  groups::serve_polls(*running);
   parts.cluster.poll_nodes = [running](auto done) {
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));

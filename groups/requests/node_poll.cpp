@@ -1,20 +1,57 @@
 #include "groups/requests/node_poll.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
 
-#include "groups/requests/neighbours.hpp"
+#include "codec/group_name.hpp"
+#include "groups/node_internals.hpp"
+#include "persistence/big_endian.hpp"
 
 namespace troupe::groups {
+namespace {
+
+constexpr const char* poll_question = "#poll";
+
+std::string ids_of_running(const std::vector<group_status>& all) {
+  std::string ids;
+  for (const auto& group : all) {
+    if (std::ranges::count(group.problems, problem_kind::conflict, &group_problem::kind) == 0) {
+      persistence::append_big_endian(ids, codec::group_id_of(group.name).value());
+    }
+  }
+  return ids;
+}
+
+std::set<raft::group_id> polled_groups_in(std::string_view ids) {
+  std::set<raft::group_id> groups;
+  for (; ids.size() >= sizeof(std::uint64_t); ids.remove_prefix(sizeof(std::uint64_t))) {
+    groups.emplace(persistence::read_big_endian<std::uint64_t>(ids));
+  }
+  return groups;
+}
+
+}  // namespace
+
+void serve_polls(node& running) {
+  running.inside().others->serve(
+      poll_question, [on = &running](const raft::bytes&, completion done) {
+        if (on->inside().room->is_spent()) return done(response{});
+        on->status([done = std::move(done)](const node_status& status) {
+          done(response{raft::bytes(ids_of_running(status.groups)), {}, {}});
+        });
+      });
+}
 
 void poll_nodes(const neighbours& peers, std::chrono::milliseconds timeout,
-                std::function<void(std::vector<raft::node_id>)> done) {
+                std::function<void(std::vector<polled_node>)> done) {
   struct tally {
     std::mutex guard;
     std::size_t awaited = 0;
-    std::vector<raft::node_id> responding;
-    std::function<void(std::vector<raft::node_id>)> done;
+    std::vector<polled_node> responding;
+    std::function<void(std::vector<polled_node>)> done;
   };
   const auto others = peers.others();
   if (others.empty()) return done({});
@@ -22,11 +59,12 @@ void poll_nodes(const neighbours& peers, std::chrono::milliseconds timeout,
   shared->awaited = others.size();
   shared->done = std::move(done);
   for (const auto& other : others) {
-    // No node serves this name, so every version returns unknown_group at once.
-    peers.ask(other.node, "#poll", {}, timeout, [shared, id = other.node](const auto& reply) {
+    peers.ask(other.node, poll_question, {}, timeout, [shared, id = other.node](const auto& reply) {
       std::unique_lock lock(shared->guard);
-      if (reply || reply.error().code == error_code::unknown_group) {
-        shared->responding.push_back(id);
+      if (reply) {
+        shared->responding.push_back({id, polled_groups_in(reply->data.view())});
+      } else if (reply.error().code == error_code::unknown_group) {
+        shared->responding.push_back({id});
       }
       if (--shared->awaited > 0) return;
       lock.unlock();

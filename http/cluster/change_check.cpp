@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "codec/group_name.hpp"
 #include "http/membership_body.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_answer.hpp"
@@ -10,13 +11,20 @@
 namespace troupe::http {
 namespace {
 
-error check_change(const group_change& c, std::vector<raft::node_id> responding) {
+error check_change(const group_change& c, const std::vector<groups::polled_node>& polled) {
   // This node cannot judge a group that it has not joined, or one in the middle of a change.
   if (c.peers.voters.empty() || c.peers.is_joint() != c.wanted.changes.empty()) return {};
+  std::vector<raft::node_id> responding;
+  for (const auto& node : polled) {
+    if (node.counts_in(codec::group_id_of(c.group))) responding.push_back(node.id);
+  }
   raft::configuration_change change{
       .transition = c.wanted.transition, .changes = {}, .context = {}};
   std::vector<raft::node_id> promoted;
   for (const auto& each : c.wanted.changes) {
+    // With an address this adds a node. If it votes already, the leader changes nothing.
+    const bool adds_learner = each.kind == raft::change_kind::add_learner && !each.address.empty();
+    if (adds_learner && c.peers.is_voter(each.id)) return {};
     change.changes.push_back({.kind = each.kind, .id = each.id});
     if (each.kind != raft::change_kind::add_voter || c.peers.is_voter(each.id)) continue;
     // A node that comes with an address starts as a learner, and votes only once it responds.
@@ -38,7 +46,7 @@ error check_change(const group_change& c, std::vector<raft::node_id> responding)
 }  // namespace
 
 error check_changes(const std::vector<group_change>& changes,
-                    const std::vector<raft::node_id>& responding) {
+                    const std::vector<groups::polled_node>& responding) {
   for (const auto& each : changes) {
     if (auto why = check_change(each, responding); why.code != error_code::ok) return why;
   }
@@ -47,12 +55,12 @@ error check_changes(const std::vector<group_change>& changes,
 
 void poll_and_check(const node_poller& poll, raft::node_id self, std::vector<group_change> changes,
                     std::function<void(const error&)> done) {
-  if (!poll || check_changes(changes, {self}).code == error_code::ok) return done({});
+  if (!poll || check_changes(changes, {{self}}).code == error_code::ok) return done({});
   poll([self, changes = std::move(changes),
-        done = std::move(done)](std::vector<raft::node_id> responding) {
+        done = std::move(done)](std::vector<groups::polled_node> responding) {
     // A node that no peer responds to is partitioned or removed, and its view proves nothing.
     if (responding.empty()) return done({});
-    responding.push_back(self);
+    responding.push_back({self});
     done(check_changes(changes, responding));
   });
 }

@@ -22,7 +22,7 @@ struct group_change {
 /// The error of the first group that fails, if any: invalid_argument (no voter would be left),
 /// not_caught_up (only learners to be promoted are missing for a majority) or refused.
 error check_changes(const std::vector<group_change>& changes,
-                    const std::vector<raft::node_id>& responding);
+                    const std::vector<groups::polled_node>& responding);
 
 /// The same with `self` and the nodes that respond to `poll`; passes if none does. `done` is called
 /// once, on any thread.

@@ -9,13 +9,14 @@
 #include <vector>
 
 #include "actors/tls/settings.hpp"
+#include "groups/requests/node_poll.hpp"
 #include "http/cluster/server_directory.hpp"
 #include "http/connected_clients.hpp"
 
 namespace troupe::http {
 
 /// Finds out which other nodes respond, and calls its argument once, on any thread.
-using node_poller = std::function<void(std::function<void(std::vector<raft::node_id>)>)>;
+using node_poller = std::function<void(std::function<void(std::vector<groups::polled_node>)>)>;
 
 struct cluster_services {
   std::shared_ptr<server_directory> servers;  ///< never null

@@ -6,6 +6,7 @@ import unittest
 
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json
+from faulty_cluster import configure
 
 
 def post(node, target, body):
@@ -46,6 +47,7 @@ class MembershipRuleTest(unittest.TestCase):
         _, body = post(one, "/nacos/v2/core/ops/raft",
                        {"command": "removePeer", "value": three.peer_address})
         self.assertIn("node 2", body["message"])
+        ctl_json(one.http_address, "member", "add", "3", three.peer_address, "--promote")
         self.assertEqual(ctl(one.http_address, "kv", "put", "k", "v").returncode, 0)
         self.assertEqual({tuple(each) for each in voters(cluster)}, {(1, 2, 3)})
 
@@ -64,6 +66,21 @@ class MembershipRuleTest(unittest.TestCase):
         cluster.transfer(last, one)
         two.kill()
         self.assertEqual(ctl(one.http_address, "member", "remove", "3").returncode, 1)
+        self.assertTrue(all(3 in each for each in voters(cluster)))
+
+    def test_a_node_that_runs_without_a_processor_does_not_count_in_its_group(self):
+        cluster = self.enterContext(Cluster(3))
+        for node in cluster.nodes:
+            configure(node, GROUPS="orders")
+        cluster.start()
+        one, two, _ = cluster.nodes
+        two.kill()
+        two.program = None
+        two.start()
+        cluster.wait_ready()
+        done = ctl(one.http_address, "member", "remove", "3")
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn(b"orders", done.stderr)
         self.assertTrue(all(3 in each for each in voters(cluster)))
 
     def test_adding_a_node_of_another_cluster_names_the_rejection(self):
