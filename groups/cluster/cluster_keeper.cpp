@@ -79,7 +79,8 @@ class keeper {
   void take(const anchor_status& status) {
     is_anchor_asked_ = false;
     if (status.group != anchor_) return;
-    if (!status.view) {
+    // An anchor that is exempt from readiness may not have caught up yet.
+    if (!status.view || (!view_ && !founder_.without_processor(anchor_).empty())) {
       if (view_) view_->leads = false;
       return;
     }

@@ -393,18 +393,24 @@ std::set<raft::group_id> founder::conflicts_with(raft::node_id peer) const {
 std::vector<raft::node_id> founder::without_processor(raft::group_id group) const {
   std::vector<raft::node_id> nodes;
   const auto record = state_.groups.find(group);
-  if (record == state_.groups.end() || !state_.deciders || state_.deciders->order == 0)
-    return nodes;
+  if (record == state_.groups.end()) return nodes;
   const auto& founded = record->second.founded;
-  if (founded && founded->order == 0) return nodes;
-  for (const auto& member : state_.deciders->members) {
+  const bool has_electorate = state_.deciders && state_.deciders->order != 0;
+  if (!has_electorate && !founded) return nodes;
+  for (const auto& member : has_electorate ? state_.deciders->members : founded->members) {
     if (member.id == self_) continue;
     const auto* theirs = record_of(member.id, group);
     const auto peer = peers_.find(member.id);
     const bool is_current = peer != peers_.end() && !peer->second.link;
     const bool has_processor = theirs != nullptr && theirs->is_registered;
-    const bool is_lacking = founded ? is_current && !peer->second.is_legacy && !has_processor
-                                    : !is_current || !has_processor;
+    // A peer that has registered nothing yet is starting.
+    const auto has_others = [&] {
+      return std::ranges::any_of(peer->second.reported.groups,
+                                 [](const auto& each) { return each.second.is_registered; });
+    };
+    const bool is_lacking =
+        founded ? is_current && !peer->second.is_legacy && !has_processor && has_others()
+                : !is_current || !has_processor;
     if (is_lacking) nodes.push_back(member.id);
   }
   return nodes;

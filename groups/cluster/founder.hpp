@@ -122,8 +122,8 @@ class founder {
   /// The groups in which `peer` holds a replica from another founding.
   [[nodiscard]] std::set<raft::group_id> conflicts_with(raft::node_id peer) const;
   [[nodiscard]] std::map<raft::node_id, obstacle> obstacles() const;
-  /// For a group that is newer than the cluster: the nodes that are not known to have its
-  /// processor. While there are any, the group does not count for readiness.
+  /// The nodes that lack the group's processor; before it is founded, those not known to have it.
+  /// While there are any, the group does not count for readiness.
   [[nodiscard]] std::vector<raft::node_id> without_processor(raft::group_id group) const;
 
  private:

@@ -210,6 +210,20 @@ TEST_CASE("a new group gets the anchor's members once all have its processor, wh
   CHECK(c.at(1).anchor() == first);
 }
 
+TEST_CASE("an initial group does not count for readiness while a peer runs without it") {
+  founders c;
+  for (const auto id : ids{1, 2}) {
+    c.start(id, {1, 2});
+    c.at(id).registered(added);
+  }
+  c.exchange({1, 2});
+  REQUIRE(c.initial(1, added) == voters({1, 2}));
+  c.restart(2, {1, 2});
+  c.exchange({1, 2});
+  CHECK(c.at(1).without_processor(added) == nodes_of({2}));
+  CHECK(c.at(1).without_processor(first).empty());
+}
+
 TEST_CASE("a founding that a removed node may have completed is carried over") {
   founders c;
   c.found_cluster({1, 2, 3});
