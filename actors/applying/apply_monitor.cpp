@@ -1,7 +1,6 @@
 #include "actors/applying/apply_monitor.hpp"
 
-#include <algorithm>
-#include <iterator>
+#include <utility>
 
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
@@ -189,11 +188,10 @@ void apply_monitor::release_requests() {
 
 void apply_monitor::expire_deferred(clock::time_point now) {
   std::unique_lock lock(guard_);
-  const auto late = std::ranges::stable_partition(
-      deferred_, [now](const deferred_proposal& p) { return p.deadline > now; });
-  const std::vector<deferred_proposal> expired(std::make_move_iterator(late.begin()),
-                                               std::make_move_iterator(late.end()));
-  deferred_.erase(late.begin(), late.end());
+  std::vector<deferred_proposal> expired;
+  for (auto& proposal : std::exchange(deferred_, {})) {
+    (proposal.deadline > now ? deferred_ : expired).push_back(std::move(proposal));
+  }
   lock.unlock();
   if (expired.empty()) return;
   const std::string why =

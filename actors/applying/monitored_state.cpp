@@ -77,12 +77,14 @@ monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
 
 void monitored_write::put(std::string_view key, std::string_view value) {
   stored_->put(key, value);
-  if (digests_.is_enabled) writes_.push_back({codec::checksum64(key), codec::checksum64(value)});
+  if (!digests_.is_enabled) return;
+  writes_.push_back({codec::checksum64(key), writes_.size(), codec::checksum64(value)});
 }
 
 void monitored_write::erase(std::string_view key) {
   stored_->erase(key);
-  if (digests_.is_enabled) writes_.push_back({codec::checksum64(key), erased_value});
+  if (!digests_.is_enabled) return;
+  writes_.push_back({codec::checksum64(key), writes_.size(), erased_value});
 }
 
 void monitored_write::set_savepoint() {
@@ -97,7 +99,7 @@ void monitored_write::rollback() {
 
 void monitored_write::end_command(raft::log_index index, const reply& r) {
   if (!digests_.is_enabled) return;
-  if (writes_.size() > 1) std::ranges::stable_sort(writes_, {}, &hashed_write::key);
+  if (writes_.size() > 1) std::sort(writes_.begin(), writes_.end());
   std::uint64_t net = index.value();
   for (std::size_t i = 0; i < writes_.size(); ++i) {
     const bool is_overwritten = i + 1 < writes_.size() && writes_[i + 1].key == writes_[i].key;

@@ -98,7 +98,9 @@ class monitored_write final : public persistence::state_write {
  private:
   struct hashed_write {
     std::uint64_t key;
+    std::size_t position;  ///< within the command
     std::uint64_t value;
+    friend auto operator<=>(const hashed_write&, const hashed_write&) = default;
   };
 
   const std::shared_ptr<monitored_state> state_;

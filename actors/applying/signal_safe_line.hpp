@@ -4,7 +4,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
@@ -15,9 +14,7 @@ namespace troupe::actors {
 class signal_safe_line {
  public:
   signal_safe_line& operator<<(std::string_view part) noexcept {
-    const auto count = std::min(part.size(), bytes_.size() - size_);
-    std::copy_n(part.data(), count, bytes_.data() + size_);
-    size_ += count;
+    size_ += part.copy(bytes_.data() + size_, bytes_.size() - size_);
     return *this;
   }
   signal_safe_line& operator<<(std::uint64_t number) noexcept {

@@ -98,7 +98,7 @@ std::optional<failure> rejection_of(const session& s, std::uint64_t id) {
       if (!line.starts_with(who)) continue;
       // The new node's own advice is addressed to the cluster, and must not be passed on.
       if (line.find(" this node: ") == std::string::npos) {
-        return failure{exit_refused, who + "is rejected by the cluster: " + line};
+        return failure{exit_refused, (who + "is rejected by the cluster: ").append(line)};
       }
       found = failure{exit_refused, who + "rejects the cluster's nodes; its log has the reason"};
     }

@@ -61,8 +61,9 @@ class keeper {
     first_added_ = std::min(first_added_, now);
     register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + timeout());
     const bool may_found_cluster = stored_.groups.empty() && !facts().listed.empty();
-    if (may_found_cluster)
+    if (may_found_cluster) {
       register_at_ = std::max(register_at_, started_ + listening_before_founding);
+    }
   }
 
   void take(const held_replica& report) {
@@ -416,8 +417,9 @@ class keeper {
       const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
       if (is_known || wanted_.size() >= codec::wanted_groups_max) continue;
       const auto since = table().requested_since(entry->id());
-      if (since && now >= *since + (timeout() / questions_per_timeout))
+      if (since && now >= *since + (timeout() / questions_per_timeout)) {
         wanted_.push_back(entry->name());
+      }
     }
   }
 

@@ -47,8 +47,9 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
   }
   const auto reason = check_membership(peer.node, peer.storage, known);
   if (!reason) return std::nullopt;
-  if (*reason == rejection_reason::not_member)
+  if (*reason == rejection_reason::not_member) {
     return because(*reason, "node " + id + " is no member");
+  }
   return because(*reason, "node " + id +
                               " was a member with other data; start it with its own data "
                               "directory or, if that is lost, run troupectl member replace " +

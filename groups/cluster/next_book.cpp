@@ -29,7 +29,7 @@ raft::expected<codec::address_book, std::string> book_after(
     }
     if (c.kind == raft::change_kind::remove || c.kind == raft::change_kind::update) continue;
     auto& record = record_of(book, c.id);
-    if (nodes.contains(c.id)) {
+    if (nodes.is_in_a_group(c.id) || (c.address.empty() && nodes.contains(c.id))) {
       if (c.address.empty() || c.address == record.address) continue;
       return raft::unexpected("address: " + who + " is known at " + record.address + ", not at " +
                               c.address);

@@ -39,6 +39,13 @@ bool peer_table::contains(node_id n) const {
   return found != nodes_.end() && !found->second.removed;
 }
 
+bool peer_table::is_in_a_group(node_id n) const {
+  std::lock_guard lock(guard_);
+  const auto found = nodes_.find(n);
+  if (found == nodes_.end() || found->second.removed) return false;
+  return found->second.added != 0 || has_group(n);
+}
+
 std::map<node_id, std::string> peer_table::addresses() const {
   std::lock_guard lock(guard_);
   std::map<node_id, std::string> all;

@@ -69,6 +69,8 @@ class peer_table {
   [[nodiscard]] std::string address_of(raft::node_id n) const;
   /// Whether the node belongs to the cluster.
   [[nodiscard]] bool contains(raft::node_id n) const;
+  /// Whether a group has it, or has added it. A node that only --members names belongs to none.
+  [[nodiscard]] bool is_in_a_group(raft::node_id n) const;
   /// All that belong, this node included.
   [[nodiscard]] std::map<raft::node_id, std::string> addresses() const;
   [[nodiscard]] codec::known_nodes remembered() const;

@@ -19,8 +19,9 @@ standing standing_of(raft::node_id self, const raft::configuration& newest,
                      const std::map<raft::node_id, rejection_reason>& said) {
   if (newest.voters.empty()) return standing::waits;
   if (!newest.contains(self)) return standing::removed;
-  if (is_said_by_most(newest, self, said, rejection_reason::lost_data))
+  if (is_said_by_most(newest, self, said, rejection_reason::lost_data)) {
     return standing::lost_its_data;
+  }
   if (is_said_by_most(newest, self, said, rejection_reason::not_member)) return standing::removed;
   return standing::belongs;
 }

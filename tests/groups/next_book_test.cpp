@@ -54,6 +54,16 @@ TEST_CASE("a node that was never added gets the time of the clock") {
   CHECK(book->back() == codec::member_record{node_id{3}, "h:3", 50});
 }
 
+TEST_CASE("a node that was only listed and connected is added with whichever directory it has") {
+  groups::peer_table r({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}, {node_id{3}, "h:3"}}, {});
+  r.follow(orders, first_two);
+  r.meet(node_id{3}, 33, "h:3");
+  const auto book = groups::book_after(add_third(), {node_id{1}, node_id{2}, node_id{3}}, r, 50);
+  REQUIRE(book);
+  r.learn_of(*book);
+  CHECK(r.meet(node_id{3}, 34, "h:3") == std::nullopt);
+}
+
 TEST_CASE("who is to vote later is told by a book that any version reads") {
   auto book = first_two;
   book.push_back({node_id{3}, "h:3", 50});
