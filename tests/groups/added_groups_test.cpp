@@ -94,7 +94,7 @@ TEST_CASE("a write during a roll-out is stored by stand-ins, and applied once th
   cluster c(3);
   await_level(c, codec::group_level::third);
   add(c.at(1));
-  REQUIRE(c.at(1).group("added").propose("5", {testing::patience}).get());
+  REQUIRE(c.at(1).group("added").propose("5", {testing::patience, {}}).get());
   CHECK(voters_on(c, 1).size() == 3);
   await_ready(c);
   c.stop(node_id{1});

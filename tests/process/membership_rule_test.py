@@ -83,6 +83,13 @@ class MembershipRuleTest(unittest.TestCase):
         self.assertIn(b"orders", done.stderr)
         self.assertTrue(all(3 in each for each in voters(cluster)))
 
+    def test_replacing_a_learner_that_responds_makes_it_a_voter(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.start()
+        ctl_json(cluster.endpoints(), "member", "demote", "3")
+        ctl_json(cluster.endpoints(), "member", "replace", "3")
+        self.assertEqual({tuple(each) for each in voters(cluster)}, {(1, 2, 3)})
+
     def test_adding_a_node_of_another_cluster_names_the_rejection(self):
         cluster = self.enterContext(Cluster(2))
         for node in cluster.nodes:

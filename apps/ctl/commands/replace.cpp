@@ -132,7 +132,8 @@ class replacement {
   outcome add_to_each(const presences& found) {
     bool is_somewhere = is_let_in(found);
     for (const auto& [group, has] : found) {
-      if (has != presence::none) continue;
+      // A learner is added again, which makes it a voter once it has caught up.
+      if (has != presence::none && has != presence::receiving) continue;
       auto done = add_at(group, given_.address);
       if (is_somewhere && is_refused(done)) done = add_where_known(group, done);
       if (!done) return done;

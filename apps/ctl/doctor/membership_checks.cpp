@@ -25,7 +25,6 @@ std::string admit_command(const cluster_picture& cluster, std::uint64_t id,
   const auto member = cluster.members().find(id);
   if (member == cluster.members().end()) return add_command_for(id, address);
   if (member->second.votes_everywhere) return member_command("replace", id, address);
-  // `replace` does not promote a learner that responds.
   return member_command("remove", id) + "; then: " + add_command_for(id, address);
 }
 
