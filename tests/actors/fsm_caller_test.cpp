@@ -203,7 +203,7 @@ TEST_CASE("a configuration entry that the store does not take yet is applied lat
   CHECK(r.data->applied() == raft::log_index{});
   CHECK(r.processor->batches.empty());
   r.t.pass(100ms);
-  CHECK_FALSE(persistence::was_skipped(*r.data->own_view(), raft::log_index{1}));
+  CHECK(r.data->applied() == raft::log_index{1});
   CHECK(r.processor->commands() == std::vector<std::string>{"a"});
   CHECK(r.member->applied == std::vector{raft::log_index{1}, raft::log_index{2}});
 }
@@ -396,5 +396,5 @@ TEST_CASE("a replica that has applied a skipped command applies nothing after th
   r.commit({skip, make_entry(1, 3, "b")});
   r.t.run();
   CHECK(r.processor->commands() == std::vector<std::string>{"a"});
-  CHECK(r.data->applied() == raft::log_index{1});
+  CHECK_FALSE(persistence::was_skipped(*r.data->own_view(), raft::log_index{1}));
 }
