@@ -34,8 +34,8 @@ raft::expected<codec::founding_state, std::string> read_foundings(const std::str
   const auto body = persistence::unseal(foundings_seal, *text);
   if (!body) {
     return raft::unexpected(path +
-                            " is corrupt; remove this file and restart, to rebuild it from "
-                            "the log and the other nodes");
+                            " is corrupt; remove it and restart, and it is rebuilt from the log "
+                            "and the other nodes");
   }
   auto state = codec::decode_founding_state(*body);
   if (!state) return raft::unexpected(path + ": " + state.error().what);

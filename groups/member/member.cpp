@@ -343,7 +343,7 @@ void member::flush(clock::time_point now) {
   raise_level(now);
   judge_standing(now);
   if (standing_ != standing::belongs) refuse_collected();
-  tend_processor();
+  tend_processor(now);
   propose_collected(now);
   read_collected();
   gate_.resume(*core_, spec_.name, now, [this](change_request&& r) { change(std::move(r)); });

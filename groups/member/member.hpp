@@ -130,7 +130,7 @@ class member {
   [[nodiscard]] std::string founding_waits_for() const;
   [[nodiscard]] rescue_view what_is_left() const;
 
-  void tend_processor();
+  void tend_processor(clock::time_point now);
   void activate_version(std::uint32_t version);
   raft::expected<raft::proposed, raft::refusal> propose_control(const codec::control& c);
   void commit_control(control_request&& r);
@@ -188,6 +188,7 @@ class member {
 
   std::shared_ptr<actors::apply_monitor> monitor_;
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
+  clock::time_point next_hand_over_{};               ///< of a faulty replica, at the earliest
   std::optional<actors::processor_actor> processor_;
   std::optional<actors::fsm_caller_actor> fsm_caller_;
   std::optional<actors::election_timer_actor> timer_;

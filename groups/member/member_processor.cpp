@@ -8,6 +8,7 @@
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
 #include "groups/replicas/replica_watch.hpp"
+#include "groups/replicas/watched_replica.hpp"
 
 namespace troupe::groups {
 
@@ -16,7 +17,7 @@ using codec::replica_state;
 
 /// A faulty replica campaigns like any other, because it may be the only one whose log can win.
 /// It then hands over, if there is a replica that can do better.
-void member::tend_processor() {
+void member::tend_processor(clock::time_point now) {
   const auto state = monitor_->state();
   const bool is_faulty = state != replica_state::healthy && state != replica_state::loading;
   if (!is_faulty && !monitor_->has_version_to_activate()) return;
@@ -24,10 +25,12 @@ void member::tend_processor() {
   const auto successor = facts.advice.successor;
   if (core_->soft().role == raft::role::leader) {
     activate_version(facts.advice.version_to_activate);
-    const bool hands_over = is_faulty && !successor.is_none() &&
+    const bool hands_over = is_faulty && !successor.is_none() && now >= next_hand_over_ &&
                             core_->status().transferee.is_none() &&
                             core_->transfer_leadership(successor);
     if (hands_over) {
+      // The successor may be faulty too by now, and hand back until its next report says so.
+      next_hand_over_ = now + watch_interval;
       actors::log_warning("group {}: this replica is faulty; transferring leadership to node {}",
                           spec_.name, to_string(successor));
       story_->hands_over(true);
