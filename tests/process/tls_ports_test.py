@@ -114,10 +114,10 @@ class TlsPortsTest(unittest.TestCase):
                  (trusting(own, shows=own.expired(2)), here, None, "certificate has expired")]
         for tls, address, code, why in 3 * cases:
             self.assertEqual(code_for(self.node, hello(2, address), tls), code, why)
-        self.assertEqual(code_for(self.node, hello(2, here), right), WELCOME)
         conflicts = str(self.node.get_json("/admin/v1/conflicts"))
         self.assertIn("node 2 is refused: nodes need TLS", conflicts)
         self.assertNotIn(elsewhere, conflicts)
+        self.assertEqual(code_for(self.node, hello(2, here), right), WELCOME)
         self.assert_logged_once(*(case[-1] for case in cases))
 
     def test_a_node_that_has_moved_needs_its_old_name_only_once(self):
