@@ -470,6 +470,10 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.host = address.host;
   l.port = address.port;
   if (const auto last = last_met_at_.find(peer); last != last_met_at_.end()) l.or_at = last->second;
+  l.is_address_confirmed = [nodes = nodes_, peer, at = facts->address_of(peer)] {
+    return std::ranges::any_of(nodes->claims(std::chrono::steady_clock::now()),
+                               [&](const auto& c) { return c.node == peer && c.address == at; });
+  };
   l.hello.cluster = options.cluster;
   l.hello.node = options.id;
   l.hello.target = peer;

@@ -213,7 +213,8 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   }
 
   void look_elsewhere() {
-    if (!options_.or_at) return;
+    if (!options_.or_at || (!is_elsewhere_ && options_.is_address_confirmed())) return;
+    is_elsewhere_ = !is_elsewhere_;
     std::swap(options_.host, options_.or_at->host);
     std::swap(options_.port, options_.or_at->port);
   }
@@ -222,6 +223,10 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     timer_.expires_after(options_.ping_interval);
     timer_.async_wait([self = shared_from_this()](auto cancelled) {
       if (cancelled || !self->up_) return;
+      if (self->is_elsewhere_ && self->options_.is_address_confirmed()) {
+        self->was_reached_ = false;
+        return self->connection_->close("the node is at its configured address");
+      }
       self->suspect_if_silent();
       self->connection_->send(codec::encode_frame(codec::frame_kind::ping, {}));
       ++self->unanswered_;
@@ -253,6 +258,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   bool suspected_ = false;
   bool up_ = false;
   bool was_reached_ = false;  ///< by the last dialing: the next one goes to the same place
+  bool is_elsewhere_ = false;  ///< the address in use is the original `or_at`
   bool stopped_ = false;
 };
 

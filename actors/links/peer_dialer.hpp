@@ -41,6 +41,9 @@ struct dialer_options {
   /// Asked for each hello, as a node learns it while it runs; empty: that of `hello`.
   std::function<codec::lineage()> cluster_id{};
   tls_ptr tls{};  ///< the certificate of the other side has to name the host; null: no TLS
+  /// Whether the node is known to be at `host` and `port`. While it is, `or_at` is not used: a
+  /// process there is a copy of the node.
+  std::function<bool()> is_address_confirmed = [] { return false; };
 };
 
 /// Calls come from I/O threads, one after the other. `connection` counts up with each connection.

@@ -211,6 +211,7 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   dial.host = o.host;
   dial.port = o.port;
   dial.or_at = o.or_at;
+  dial.is_address_confirmed = o.is_address_confirmed;
   dial.hello = o.hello;
   dial.credentials = o.credentials;
   dial.ping_interval = o.ping_interval;

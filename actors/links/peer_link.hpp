@@ -59,6 +59,7 @@ struct peer_link_options {
   /// An attempt to connect has ended, or the connection has. From an I/O thread, after `refused`,
   /// `accept`, `tls_failed` or `closed`, if one of them applies.
   std::function<void()> attempt_ended = [] {};
+  std::function<bool()> is_address_confirmed = [] { return false; };  ///< see peer_dialer
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

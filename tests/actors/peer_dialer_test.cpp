@@ -295,3 +295,31 @@ TEST_CASE(
   REQUIRE(r.run_until([&] { return ups == 2; }));
   CHECK(failures == 2);
 }
+
+TEST_CASE("the dialer leaves the fallback address once the configured address is confirmed") {
+  dialer_rig r(0ms);
+  far_side copy(r.io);
+  far_side original(r.io);
+  actors::dialer_options o;
+  o.host = "127.0.0.1";
+  o.port = original.port();
+  o.or_at = codec::host_port{"127.0.0.1", copy.port()};
+  o.backoff = {1ms, 1ms};
+  o.ping_interval = 5ms;
+  bool is_confirmed = false;
+  o.is_address_confirmed = [&] { return is_confirmed; };
+  std::size_t replies = 0;
+  std::size_t ups = 0;
+  actors::dialer_events on;
+  on.accept = [&](const auto&) { return ++replies % 2 == 0; };
+  on.up = [&](auto, const auto&) { ++ups; };
+  actors::peer_dialer dialer(r.io, std::move(o), std::move(on));
+  REQUIRE(r.run_until([&] { return copy.pings > 2; }));
+  CHECK(original.connections == 1);
+
+  // The next attempt fails too, and still the dialer does not return to the copy.
+  is_confirmed = true;
+  REQUIRE(r.run_until([&] { return ups == 2; }));
+  CHECK(original.connections == 3);
+  CHECK(copy.connections == 1);
+}
