@@ -556,8 +556,9 @@ void serve_peer_reports(neighbours& others, const node_parts& node) {
   others.serve(peers_question, [running = node.keeper](raft::bytes report, completion done) {
     const error dropped{error_code::shutting_down, "the node is starting or stopping", {}};
     const auto promised = std::make_shared<actors::promise>(std::move(done), dropped);
-    if (const auto to = running->get())
+    if (const auto to = running->get()) {
       actors::send(*to, peer_question{std::move(report), promised});
+    }
   });
 }
 
