@@ -90,7 +90,7 @@ class node::internals : public groups::registry_options,
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
   std::vector<std::thread> io_threads_;
 
-  std::mutex adding_;  ///< a stand-in must not overtake the processor that it stands in for
+  std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
   std::mutex guard_;   ///< of what follows, and of the specs
   std::optional<groups::registry_actor> registry_;
   bool stopping_ = false;
