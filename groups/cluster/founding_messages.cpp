@@ -41,7 +41,7 @@ std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacle
   if (obstacles.empty() || !nodes(obstacle::no_report).empty()) return {};
   return "a new cluster begins when all of its nodes are there; missing: " +
          nodes(obstacle::unreachable) +
-         ". If they never had data and are lost for good: --begin-incomplete";
+         ". If they never had data and are permanently lost: --begin-incomplete";
 }
 
 }  // namespace troupe::groups

@@ -92,7 +92,7 @@ std::string remedy_for_unresponsive(std::uint64_t id, const cluster_picture& clu
   if (cluster.find(id) != nullptr) return "it runs: check that the other nodes reach this address";
   if (!cluster.is_complete_without(id)) return std::string("start it, and ") + no_complete_copy;
   return "start it. The other nodes have all data, so its disk can be replaced as in "
-         "docs/operating.md; if it is gone for good: " +
+         "docs/operating.md; if it is permanently lost: " +
          member_command("remove", id);
 }
 
