@@ -6,7 +6,7 @@ namespace troupe::actors {
 
 void log_thrown(const char* what) noexcept {
   try {
-    log_error("a completion of this program threw, which is of no effect: {}", what);
+    log_error("a completion callback threw an exception, which is ignored: {}", what);
   } catch (...) {  // NOLINT(bugprone-empty-catch): there is nobody left to tell
   }
 }

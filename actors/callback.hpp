@@ -17,7 +17,7 @@ void call_back(const Function& f, Args&&... args) noexcept {
   } catch (const std::exception& e) {
     log_thrown(e.what());
   } catch (...) {
-    log_thrown("no std::exception");
+    log_thrown("not a std::exception");
   }
 }
 

@@ -87,7 +87,7 @@ void expect(caller_state& state, expect_applied& expected) {
   // stood there, and may yet commit it when we do not stay leader.
   while (!state.proposals.empty() && state.proposals.back().index >= expected.first) {
     state.proposals.back().proposal.done->fail(error_code::outcome_unknown,
-                                               "another leader replaced the entry here");
+                                               "another leader replaced the entry on this node");
     state.proposals.pop_back();
   }
   auto index = expected.first;
@@ -137,7 +137,7 @@ void try_again_after(self_pointer self, std::chrono::milliseconds pause) {
 }
 
 std::string_view lacked(persistence::status_code code) {
-  return code == persistence::status_code::no_space ? "room on the disk" : "memory or open files";
+  return code == persistence::status_code::no_space ? "disk space" : "memory or open files";
 }
 
 /// Others may have applied these entries by now, so none is passed over.
@@ -146,14 +146,15 @@ void hold(self_pointer self, const apply_done& done) {
   const auto first = state.applying.front()->index;
   const auto held = state.options.hold->now();
   if (!held || held->index != first) {
-    log_error("group {}: entry {} cannot be applied yet, it is tried again: {}",
-              state.options.group, to_string(first), done.status.message());
+    log_error("group {}: cannot apply entry {} yet; retrying: {}", state.options.group,
+              to_string(first), done.status.message());
   }
   state.options.hold->begin({first, std::string(lacked(done.status.code())),
                              done.status.code() != persistence::status_code::no_space});
   // A processor that does not know of second attempts starts with the member, from what is stored.
   if (!done.takes_it_again)
-    return self->quit(caf::make_error(caf::sec::runtime_error, "memory, files or room are short"));
+    return self->quit(
+        caf::make_error(caf::sec::runtime_error, "out of memory, files or disk space"));
   state.one_by_one_to = std::max(state.one_by_one_to, state.applying.back()->index);
   try_again_after(self, state.hold_pause);
   state.hold_pause = std::min(state.hold_pause * 2, hold_pause_max);
@@ -171,7 +172,8 @@ void batch_applied(self_pointer self, apply_done& done) {
     return;
   }
   if (state.options.hold->pass(done.applied)) {
-    log_info("group {}: entry {} is applied now", state.options.group, to_string(done.applied));
+    log_info("group {}: entry {} has now been applied", state.options.group,
+             to_string(done.applied));
     state.hold_pause = hold_pause_min;
   }
   // Before the callers hear of it: what they ask next finds a member that knows.
@@ -236,7 +238,7 @@ void tell_member(const caller_state& state, const raft::entry& e) {
 /// Changes the group's own records. `e` is a command only if it is to be skipped.
 reply apply_own(const caller_state& state, persistence::state_batch& own, const raft::entry& e) {
   if (is_command(e)) {
-    log_warning("group {}: skipping entry {} of term {}, as an operator decided",
+    log_warning("group {}: skipping entry {} of term {}, at an operator's request",
                 state.options.group, to_string(e.index), to_string(e.term));
     record_skip(own, e.index);
     return reply::refused("an operator skipped this command");
@@ -324,12 +326,13 @@ void expire(self_pointer self) {
   const auto now = self->clock().now();
   std::erase_if(state.proposals, [&](waiting_at& w) {
     if (w.proposal.deadline > now) return false;
-    w.proposal.done->fail(error_code::outcome_unknown, "not applied in time; it may still be");
+    w.proposal.done->fail(error_code::outcome_unknown,
+                          "not applied in time; it may still be applied");
     return true;
   });
   std::erase_if(state.queries, [&](auto& waiting) {
     if (waiting.second.deadline > now) return false;
-    waiting.second.done->fail(error_code::read_timed_out, "the state was not caught up in time");
+    waiting.second.done->fail(error_code::read_timed_out, "the replica did not catch up in time");
     return true;
   });
   serve_ready_queries(state);
@@ -347,7 +350,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
   // A link does not pass on a normal exit.
   self->monitor(initial.options.processor);
   self->set_down_handler([self](const caf::down_msg& m) {
-    if (!m.reason) self->quit(caf::make_error(caf::sec::runtime_error, "its processor has quit"));
+    if (!m.reason) self->quit(caf::make_error(caf::sec::runtime_error, "its processor has exited"));
   });
   return {
       [=](expect_applied& expected) {

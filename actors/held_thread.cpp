@@ -28,9 +28,9 @@ void note_held_thread(std::string_view who, held_clock::duration took) {
   if (took <= held_thread_max) return;
   const auto ms = std::chrono::duration_cast<milliseconds>(took).count();
   if (took >= always_told) {
-    log_warning("{} held a thread that serves sockets for {} ms", who, ms);
+    log_warning("{} blocked an I/O thread for {} ms", who, ms);
   } else if (may_tell(held_clock::now())) {
-    log_info("{} held a thread that serves sockets for {} ms", who, ms);
+    log_info("{} blocked an I/O thread for {} ms", who, ms);
   }
 }
 

@@ -226,7 +226,7 @@ serves_woken::~serves_woken() {
 }
 
 void run_handlers(boost::asio::io_context& io) {
-  while (!contained("a handler of sockets and timers", [&io] { io.run(); })) {
+  while (!contained("a socket or timer handler", [&io] { io.run(); })) {
   }
 }
 

@@ -120,13 +120,13 @@ void look_at_disk(self_pointer self) {
   const auto is = disk_room::level_of(space);
   const auto mib = [](std::uint64_t bytes) { return bytes >> 20U; };
   if (is >= disk_room::level::short_ && was < disk_room::level::short_) {
-    log_error("the disk is full but for {} MiB: this node takes no more writes until it has {} MiB",
+    log_error("the disk is full ({} MiB free): this node rejects writes until {} MiB are free",
               mib(space.free_bytes), mib(disk_room::reserve_of(space)));
   } else if (is == disk_room::level::low && was == disk_room::level::ample) {
-    log_warning("the disk has {} MiB left: below {} MiB this node takes no more writes",
+    log_warning("the disk has {} MiB left: below {} MiB this node rejects writes",
                 mib(space.free_bytes), mib(disk_room::reserve_of(space)));
   } else if (is < disk_room::level::short_ && was >= disk_room::level::short_) {
-    log_info("the disk has room again: this node takes writes");
+    log_info("the disk has free space again: this node accepts writes");
   }
 }
 
@@ -151,7 +151,7 @@ bool write_as_owner(self_pointer self) {
   state.options.synced(ended - begun);
   if (ended - begun >= slow_write && ended >= state.slow_told_until) {
     state.slow_told_until = ended + slow_write_pause;
-    log_warning("the disk is slow: one write to the log took {} ms",
+    log_warning("the disk is slow: a log write took {} ms",
                 (ended - begun) / std::chrono::milliseconds{1});
   }
   if (!written.ok()) {
@@ -179,7 +179,7 @@ void write_queued(self_pointer self) {
     self->delayed_send(writer_actor(self), shortage_pause, flush{});
     return;
   }
-  if (std::exchange(state.is_waiting, false)) log_info("the log is written again");
+  if (std::exchange(state.is_waiting, false)) log_info("log writes have resumed");
   state.options.watch->end();
   state.queued.clear();
   state.queued_bytes = 0;

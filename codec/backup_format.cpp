@@ -164,7 +164,7 @@ backup_reader::understood<std::string> backup_reader::take(std::size_t bytes) {
     at_ += piece.size();
     taken.append(piece);
     if (piece.empty()) {
-      return fail("is cut off" + at_byte(at_) + ": make it again");
+      return fail("is truncated" + at_byte(at_) + ": create it again");
     }
   }
   return taken;
@@ -178,7 +178,7 @@ backup_reader::understood<backup_reader::frame> backup_reader::next_frame() {
   }
   const auto bytes = load_big_endian<std::uint32_t>(head->data() + 1);
   if (bytes > backup_body_bytes_max) {
-    return fail("is damaged" + at_byte(begun_at));
+    return fail("is corrupt" + at_byte(begun_at));
   }
   auto body = take(bytes);
   if (!body) {
@@ -190,7 +190,7 @@ backup_reader::understood<backup_reader::frame> backup_reader::next_frame() {
   }
   last_ = frame_sum(last_, *head, *body);
   if (load_big_endian<std::uint64_t>(sum->data()) != last_) {
-    return fail("is damaged" + at_byte(begun_at));
+    return fail("is corrupt" + at_byte(begun_at));
   }
   return frame{head->front(), *std::move(body)};
 }
@@ -198,12 +198,12 @@ backup_reader::understood<backup_reader::frame> backup_reader::next_frame() {
 backup_reader::understood<backup_head> backup_reader::begin() {
   const auto mark = take(backup_magic.size() + sizeof(std::uint32_t));
   if (!mark || mark->compare(0, backup_magic.size(), backup_magic) != 0) {
-    return raft::unexpected<std::string>("this is no backup of troupectl");
+    return raft::unexpected<std::string>("this is not a troupectl backup");
   }
   const auto version = load_big_endian<std::uint32_t>(mark->data() + backup_magic.size());
   if (version == 0 || version > backup_version) {
     return fail("has format " + std::to_string(version) + ", and this program reads up to " +
-                std::to_string(backup_version) + ": use the newer one that made it");
+                std::to_string(backup_version) + ": use the newer version that created it");
   }
   const auto first = next_frame();
   if (!first) {
@@ -228,7 +228,7 @@ backup_reader::understood<backup_head> backup_reader::begin() {
                     groups <= backup_groups_max && head_.cluster.size() <= backup_text_bytes_max &&
                     std::all_of(head_.groups.begin(), head_.groups.end(), is_valid_group_name);
   if (!fits) {
-    return fail("does not say what it holds");
+    return fail("has an invalid header");
   }
   return head_;
 }
@@ -248,7 +248,7 @@ backup_reader::understood<std::optional<backup_group>> backup_reader::next_group
   if (next->kind == kind_end && fields.number<std::uint32_t>() == groups_ &&
       groups_ == head_.groups.size()) {
     if (!from_(1).empty()) {
-      return fail("has something behind its end" + at_byte(at_));
+      return fail("has trailing data" + at_byte(at_));
     }
     return std::optional<backup_group>{};
   }
@@ -259,7 +259,7 @@ backup_reader::understood<std::optional<backup_group>> backup_reader::next_group
   const bool fits = next->kind == kind_group && fields.ok() && fields.is_over() &&
                     groups_ < head_.groups.size() && group.name == head_.groups[groups_];
   if (!fits) {
-    return fail("has other groups than it says" + at_byte(begun_at));
+    return fail("has a group that does not match its header" + at_byte(begun_at));
   }
   ++groups_;
   in_group_ = true;
@@ -294,7 +294,7 @@ backup_reader::understood<bool> backup_reader::visit_records(
     std::string key(1, r.space);
     key.append(r.key);
     if (!fields.ok() || key <= last_key_) {
-      return fail("has records that are none, or in another order" + at_byte(at_));
+      return fail("has malformed or unsorted records" + at_byte(at_));
     }
     last_key_ = std::move(key);
     sum_.add(r);
@@ -308,7 +308,7 @@ backup_reader::understood<bool> backup_reader::end_group(std::string_view body) 
   const auto records = fields.number<std::uint64_t>();
   const auto hash = fields.number<std::uint64_t>();
   if (!fields.ok() || records != sum_.records() || hash != sum_.hash()) {
-    return fail("does not hold what group " + head_.groups[groups_ - 1] + " had");
+    return fail("has a wrong record count or hash for group " + head_.groups[groups_ - 1]);
   }
   in_group_ = false;
   return false;

@@ -101,7 +101,7 @@ raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner) 
     c.refuse("entry", "term, index and type must not be 0");
   }
   if (c.ok() && e->peers.has_value() != (e->type == raft::entry_type::configuration)) {
-    c.refuse("entry.peers", "must stand in configuration entries and in no others");
+    c.refuse("entry.peers", "must be present in configuration entries, and only there");
   }
   if (c.ok() && e->checksum != checksum_of(*e)) {
     c.refuse("entry.checksum", "does not match the entry at index " + to_string(e->index));

@@ -81,7 +81,7 @@ hello_reply take_hello_reply(cursor& c) {
   h.protocol = static_cast<std::uint32_t>(c.number("hello_reply.protocol", UINT32_MAX));
   if (h.protocol <= protocol_oldest) {
     c.refuse("hello_reply.protocol",
-             "is one that has " + std::to_string(reply_fields_of_2) + " fields");
+             "this version must have " + std::to_string(reply_fields_of_2) + " fields");
   }
   h.level = take_level(c, "hello_reply.level");
   h.lineage = take_lineage(c, "hello_reply.lineage");

@@ -108,7 +108,7 @@ constexpr bool types_rise = std::apply(
       return ((std::exchange(last, f.type) < f.type) && ...);
     },
     forms);
-static_assert(types_rise, "`forms` gives a type number twice, or not in order");
+static_assert(types_rise, "`forms` has duplicate or unsorted type numbers");
 constexpr std::uint8_t type_max = std::get<std::tuple_size_v<decltype(forms)> - 1>(forms).type;
 constexpr std::uint32_t body_fields_max =
     std::apply([](const auto&... f) { return std::max({f.size...}); }, forms);
@@ -123,7 +123,7 @@ constexpr std::size_t place_among(const std::tuple<Forms...>&) {
 template <class Body>
 constexpr const auto& form_of() {
   constexpr std::size_t at = place_among<Body>(forms);
-  static_assert(at < std::tuple_size_v<decltype(forms)>, "`forms` lacks this message");
+  static_assert(at < std::tuple_size_v<decltype(forms)>, "`forms` is missing this message");
   return std::get<at>(forms);
 }
 
@@ -183,8 +183,7 @@ void take_entries(const source& s, const char* name, raft::log_index previous, r
     }
     wanted = next(wanted);
     if (e->index != wanted) {
-      s.from.refuse(
-          name, "index " + to_string(e->index) + " stands where " + to_string(wanted) + " must");
+      s.from.refuse(name, "index " + to_string(e->index) + ", expected " + to_string(wanted));
       break;
     }
     to.push_back(std::move(e));

@@ -67,8 +67,7 @@ raft::expected<std::vector<request_reply>, decode_error> decode_replies(const ra
 
 /// The answer to request_kind::members.
 std::string encode_members(const std::vector<member_address>& members);
-[[deprecated("nothing here asks for members: node_status::members has them")]] raft::expected<
-    std::vector<member_address>, decode_error>
+[[deprecated("use node_status::members")]] raft::expected<std::vector<member_address>, decode_error>
 decode_members(std::string_view record);
 
 }  // namespace troupe::codec

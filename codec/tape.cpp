@@ -9,7 +9,7 @@ namespace troupe::codec {
 namespace {
 
 const char* name_of(token_kind kind) {
-  constexpr std::array names = {"nil", "a boolean", "a number", "a text", "binary", "an array"};
+  constexpr std::array names = {"nil", "a boolean", "a number", "a string", "binary", "an array"};
   return names[static_cast<std::size_t>(kind)];
 }
 
@@ -42,7 +42,7 @@ class tape_writer : public msgpack::null_visitor {
     return true;
   }
 
-  void parse_error(std::size_t, std::size_t) { refuse("a byte that begins no object"); }
+  void parse_error(std::size_t, std::size_t) { refuse("an invalid type byte"); }
   void insufficient_bytes(std::size_t, std::size_t) { refused_ = "truncated"; }
 
   /// Empty while nothing was refused.
@@ -168,7 +168,7 @@ raft::expected<void, decode_error> tape::parse_whole(std::string_view record,
   auto parsed = parse(record, offset, tokens_max);
   if (parsed && offset != record.size()) {
     return raft::unexpected(decode_error{"msgpack: " + std::to_string(record.size() - offset) +
-                                         " bytes behind the object"});
+                                         " bytes after the object"});
   }
   return parsed;
 }

@@ -52,7 +52,7 @@ class remote_backend : public group_backend {
       return done(raft::unexpected(
           error{error_code::too_large,
                 "a request has " + std::to_string(r.data.size()) + " bytes, at most " +
-                    std::to_string(codec::payload_bytes_max) + " are taken",
+                    std::to_string(codec::payload_bytes_max) + " are allowed",
                 {}}));
     }
     static const auto not_sent = std::make_shared<const error>(
@@ -142,7 +142,7 @@ class client::internals {
     l.hello.cluster = options_.cluster;
     l.credentials = {options_.user, options_.password};
     l.refused = [refusals = refusals_, address](const codec::hello_reply& why) {
-      refusals->set(address + " refuses this client: " + why.message);
+      refusals->set(address + " rejects this client: " + why.message);
     };
     l.accept = [refusals = refusals_](const codec::hello_reply&) {
       refusals->set({});

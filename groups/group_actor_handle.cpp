@@ -52,7 +52,7 @@ group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to)
 error failure_of(const caf::error& e) {
   if (!e) return {};
   if (e.category() != category()) {
-    return {error_code::outcome_unknown, "the group's actor did not answer", {}};
+    return {error_code::outcome_unknown, "the group's actor did not respond", {}};
   }
   error found{static_cast<error_code>(e.code()), {}, {}};
   e.context().extract({[&](const std::string& message, const std::string& leader) {

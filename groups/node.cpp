@@ -64,11 +64,11 @@ error no_such_group(const std::string& group) {
 content_result to_result(const raft::expected<persistence::content, persistence::status>& found) {
   if (found) return group_content{found->point.index, found->point.term, found->hash};
   const auto& why = found.error();
-  actors::log_warning("a group's content: {}", why.message());
+  actors::log_warning("cannot read a group's content: {}", why.message());
   const bool is_empty = why.code() == persistence::status_code::absent;
   return raft::unexpected(
       error{error_code::storage_failed,
-            is_empty ? why.message() : "the node cannot read its disk; its log says more",
+            is_empty ? why.message() : "the node cannot read its disk; see its log",
             {}});
 }
 
@@ -207,7 +207,7 @@ void node::content(const std::string& group, std::function<void(content_result)>
   }
   const auto once = std::make_shared<answer_once<content_result>>(
       std::move(done),
-      raft::unexpected(error{error_code::read_timed_out, "the node's snapshotter ended", {}}));
+      raft::unexpected(error{error_code::read_timed_out, "the node's snapshotter exited", {}}));
   actors::send(*snapshotter, actors::content_job{entry->id(), [once](const auto& found) {
                                                    once->answer(to_result(found));
                                                  }});

@@ -101,8 +101,8 @@ void node::internals::let_another_lead_for(raft::node_id peer) {
       const auto to = successor(s.core);
       const bool helps = !to.is_none() && to != peer && s.core.peers.contains(peer);
       if (!helps || is_done->exchange(true)) return;
-      actors::log_info("group {}: node {} refuses this node, node {} is to lead", s.name,
-                       to_string(peer), to_string(to));
+      actors::log_info("group {}: node {} rejects this node; transferring leadership to node {}",
+                       s.name, to_string(peer), to_string(to));
       self->backend->transfer(s.name, to_string(to), std::chrono::milliseconds{500}, false,
                               [](const result&) {});
     };

@@ -44,7 +44,7 @@ constexpr std::uint32_t refusals_before_help = 6;
 constexpr int exit_broken_promise = 4;
 constexpr int exit_start_again = 5;
 constexpr const char* made_again =
-    "start the node again: it makes them anew, from its log and from the other nodes";
+    "restart the node to rebuild the state from its log and the other nodes";
 
 start_failure from_status(const std::string& path, const persistence::status& s) {
   const auto message = persistence::with_remedy(s);
@@ -241,15 +241,15 @@ std::optional<start_failure> node::internals::look_for_copy() {
   }
   if (directory_->level() < codec::group_level::second) {
     actors::log_warning(
-        "{} is a copy, and from before level 1: it is used unchecked. An old copy can undo "
-        "acknowledged "
-        "writes on all nodes: use troupectl member replace for one node, troupectl restore for a "
-        "cluster",
+        "{} is a copy from before feature level 1 and is used unchecked. An old copy can undo "
+        "acknowledged writes on all nodes: use troupectl member replace for one node, "
+        "troupectl restore for a cluster",
         path);
     const auto noted = persistence::note_copied_logs(path, {});
     return noted.ok() ? std::nullopt : std::optional(from_status(path, noted));
   }
-  actors::log_warning("{} is a copy: it may lack writes that this node has acknowledged", path);
+  actors::log_warning("{} is a copy: it may be missing writes that this node has acknowledged",
+                      path);
   copied_ = std::move(*found);
   return std::nullopt;
 }
@@ -263,17 +263,17 @@ node::internals::open_states() {
   const bool has_others = is_one_of_several();
   wanted.damaged = [this, has_others, path = wanted.path](const persistence::status& damage) {
     if (has_others && persistence::condemn_state(path).ok()) {
-      return give_up("stored data are damaged: " + damage.message() + "; " + made_again,
+      return give_up("stored data is corrupt: " + damage.message() + "; " + made_again,
                      exit_start_again);
     }
-    fatal("stored data are damaged: " + persistence::with_remedy(damage));
+    fatal("stored data is corrupt: " + persistence::with_remedy(damage));
   };
   if (has_others && persistence::is_state_condemned(wanted.path)) {
     if (auto moved = persistence::put_state_aside(wanted.path); !moved.ok())
       return raft::unexpected(std::move(moved));
     actors::log_warning(
-        "{} was damaged and is now {}.damaged: its data are made again, from the "
-        "log and from other nodes",
+        "{} was corrupt and was moved to {}.damaged; rebuilding the state from the log and "
+        "the other nodes",
         wanted.path, wanted.path);
   }
   auto opened = persistence::state_store::open(wanted);
@@ -281,8 +281,7 @@ node::internals::open_states() {
       !opened && opened.error().code() == persistence::status_code::corrupt && has_others;
   if (!is_damaged) return opened;
   actors::log_warning(
-      "{}; it is now {}.damaged: its data are made again, from the log and from "
-      "other nodes",
+      "{}; moved to {}.damaged; rebuilding the state from the log and the other nodes",
       opened.error().message(), wanted.path);
   if (auto moved = persistence::put_state_aside(wanted.path); !moved.ok())
     return raft::unexpected(std::move(moved));
@@ -374,7 +373,7 @@ std::optional<start_failure> node::internals::listen() {
   const auto failed = listener->start();
   if (failed.empty()) return std::nullopt;
   return start_failure{"listen", "cannot listen on " + options.listen + ": " + failed +
-                                     "; stop what uses it or give another address"};
+                                     "; stop the process that uses it or give another address"};
 }
 
 void node::internals::start_registry() {
@@ -394,7 +393,7 @@ void node::internals::registry_ended() {
     std::lock_guard lock(guard_);
     if (stopping_) return;
   }
-  actors::log_error("the registry ended, everything starts again from disk");
+  actors::log_error("the registry exited; restarting all groups from disk");
   for (const auto& entry : groups->all()) entry->set_actor(std::nullopt);
   for (const auto& child : children->take()) {
     actors::kill(child);
@@ -402,7 +401,7 @@ void node::internals::registry_ended() {
   boost::asio::post(io, [self = shared_from_this()] {
     // Without it no group would ever start again.
     if (!actors::contained("the registry", [&self] { self->start_registry(); })) {
-      self->give_up("the registry cannot be started again", exit_broken_promise);
+      self->give_up("the registry cannot be restarted", exit_broken_promise);
     }
   });
 }
@@ -562,7 +561,7 @@ void node::internals::messages_lost(raft::node_id peer, std::optional<raft::grou
 
 void node::internals::give_up(const std::string& why, int exit_code) {
   std::call_once(fatal_once_, [&] {
-    actors::log_critical("node {} stops: {}", to_string(options.id), why);
+    actors::log_critical("node {} is stopping: {}", to_string(options.id), why);
     if (options.on_fatal) return options.on_fatal(why);
     spdlog::default_logger()->flush();
     std::_Exit(exit_code);

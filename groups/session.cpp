@@ -43,9 +43,10 @@ bool is_of_the_command(error_code code) {
 
 void finish(const attempts& a, result r) {
   if (!r && a.may_have_happened && !is_of_the_command(r.error().code)) {
-    r = raft::unexpected(error{error_code::outcome_unknown,
-                               "an attempt was lost, and the last one said: " + r.error().message,
-                               {}});
+    r = raft::unexpected(
+        error{error_code::outcome_unknown,
+              "an attempt was lost, and the last one failed with: " + r.error().message,
+              {}});
   }
   actors::call_back(a.done, std::move(r));
 }
@@ -133,7 +134,7 @@ void session::propose(raft::bytes command, const propose_options& options, compl
   if (!header) {
     return done(raft::unexpected(
         error{error_code::overloaded,
-              "a session has at most " + std::to_string(unanswered_max) + " unanswered commands",
+              "a session has at most " + std::to_string(unanswered_max) + " pending commands",
               {}}));
   }
   auto answered = [parts = internals_, sequence = header->sequence,

@@ -205,7 +205,7 @@ raft::expected<identity, status> read_identity(const std::string& directory,
   }
   const auto found = decode(*text);
   if (!found) {
-    return unexpected(status(status_code::corrupt, path + " is damaged"));
+    return unexpected(status(status_code::corrupt, path + " is corrupt"));
   }
   if (auto fits = check(*found, wanted, path); !fits.ok()) {
     return unexpected(std::move(fits));
@@ -218,8 +218,8 @@ status check_wanted(const data_identity& wanted) {
   if (printable && !wanted.node.is_none()) {
     return {};
   }
-  return {status_code::mismatch, printable ? "node id 0 stands for none; give another --node-id"
-                                           : "a cluster id must not hold line breaks"};
+  return {status_code::mismatch, printable ? "node id 0 is reserved; give another --node-id"
+                                           : "a cluster name must not contain line breaks"};
 }
 
 }  // namespace

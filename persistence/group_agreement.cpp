@@ -14,7 +14,7 @@ codec::agreement agreement_of(const state_view& own) {
   const auto known = codec::decode_agreement(*record);
   // A data directory with a later level than ours is refused when it is opened.
   if (!known) {
-    codec::broken_invariant("what a group has agreed on cannot be read");
+    codec::broken_invariant("a group's feature level record is unreadable");
   }
   return *known;
 }

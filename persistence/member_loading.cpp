@@ -30,7 +30,7 @@ raft::expected<stored_member, status> load_member(log_store& log, state_store& s
   const auto point = (*data)->point();
   if (point.index < restored->snapshot.index) {
     return unexpected(status(status_code::absent,
-                             "group " + to_string(group) + ": the log begins behind index " +
+                             "group " + to_string(group) + ": the log starts after index " +
                                  to_string(restored->snapshot.index) +
                                  ", but the state has applied only " + to_string(point.index)));
   }

@@ -238,17 +238,17 @@ status memory_write::commit(const applied_change& at) {
     return failed_;
   }
   if (target_->fenced_) {
-    return {status_code::fenced, "a newer opener of the group has taken over"};
+    return {status_code::fenced, "the group has been reopened by a newer writer"};
   }
   auto& point = target_->point_;
   if (at.index <= point.index || at.term < point.term) {
     return {status_code::corrupt, "applied index " + to_string(at.index) + " of term " +
-                                      to_string(at.term) + " does not rise above " +
+                                      to_string(at.term) + " is not above " +
                                       to_string(point.index) + " of term " + to_string(point.term)};
   }
   if (target_->stalls_ > 0) {
     --target_->stalls_;
-    return {status_code::stalled, "the state store asks writers to wait"};
+    return {status_code::stalled, "writes to the state store are stalled"};
   }
   target_->data_.apply(data_.take_changes());
   target_->own_.apply(own_.take_changes());

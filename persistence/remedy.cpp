@@ -15,11 +15,11 @@ std::string_view remedy_for(status_code code) {
              "docs/operating.md. If not, restore a backup into a new directory, see docs/backup.md";
     case status_code::io_error:
       return "check the disk for errors, its free space and quota, and the permissions of the "
-             "directory, then start again";
+             "directory, then restart";
     case status_code::no_space:
-      return "make room on the disk and start again: nothing is lost";
+      return "free disk space and restart: nothing is lost";
     case status_code::lacking:
-      return "free memory or raise the limit of open files, then start again: nothing is lost";
+      return "free memory or raise the open file limit, then restart: nothing is lost";
     default:
       return {};  // the message says it
   }

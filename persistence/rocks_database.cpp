@@ -40,8 +40,7 @@ status create_version(rocksdb::DB& db, const std::string& key, std::string_view 
   const std::unique_ptr<rocksdb::Iterator> any(db.NewIterator({}));
   any->SeekToFirst();
   if (any->Valid() || !any->status().ok()) {
-    return {status_code::corrupt,
-            db.GetName() + " holds data, but the record that names its format is missing"};
+    return {status_code::corrupt, db.GetName() + " holds data, but its format record is missing"};
   }
   rocksdb::WriteOptions writes;
   writes.sync = true;

@@ -53,7 +53,7 @@ status to_status(const rocksdb::Status& outcome, std::string_view doing, std::st
   message.append(" ").append(path).append(": ").append(text);
   const status_code code = code_of(outcome, text);
   if (code == status_code::locked) {
-    message += "; another process uses it: stop that one or give another directory";
+    message += "; another process uses it: stop that process or give another directory";
   }
   return {code, std::move(message)};
 }

@@ -82,21 +82,20 @@ raft::expected<snapshot_manifest, status> decode_body(std::string_view body) {
     const bool is_new = std::none_of(m.files.begin(), m.files.end() - 1,
                                      [&](const auto& f) { return f.name == file.name; });
     if (!is_name(file.name) || !is_new || total > snapshot_bytes_max) {
-      return unexpected(damaged("manifest: file '" + file.name +
-                                "': its name or size is not one that an exporter gives"));
+      return unexpected(damaged("manifest: file '" + file.name + "': invalid name or size"));
     }
   }
   auto decoded = codec::decode_configuration(peers);
   if (!t.ok() || !t.is_empty() || !decoded || m.group.is_none() || m.point.index.is_none() ||
       m.point.term.is_none()) {
-    return unexpected(damaged("manifest: is not in the form of one"));
+    return unexpected(damaged("manifest: malformed"));
   }
   m.point.peers = std::move(*decoded);
   return m;
 }
 
 status wrong_checksum(const std::string& path) {
-  return damaged("file " + path + " is damaged: its checksum does not match");
+  return damaged("file " + path + " is corrupt: its checksum does not match");
 }
 
 status verify_sizes(const std::string& directory, const snapshot_manifest& manifest) {
@@ -104,7 +103,7 @@ status verify_sizes(const std::string& directory, const snapshot_manifest& manif
     const std::string path = directory + "/" + file.name;
     std::error_code failed;
     if (std::filesystem::file_size(path, failed) != file.bytes || failed) {
-      return damaged("file " + path + " is missing, or not as long as its manifest says");
+      return damaged("file " + path + " is missing, or its size differs from the manifest");
     }
   }
   return {};
@@ -252,7 +251,7 @@ status snapshot_receiver::chunk(const std::string& name, std::uint64_t offset,
                        bytes.size() <= manifest_.files[file_].bytes - offset_;
   if (!is_next) {
     return damaged("part: " + std::to_string(bytes.size()) + " bytes of file '" + name + "' at " +
-                   std::to_string(offset) + " are not the next ones");
+                   std::to_string(offset) + " are out of order");
   }
   const std::string path = directory_ + "/" + name;
   const open_file file(::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640));
@@ -279,7 +278,8 @@ status snapshot_receiver::chunk(const std::string& name, std::uint64_t offset,
 
 status snapshot_receiver::finish() {
   if (file_ < manifest_.files.size()) {
-    return damaged("transfer: ended before file '" + manifest_.files[file_].name + "' was whole");
+    return damaged("transfer: ended before file '" + manifest_.files[file_].name +
+                   "' was complete");
   }
   if (auto fine = verify_sizes(directory_, manifest_); !fine.ok()) {
     return fine;

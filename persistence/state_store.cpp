@@ -237,7 +237,7 @@ status state_store::impl::install_snapshot(raft::group_id group, const std::stri
   }
   const auto& manifest = reader->manifest();
   if (!owner || manifest.group != group) {
-    return {status_code::corrupt, directory + " is no snapshot of group " + to_string(group)};
+    return {status_code::corrupt, directory + " is not a snapshot of group " + to_string(group)};
   }
   if (auto fine = reader->verify(); !fine.ok()) {
     return fine;

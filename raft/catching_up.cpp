@@ -33,7 +33,7 @@ void core::fetched_to_apply(const fetch& request, entries found) {
   if (found.empty()) {
     return;
   }
-  RAFT_CHECK(log_.confirms(found), "the disk holds another log than the member");
+  RAFT_CHECK(log_.confirms(found), "the stored log differs from the log in memory");
   log_.handed_out(found);
   out_.committed = std::move(found);
 }
@@ -84,7 +84,7 @@ void core::snapshot_ready(node_id to, install_snapshot snapshot) {
   if (p == nullptr || p->state() != progress_state::snapshot) {
     return;
   }
-  RAFT_CHECK(snapshot.point.index <= log_.commit(), "a snapshot holds only what is committed");
+  RAFT_CHECK(snapshot.point.index <= log_.commit(), "a snapshot holds only committed entries");
   p->become_snapshot(snapshot.point.index);
   p->retained_from = snapshot.point.index;
   send(to, std::move(snapshot));

@@ -41,7 +41,7 @@ core::core(core_options options, restored_state state)
   RAFT_CHECK(!options.self.is_none(), "a member has an id");
   RAFT_CHECK(
       options.heartbeat_ticks > 0 && options.heartbeat_ticks < options.election_timeout_ticks,
-      "a leader is heard several times before its followers give it up");
+      "the heartbeat interval is positive and below the election timeout");
   RAFT_CHECK(options.election_priority >= 1 && options.election_priority <= priority_max,
              "an election priority is between 1 and 4");
   RAFT_CHECK(state.terms.empty() || state.terms.back().second <= hard_.term,

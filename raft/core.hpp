@@ -214,9 +214,7 @@ class core {
   /// Forgets the leader without waiting for the timeout; used when it is known to be gone.
   void forget_leader();
   /// Ends quiescence, if any.
-  [[deprecated("tell of the peer that may be gone: unreachable() ends quiescence")]] void wake() {
-    end_quiescence();
-  }
+  [[deprecated("use unreachable(peer), which ends quiescence")]] void wake() { end_quiescence(); }
 
   // ---- storage ----------------------------------------------------------------------------
   /// The write with this sequence, and all before it, are durable.

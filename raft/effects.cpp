@@ -90,7 +90,7 @@ void core::hand_out_committed(output& out) {
 }
 
 void core::log_stable(write_sequence sequence) {
-  RAFT_CHECK(sequence <= issued_, "storage speaks of a write that was never asked for");
+  RAFT_CHECK(sequence <= issued_, "storage reported a write that was never issued");
   if (sequence <= durable_) {
     return;
   }

@@ -42,7 +42,7 @@ void core::enter_role(role r, node_id leader) {
 }
 
 void core::become_follower(raft::term t, node_id leader) {
-  RAFT_CHECK(t >= hard_.term, "terms never fall");
+  RAFT_CHECK(t >= hard_.term, "terms never decrease");
   if (is_leader()) {
     fail_leader_reads();
   }

@@ -10,7 +10,7 @@
 namespace troupe::raft {
 
 log::log(const restored_state& state, log_limits limits) : limits_(limits), terms_(state) {
-  RAFT_CHECK(state.applied <= terms_.last(), "nothing was applied that the log does not hold");
+  RAFT_CHECK(state.applied <= terms_.last(), "the applied index is within the log");
   cached_from_ = next(terms_.last());
   unwritten_from_ = cached_from_;
   stable_ = terms_.last();
@@ -58,7 +58,7 @@ void log::forget_written_behind(log_index index) {
 }
 
 void log::replace_by(const snapshot_point& point) {
-  RAFT_CHECK(point.index > commit_, "a snapshot never takes back what is committed");
+  RAFT_CHECK(point.index > commit_, "a snapshot never rolls back committed entries");
   // Up to the commit index the disk holds what the snapshot covers; behind it, anything.
   forget_written_behind(commit_);
   slots_.clear();
@@ -74,7 +74,7 @@ void log::compact_to(log_index index) {
   if (index <= base()) {
     return;
   }
-  RAFT_CHECK(index <= applied_, "only what is applied may be compacted");
+  RAFT_CHECK(index <= applied_, "only applied entries may be compacted");
   terms_.compact_to(index);
   while (!slots_.empty() && slots_.front().held->index <= index) {
     evicted_bytes_ = slots_.front().end;
@@ -166,7 +166,7 @@ void log::commit_to(log_index index) {
   if (index <= commit_) {
     return;
   }
-  RAFT_CHECK(index <= last(), "only what the log holds can be committed");
+  RAFT_CHECK(index <= last(), "only entries in the log can be committed");
   commit_ = index;
 }
 
@@ -187,8 +187,8 @@ entries log::hand_out(std::uint64_t bytes_max) {
 }
 
 void log::handed_out(const entries& found) {
-  RAFT_CHECK(found.front()->index == next(applying_), "entries are handed out once, in order");
-  RAFT_CHECK(found.back()->index <= appliable(), "only durable, committed entries are handed out");
+  RAFT_CHECK(found.front()->index == next(applying_), "entries are delivered once, in order");
+  RAFT_CHECK(found.back()->index <= appliable(), "only durable, committed entries are delivered");
   std::uint64_t bytes = 0;
   for (const auto& e : found) {
     bytes += e->size_bytes();
@@ -201,7 +201,7 @@ void log::applied_to(log_index index) {
   if (index <= applied_) {
     return;
   }
-  RAFT_CHECK(index <= applying_, "only what was handed out can be applied");
+  RAFT_CHECK(index <= applying_, "only delivered entries can be applied");
   applied_ = index;
   window_.applied(index);
   evict();

@@ -28,7 +28,7 @@ std::optional<refusal> core::refuse_proposal(std::optional<term> expected) const
 expected<proposed, refusal> core::propose(std::span<const bytes> commands,
                                           std::optional<term> expected_term, entry_type type) {
   RAFT_CHECK(type != entry_type::no_op && type != entry_type::configuration,
-             "the core itself adds the entries that it acts on");
+             "only the core appends its internal entry types");
   if (auto refused = refuse_proposal(expected_term)) {
     return unexpected{std::move(*refused)};
   }

@@ -14,7 +14,7 @@ bool read_rounds::ask(request r) {
 }
 
 read_round read_rounds::start(log_index commit, std::uint64_t now_ticks) {
-  RAFT_CHECK(may_start(), "few read rounds are out at once");
+  RAFT_CHECK(may_start(), "the number of read rounds in flight is limited");
   last_ = read_round{last_.value() + 1};
   rounds_.push_back({last_, commit, now_ticks, std::move(waiting_)});
   waiting_.clear();

@@ -55,7 +55,7 @@ std::pair<log_index, term> term_runs::last_not_above(log_index index, raft::term
 
 void term_runs::extend(log_index through, raft::term t) {
   RAFT_CHECK(through > last_, "a log grows at its end");
-  RAFT_CHECK(t >= last_term(), "terms never fall along a log");
+  RAFT_CHECK(t >= last_term(), "terms never decrease along a log");
   if (runs_.empty() || runs_.back().second != t) {
     runs_.emplace_back(next(last_), t);
   }
@@ -63,7 +63,7 @@ void term_runs::extend(log_index through, raft::term t) {
 }
 
 void term_runs::truncate_from(log_index index) {
-  RAFT_CHECK(index > base_, "what a snapshot covers is never truncated");
+  RAFT_CHECK(index > base_, "entries covered by a snapshot are never truncated");
   if (index > last_) {
     return;
   }

@@ -172,7 +172,7 @@ void frame_connection::queue(std::string frames) {
     queued_bytes_ += frames.size();
     queued_.push_back(std::move(frames));
   }
-  if (queued_bytes_ > queued_bytes_max) return close("does not read what it is sent");
+  if (queued_bytes_ > queued_bytes_max) return close("the peer is not reading; send queue is full");
   write_queued();
 }
 
@@ -254,8 +254,8 @@ void frame_connection::watch_silence() {
     // Heard of meanwhile, or given other limits: the time to close has moved.
     if (std::chrono::steady_clock::now() < self->closes_at()) return self->watch_silence();
     const bool is_held_up = self->arriving_.bytes() < self->incoming_.awaited_bytes();
-    self->finish(is_held_up && self->limits_.memory != nullptr ? "no memory for what it sends"
-                                                               : "silent for too long");
+    self->finish(is_held_up && self->limits_.memory != nullptr ? "no memory for its frame"
+                                                               : "idle timeout");
   });
 }
 

@@ -27,7 +27,7 @@ std::optional<host_addresses> without_asking(const std::string& host) {
   const auto address = asio::ip::make_address(host, is_name);
   if (!is_name) return host_addresses{{address}, {}};
   if (host.find(':') == std::string::npos) return std::nullopt;
-  return host_addresses{{}, "'" + host + "' is no address"};
+  return host_addresses{{}, "'" + host + "' is not a valid address"};
 }
 
 host_addresses ask_system(const std::string& name) {
@@ -106,7 +106,7 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
     std::vector<listener_ptr> waiting;
   };
 
-  static host_addresses refusal() { return {{}, "too many names are being looked up", true}; }
+  static host_addresses refusal() { return {{}, "too many DNS lookups in progress", true}; }
 
   /// What can be said at once; nothing when the name is being asked for.
   std::optional<host_addresses> known_or_asked(const std::string& name) {

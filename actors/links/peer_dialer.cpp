@@ -115,7 +115,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
       // it would take the port from the node that is to come back.
       boost::system::error_code ignored;
       socket.close(ignored);
-      return retry_later("nobody listens");
+      return retry_later("connection refused");
     }
     greet(std::move(socket));
   }
@@ -167,13 +167,14 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
       // It knows no more than that, and may have nothing else against us.
       protocol_ = answer->protocol;
       dials_again_ = true;
-      return connection_->close("speaks protocol " + std::to_string(protocol_));
+      return connection_->close("the peer uses protocol " + std::to_string(protocol_));
     }
     if (answer->code != error_code::ok) {
       if (events_.refused) events_.refused(*answer);
-      return connection_->close("refused: " + answer->message);
+      return connection_->close("rejected: " + answer->message);
     }
-    if (events_.accept && !events_.accept(*answer)) return connection_->close("not the node meant");
+    if (events_.accept && !events_.accept(*answer))
+      return connection_->close("unexpected node identity");
     up_ = true;
     was_reached_ = true;
     backoff_.reset();

@@ -98,7 +98,7 @@ void expire(self_pointer self) {
   std::erase_if(state.unanswered, [&](auto& item) {
     auto& waiting = item.second;
     if (waiting.deadline > now) return false;
-    const auto e = lost_request(waiting.request, "the leader's node did not answer in time");
+    const auto e = lost_request(waiting.request, "the leader did not respond in time");
     waiting.done->fail(e.code, e.message);
     return true;
   });
@@ -115,8 +115,8 @@ void forward(self_pointer self, forward_request& job) {
   }
   if (state.unanswered.size() >= state.options.requests_max ||
       state.requests.bytes() >= state.options.queued_bytes_max) {
-    return job.done->fail(error_code::overloaded,
-                          "too many requests wait for node " + to_string(state.options.peer));
+    return job.done->fail(error_code::overloaded, "too many requests are pending for node " +
+                                                      to_string(state.options.peer));
   }
   job.request.id = state.next_request++;
   codec::append_request(job.request, state.requests.open());
@@ -137,7 +137,7 @@ void on_down(self_pointer self, const link_down& down) {
   auto lost = std::exchange(state.unanswered, {});
   state.show_queues();
   for (auto& [id, waiting] : lost) {
-    const auto e = lost_request(waiting.request, "the link to the leader's node went down");
+    const auto e = lost_request(waiting.request, "the link to the leader went down");
     waiting.done->fail(e.code, e.message);
   }
   state.options.lost(std::nullopt);
@@ -173,11 +173,11 @@ dialer_events events_for(self_pointer self) {
     if (kind != codec::frame_kind::replies) return;
     auto replies = codec::decode_replies(body);
     if (replies) return tell(link_replies{std::move(*replies)});
-    log_error("node {} sent replies that cannot be read: {}", to_string(to), replies.error().what);
+    log_error("node {} sent malformed replies: {}", to_string(to), replies.error().what);
   };
   on.failed = [to, logged, ended = self->state.options.attempt_ended](const std::string& why) {
     ended();
-    if (!logged->exchange(true)) log_info("node {} is away: {}", to_string(to), why);
+    if (!logged->exchange(true)) log_info("node {} is unreachable: {}", to_string(to), why);
   };
   return on;
 }

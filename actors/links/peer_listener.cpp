@@ -29,7 +29,7 @@ class session;
 using admission = std::function<error(const codec::hello&, const std::shared_ptr<session>&)>;
 
 constexpr std::string_view no_memory =
-    "requests and answers of clients take all the memory that they may";
+    "the memory limit for client requests and responses is reached";
 
 codec::request_reply refusal(std::uint64_t id, error_code code, std::string why) {
   codec::request_reply refused;
@@ -61,7 +61,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
         },
         [self = shared_from_this()] { self->on_drained(); },
         [self = shared_from_this(), gone = std::move(gone)](const std::string& why) {
-          log_debug("connection of {} closed: {}", self->connection_->remote(), why);
+          log_debug("connection from {} closed: {}", self->connection_->remote(), why);
           if (!self->greeted_ && self->connection_->stream().has_tls_failed()) {
             self->log_refusal(why);
           }
@@ -101,7 +101,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     std::lock_guard lock(replying_);
     --unanswered_;
     if (replies_.bytes() > replies_bytes_max) {
-      connection_->close("does not read the replies that it asked for");
+      connection_->close("the peer is not reading its replies");
       return {};
     }
     codec::append_reply(r, replies_.open(), protocol_);
@@ -125,8 +125,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 
   static codec::request_reply too_large(const codec::request_reply& r) {
     return refusal(r.id, error_code::too_large,
-                   "the answer has " + std::to_string(r.data.size()) + " bytes, at most " +
-                       std::to_string(codec::payload_bytes_max) + " are sent");
+                   "the response has " + std::to_string(r.data.size()) + " bytes, at most " +
+                       std::to_string(codec::payload_bytes_max) + " are allowed");
   }
 
   static constexpr std::chrono::milliseconds hello_timeout{5000};
@@ -161,7 +161,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   void on_hello(codec::frame_kind kind, const raft::bytes& body) {
-    if (std::exchange(has_spoken_, true)) return connection_->close("more than a hello");
+    if (std::exchange(has_spoken_, true))
+      return connection_->close("unexpected frame after the hello");
     if (kind != codec::frame_kind::hello) return connection_->close("no hello");
     const auto said = codec::decode_hello(body.view());
     if (!said) return connection_->close("bad hello: " + said.error().what);
@@ -248,22 +249,24 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   void log_refusal(const std::string& why) const {
     // Without its port, which differs each time: so it is told once.
     const auto from = codec::split_address(connection_->remote());
-    log_warning("refused {}: {}", from ? from->host : connection_->remote(), why);
+    log_warning("rejected {}: {}", from ? from->host : connection_->remote(), why);
   }
 
   [[nodiscard]] std::string tls_objection_to(const codec::hello& said) const {
     const auto* const tls = connection_->stream().tls();
     if (said.node.is_none()) {
-      return tls == nullptr && is_at_least(options_.tls, tls_mode::all) ? "clients need TLS" : "";
+      return tls == nullptr && is_at_least(options_.tls, tls_mode::all) ? "clients must use TLS"
+                                                                        : "";
     }
-    if (tls == nullptr) return is_at_least(options_.tls, tls_mode::nodes) ? "nodes need TLS" : "";
-    if (!tls->peer_has_certificate()) return "nodes need a certificate";
+    if (tls == nullptr)
+      return is_at_least(options_.tls, tls_mode::nodes) ? "nodes must use TLS" : "";
+    if (!tls->peer_has_certificate()) return "nodes must present a certificate";
     // By the address in its hello alone, any certificate of the authority would do for any node.
     const auto known = hosts_of(said.node);
     const auto of_node = "the certificate of node " + to_string(said.node) + " does not name ";
     if (!known.empty() && std::none_of(known.begin(), known.end(),
                                        [tls](const auto& host) { return tls->peer_is(host); })) {
-      return of_node + known.front() + ", where that node is known";
+      return of_node + known.front() + ", that node's known host";
     }
     const auto claimed = codec::split_address(said.address);
     return claimed && tls->peer_is(claimed->host) ? "" : of_node + "the host in its hello";
@@ -272,7 +275,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   [[nodiscard]] std::string mismatch_of(const codec::hello& said) const {
     const auto& us = options_.identity;
     if (said.protocol < codec::protocol_oldest || said.protocol > codec::protocol_version) {
-      return "protocol " + std::to_string(said.protocol) + " is not spoken here, only " +
+      return "protocol " + std::to_string(said.protocol) + " is not supported, only " +
              std::to_string(codec::protocol_oldest) + " to " +
              std::to_string(codec::protocol_version);
     }
@@ -287,12 +290,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   void on_messages(const raft::bytes& body) {
-    if (peer_.is_none()) return connection_->close("a client sent messages of members");
+    if (peer_.is_none()) return connection_->close("a client sent Raft messages");
     auto arrived = codec::decode_messages(body);
     if (!arrived) return connection_->close("bad messages: " + arrived.error().what);
     for (const auto& m : *arrived) {
       if (m.message.from != peer_ || m.message.to != options_.identity.node) {
-        return connection_->close("a message is not from the node that said hello, to this one");
+        return connection_->close("a message's sender or recipient does not match the hello");
       }
     }
     service_->filter(hello_, *arrived);
@@ -306,7 +309,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
       return r.kind == codec::request_kind::snapshot && peer_.is_none();
     };
     if (std::any_of(arrived->begin(), arrived->end(), from_client)) {
-      return connection_->close("a client sent a part of a snapshot");
+      return connection_->close("a client sent a snapshot chunk");
     }
     auto memory = connection_->take_memory();
     const bool has_memory = memory.grow_to(body.size());
@@ -324,7 +327,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     for (const auto& r : refused) {
       reply(refusal(r.id, error_code::overloaded,
                     has_memory ? "more than " + std::to_string(options_.requests_max) +
-                                     " unanswered requests on one connection"
+                                     " pending requests on one connection"
                                : std::string(no_memory)));
     }
   }
@@ -333,7 +336,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   void refuse_questions_of_nodes(std::vector<codec::request>& asked) {
     std::erase_if(asked, [this](const codec::request& r) {
       if (!codec::names_a_part(r.group)) return false;
-      reply(refusal(r.id, error_code::unknown_group, "names that begin with '#' are for nodes"));
+      reply(refusal(r.id, error_code::unknown_group,
+                    "names that begin with '#' are reserved for nodes"));
       return true;
     });
   }
@@ -493,7 +497,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
       sessions_.insert(fresh);
       newcomers_.emplace(fresh->number, fresh);
     }
-    if (displaced) displaced->close("it has not said hello, and others need its place");
+    if (displaced) displaced->close("no hello received, and the connection slot is needed");
     std::weak_ptr<session> who = fresh;
     fresh->start([self = shared_from_this(), who] {
       std::lock_guard lock(self->guard_);
@@ -531,7 +535,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
       if (!is_same_start) replaced = running;
       last = {from, said};
     }
-    if (replaced) replaced->close("the node has started again");
+    if (replaced) replaced->close("the node has restarted");
     return {};
   }
 
@@ -549,7 +553,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
                             said.incarnation < newest.incarnation;
     if (!is_earlier || !is_heard(last->second.connection.lock())) return {};
     return {error_code::invalid_argument,
-            "node " + to_string(said.node) + " has started again since",
+            "node " + to_string(said.node) + " has restarted since this hello was sent",
             {}};
   }
 
@@ -558,7 +562,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
     if (*clients_ >= clients_max_) {
       const auto now = std::chrono::steady_clock::now();
       if (now >= complains_at_) {
-        log_warning("{} native clients are connected, as many as may be: more are refused",
+        log_warning("the limit of {} native clients is reached; rejecting new connections",
                     clients_->load());
         complains_at_ = now + complaint_interval;
       }
@@ -571,7 +575,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
 
   [[nodiscard]] error no_place() const {
     return {error_code::overloaded,
-            "at most " + std::to_string(clients_max_) + " clients are served here",
+            "at most " + std::to_string(clients_max_) + " clients may connect to this node",
             {}};
   }
 

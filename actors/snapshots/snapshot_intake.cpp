@@ -94,7 +94,7 @@ void sweep_later(intake_pointer self) {
 error begin(intake_state& state, const received_part& arrived) {
   auto manifest = persistence::decode_manifest(arrived.part.data.view());
   if (!manifest) return refuse("snapshot: " + manifest.error().message());
-  if (manifest->group != arrived.group) return refuse("snapshot: is of another group");
+  if (manifest->group != arrived.group) return refuse("snapshot: belongs to another group");
   forget(state, arrived.group);
   remove_unneeded(state);
   auto directory = state.options.directory + "/" + to_string(arrived.group) + "-" +
@@ -114,12 +114,13 @@ error take_chunk(incoming& transfer, const codec::snapshot_part& part) {
 
 error finish(intake_state& state, incoming& transfer, const received_part& arrived) {
   auto messages = codec::decode_messages(arrived.part.data);
-  if (!messages || messages->size() != 1) return refuse("snapshot: announced by no one message");
+  if (!messages || messages->size() != 1)
+    return refuse("snapshot: must be announced by exactly one message");
   auto& message = messages->front().message;
   auto* announced = std::get_if<raft::install_snapshot>(&message.body);
   const bool fits = announced != nullptr && messages->front().group == arrived.group &&
                     announced->point == transfer.point;
-  if (!fits) return refuse("snapshot: announced with another point than its manifest has");
+  if (!fits) return refuse("snapshot: the announced index or term differs from the manifest");
   const auto complete = transfer.files.finish();
   if (!complete.ok()) return failed(complete);
   const auto name = std::make_shared<const std::string>(transfer.directory);
@@ -135,7 +136,7 @@ error take(intake_state& state, const received_part& arrived) {
   if (part.step == codec::snapshot_step::begin) return begin(state, arrived);
   const auto found = state.transfers.find(arrived.group);
   if (found == state.transfers.end() || found->second.transfer != part.transfer) {
-    return refuse("snapshot: no such transfer is under way");
+    return refuse("snapshot: no such transfer is in progress");
   }
   auto& transfer = found->second;
   transfer.idle_sweeps = 0;

@@ -71,7 +71,7 @@ void send_part(self_pointer self, codec::snapshot_part part) {
            part_answered{answered ? error{} : answered.error()});
     }
   };
-  const error lost{error_code::unreachable, "the link to the follower's node was restarted", {}};
+  const error lost{error_code::unreachable, "the link to the follower was restarted", {}};
   auto promised = std::make_shared<promise>(std::move(done), lost);
   const auto link = o.links->find(o.announcement.to);
   if (!link) return promised->fail(error_code::unreachable, "there is no link to the follower");

@@ -82,7 +82,7 @@ log_compacted compact(snapshotter_state& state, const compact_job& job) {
     done = o.log->compact(job.group, index);
   }
   if (persistence::is_shortage(done.code())) {
-    log_warning("group {}: its log is not cut yet: {}", state.options.name_of(job.group),
+    log_warning("group {}: log compaction is postponed: {}", state.options.name_of(job.group),
                 done.message());
     return {raft::log_index{}, o.log->bytes(job.group)};
   }

@@ -27,7 +27,7 @@ struct certified_key {
 using certificate_extensions = std::vector<std::pair<int, std::string>>;
 
 void must_succeed(bool has) {
-  if (!has) throw std::runtime_error("cannot make a certificate: " + pem::last_reason());
+  if (!has) throw std::runtime_error("cannot create a certificate: " + pem::last_reason());
 }
 
 std::uint64_t random_serial() {
@@ -83,7 +83,8 @@ std::string alternative_name(const std::string& host) {
                        std::all_of(labels.begin(), labels.end(), [](unsigned char c) {
                          return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
                        });
-  if (!is_name) throw std::runtime_error('"' + host + "\" is no host name and no IP address");
+  if (!is_name)
+    throw std::runtime_error('"' + host + "\" is neither a host name nor an IP address");
   return "DNS:" + name;
 }
 

@@ -35,21 +35,21 @@ class tls_category final : public boost::system::error_category {
  private:
   static std::string reason(int value) {
     if (value < 0) {
-      return std::string("its certificate is refused: ") + X509_verify_cert_error_string(-value);
+      return std::string("its certificate was rejected: ") + X509_verify_cert_error_string(-value);
     }
     if (value == too_long) {
       return "the handshake has more than " + std::to_string(tls_channel::handshake_bytes_max) +
              " bytes";
     }
     if (value == not_spoken) return "no handshake; it may run without TLS, be full or be stopping";
-    if (value == crowded) return "too many handshakes are under way";
+    if (value == crowded) return "too many handshakes are in progress";
     if (value == chatty) return "too many key updates or alerts";
     if (value >= SSL_AD_REASON_OFFSET && value <= SSL_AD_REASON_OFFSET + UINT8_MAX) {
-      return std::string("the other side reports: ") +
+      return std::string("the peer reports: ") +
              SSL_alert_desc_string_long(value - SSL_AD_REASON_OFFSET);
     }
     const char* const text = ERR_reason_error_string(ERR_PACK(ERR_LIB_SSL, 0, value));
-    return text != nullptr ? text : "the other side does not follow the protocol";
+    return text != nullptr ? text : "the peer violates the protocol";
   }
 };
 

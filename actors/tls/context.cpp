@@ -30,7 +30,7 @@ struct tls_files {
 
 namespace {
 
-constexpr const char* no_certificates = "holds no certificate in PEM form, or a damaged one";
+constexpr const char* no_certificates = "contains no PEM certificate, or a corrupt one";
 
 raft::expected<tls_files, tls_file_failure> read_tls_files(const tls_settings& s) {
   tls_files all{
@@ -124,7 +124,7 @@ class tls_context::loaded {
     if (chain.empty()) return files.certificate.fails(no_certificates);
     auto* const own = chain.front().get();
     const auto key = pem::key_in(files.key.text);
-    if (!key) return files.key.fails("holds no private key in PEM form, or one with a passphrase");
+    if (!key) return files.key.fails("contains no PEM private key, or one with a passphrase");
     if (X509_check_private_key(own, key.get()) != 1) {
       return files.key.fails("is not the key of the first certificate in " +
                              files.certificate.path);

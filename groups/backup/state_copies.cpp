@@ -40,7 +40,7 @@ class copies_of_node final : public state_copies {
     auto manifest = parts.states->export_snapshot(id, where);
     if (manifest) return std::make_shared<const state_copy>(std::move(where), *std::move(manifest));
     if (manifest.error().code() == persistence::status_code::absent) return state_copy_ptr{};
-    actors::log_warning("group {}: copying its state failed: {}", group,
+    actors::log_warning("group {}: exporting its state failed: {}", group,
                         manifest.error().message());
     return raft::unexpected(error{error_code::storage_failed, manifest.error().message(), {}});
   }

@@ -27,8 +27,8 @@ std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacle
   const auto nodes = [&](obstacle kind) { return awaited_nodes(only(obstacles, kind), addresses); };
   if (const auto holders = nodes(obstacle::has_history); !holders.empty()) {
     return "this node is empty, and " + holders +
-           " has or may have data: it waits to be added; troupectl doctor shows the command. If "
-           "no node has data, give all the same --members, and delete DIR/foundings here";
+           " has or may have data: it is waiting to be added; troupectl doctor shows the command. "
+           "If no node has data, give all the same --members, and delete DIR/foundings here";
   }
   if (const auto rejecting = nodes(obstacle::rejection); !rejecting.empty()) {
     return "no cluster is founded while the handshake with " + rejecting +
@@ -36,10 +36,10 @@ std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacle
   }
   if (const auto others = nodes(obstacle::other_members); !others.empty()) {
     return "no cluster is founded while " + others +
-           " has other node ids in --members, runs with --join, or has data";
+           " has different node ids in --members, runs with --join, or has data";
   }
   if (obstacles.empty() || !nodes(obstacle::no_report).empty()) return {};
-  return "a new cluster begins when all of its nodes are there; missing: " +
+  return "a new cluster is founded once all of its nodes are running; missing: " +
          nodes(obstacle::unreachable) +
          ". If they never had data and are permanently lost: --begin-incomplete";
 }

@@ -33,9 +33,10 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
   };
   if (peer.level < cluster.level) {
     return because(rejection_reason::old_level,
-                   "node " + id + " runs an older version: its groups have agreed on level " +
+                   "node " + id + " runs an older version: the cluster uses feature level " +
                        std::to_string(static_cast<std::uint32_t>(cluster.level)) +
-                       ", and it knows " + std::to_string(static_cast<std::uint32_t>(peer.level)) +
+                       ", but the node supports only " +
+                       std::to_string(static_cast<std::uint32_t>(peer.level)) +
                        "; start it with the version that the other nodes run");
   }
   if (cluster.contradicts(peer.lineage)) {
@@ -48,10 +49,10 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
   const auto reason = check_membership(peer.node, peer.storage, known);
   if (!reason) return std::nullopt;
   if (*reason == rejection_reason::not_member) {
-    return because(*reason, "node " + id + " is no member");
+    return because(*reason, "node " + id + " is not a member");
   }
   return because(*reason, "node " + id +
-                              " was a member with other data; start it with its own data "
+                              " was a member with different data; start it with its own data "
                               "directory or, if that is lost, run troupectl member replace " +
                               id);
 }

@@ -21,7 +21,7 @@ raft::expected<codec::lineage, std::string> read_lineage(const std::string& path
   const auto text = persistence::read_file(path);
   if (!text) return raft::unexpected(text.error().message());
   const auto body = persistence::unseal(lineage_key, *text);
-  if (!body) return raft::unexpected(path + " is damaged; remove it and restart");
+  if (!body) return raft::unexpected(path + " is corrupt; remove it and restart");
   const auto known = codec::decode_lineage(*body);
   if (!known) return raft::unexpected(path + ": " + known.error().what);
   return *known;

@@ -36,7 +36,7 @@ std::optional<rejection> peer_table::admit(const introduction& peer, clock::time
       !rival.empty()) {
     return rejection{peer.node, peer.address, false, rejection_reason::clone,
                      "node " + to_string(peer.node) + " runs at " + rival + ", and " +
-                         peer.address + " runs with a copy of its data: end one of the two"};
+                         peer.address + " runs with a copy of its data: stop one of them"};
   }
   // Another process may have been recorded since the check.
   if (meet(peer.node, peer.storage, peer.address)) return admit(peer, now);
@@ -93,7 +93,7 @@ std::uint32_t peer_table::rejected_by(raft::node_id peer, const codec::hello_rep
   }
   if (response.code != error_code::overloaded) {
     note({peer, address_of(peer), true, reason,
-          "node " + to_string(peer) + " refuses this node: " + response.message});
+          "node " + to_string(peer) + " rejects this node: " + response.message});
   }
   // A cluster at level 0 has no cluster ID.
   const bool has_data = reason != rejection_reason::other || !response.lineage.is_none();

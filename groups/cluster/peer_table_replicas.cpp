@@ -110,12 +110,12 @@ void peer_table::clear_copied(raft::group_id group) {
 std::string refusal_of_copy(raft::log_origin origin) {
   const std::string why =
       origin == raft::log_origin::moved
-          ? "the data directory is a copy, and has no vote until all other voters are up. "
-          : "the data directory is a copy that was put back, and is refused unless nodes with "
+          ? "the data directory is a copy, and cannot vote until all other voters are up. "
+          : "the data directory was restored from an old copy, and is rejected unless nodes with "
             "their own data bring it up to date. ";
   return why +
-         "To go back to earlier data use troupectl restore on empty nodes. To go on with the copy, "
-         "giving up later writes, create the file accept-copy in it and restart";
+         "To return to earlier data, use troupectl restore on empty nodes. To continue with the "
+         "copy, discarding later writes, create the file accept-copy in it and restart";
 }
 
 std::string node_names(const std::vector<raft::node_id>& nodes) {

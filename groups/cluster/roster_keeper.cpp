@@ -28,7 +28,7 @@ void keep_nodes(keeper_self self, const std::string& path, const peer_table& nod
   if (known == self->state.written) return;
   const auto done =
       persistence::replace_file(path, persistence::seal(seal_key, codec::encode_roster(known)));
-  if (!done.ok()) return actors::log_warning("the roster of nodes is not kept: {}", done.message());
+  if (!done.ok()) return actors::log_warning("cannot save the peer table: {}", done.message());
   self->state.written = std::move(known);
 }
 
@@ -36,7 +36,7 @@ void keep_lineage(keeper_self self, const std::string& path, const peer_table& n
   const auto own = nodes.cluster_id();
   if (own == self->state.written_lineage) return;
   const auto done = write_lineage(path, own);
-  if (!done.ok()) return actors::log_warning("the lineage is not kept: {}", done.message());
+  if (!done.ok()) return actors::log_warning("cannot save the cluster ID: {}", done.message());
   self->state.written_lineage = own;
 }
 
@@ -44,8 +44,9 @@ void keep_origin(keeper_self self, const std::string& directory, const peer_tabl
   auto left = nodes.copied();
   if (left.origin == raft::log_origin::own || left == self->state.written_copies) return;
   const auto done = persistence::note_copied_logs(directory, left);
-  if (!done.ok()) return actors::log_warning("{} stays a copy: {}", directory, done.message());
-  if (left.groups.empty()) actors::log_info("{} no longer counts as a copy", directory);
+  if (!done.ok())
+    return actors::log_warning("{} is still marked as a copy: {}", directory, done.message());
+  if (left.groups.empty()) actors::log_info("{} is no longer marked as a copy", directory);
   self->state.written_copies = std::move(left);
 }
 
@@ -70,7 +71,7 @@ raft::expected<codec::known_nodes, std::string> read_roster(const std::string& p
   const auto text = persistence::read_file(path);
   if (!text) return raft::unexpected(text.error().message());
   const auto body = persistence::unseal(seal_key, *text);
-  if (!body) return raft::unexpected(path + " is damaged; restore it, or remove it and restart");
+  if (!body) return raft::unexpected(path + " is corrupt; restore it, or remove it and restart");
   auto known = codec::decode_roster(*body);
   if (!known) return raft::unexpected(path + ": " + known.error().what);
   return std::move(*known);

@@ -66,7 +66,7 @@ std::string promotion_obstacle(const raft::core_status& leader,
              " has not acknowledged any entry yet: it is starting, down, unreachable or rejected";
     }
   }
-  return "the learner lacks too many entries to vote yet; try again later";
+  return "the learner is too far behind to become a voter; try again later";
 }
 
 }  // namespace troupe::groups

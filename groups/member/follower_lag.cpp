@@ -21,8 +21,8 @@ std::vector<story_line> follower_lag::look(const raft::core_status& status, time
     auto& known = behind_.try_emplace(follower.id, lag{now}).first->second;
     if (known.is_told || now - known.since < patience) continue;
     known.is_told = true;
-    lines.push_back({true, who + " lags: it lacks " + std::to_string(lacks) + " entries" +
-                               (follower.recently_active ? "" : ", and does not answer")});
+    lines.push_back({true, who + " is behind by " + std::to_string(lacks) + " entries" +
+                               (follower.recently_active ? "" : ", and does not respond")});
   }
   return lines;
 }

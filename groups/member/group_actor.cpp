@@ -53,7 +53,7 @@ void wait_for_data(self_pointer self, const services& node, const group_spec& sp
     return node.fatal("a group cannot be loaded: " +
                       persistence::with_remedy({persistence::status_code::corrupt, why.message()}));
   }
-  actors::log_warning("{}; it waits for the data of another node", why.message());
+  actors::log_warning("{}; waiting for a snapshot from another node", why.message());
   entry->set_lacks_data(true);
   entry->set_takes_part(false);
   self->state.waits_for_data = true;

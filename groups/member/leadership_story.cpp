@@ -27,11 +27,11 @@ story_line leadership_story::lost_by_us(const raft::soft_state& before,
                                         const raft::soft_state& now_is, bool votes) {
   const auto term = to_string(before.term);
   if (std::exchange(hands_over_, false)) {
-    return {false, "this node gave leadership away in term " + term};
+    return {false, "this node transferred leadership in term " + term};
   }
-  if (!votes) return {false, "this node leads no longer, as it does not vote any more"};
+  if (!votes) return {false, "this node stepped down because it is no longer a voter"};
   auto why = "term " + to_string(now_is.term) + " has begun";
-  if (now_is.term == before.term) why = "quorum lost, most members do not answer";
+  if (now_is.term == before.term) why = "quorum lost, most members do not respond";
   if (!now_is.leader.is_none()) why += ", node " + to_string(now_is.leader) + " leads";
   return {true, "leadership lost in term " + term + ": " + why};
 }
@@ -74,7 +74,7 @@ story_line leadership_story::still_without(const raft::configuration& peers,
   auto text = "no leader for " + milliseconds_between(without_since_.value_or(now), now);
   if (!away.empty()) {
     text += raft::has_quorum_without(peers, away) ? ": " : ", quorum lost: ";
-    text += listed(away) + (away.size() == 1 ? " is away" : " are away");
+    text += listed(away) + (away.size() == 1 ? " is unreachable" : " are unreachable");
   }
   return {true, text};
 }

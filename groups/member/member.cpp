@@ -141,14 +141,16 @@ void member::arrived(actors::peer_messages& m) {
     if (is_foreign_election(message)) continue;
     if (const auto* prepared = prepared_in(message)) {
       if (may_take(message, core_->status(), level_.level())) return install(*prepared);
-      actors::log_warning("group {}: has gone on, and does not take a backup's state", spec_.name);
+      actors::log_warning("group {}: ignoring a backup's state because the group has advanced",
+                          spec_.name);
       continue;
     }
     if (is_healed_by(message)) {
       node_.states->distrust(spec_.id);
       if (entry_->hold()->pass(std::get<raft::install_snapshot>(message.body).point.index)) {
-        actors::log_info("group {}: another node has applied the entry that is held up here",
-                         spec_.name);
+        actors::log_info(
+            "group {}: another node has applied the entry that is blocked on this node",
+            spec_.name);
       }
       return install(std::get<raft::install_snapshot>(message.body));
     }
@@ -172,7 +174,7 @@ void member::propose_collected(clock::time_point now) {
   if (node_.room->is_short() && core_->soft().role == raft::role::leader) {
     for (auto& r : std::exchange(proposals_, {})) {
       r.done->fail(error_code::disk_full, "group '" + spec_.name +
-                                              "' takes no writes: the disk of node " +
+                                              "' rejects writes: the disk of node " +
                                               to_string(node_.facts->self) + " is full");
     }
     return;
@@ -239,12 +241,12 @@ void member::decline(propose_request&& r, const raft::refusal& why) {
   switch (why.code) {
     case raft::refusal_code::term_mismatch:
       return r.done->fail(error_code::term_mismatch,
-                          "expected term " + to_string(*r.expected_term) + " but the leader's is " +
-                              to_string(why.term));
+                          "expected term " + to_string(*r.expected_term) +
+                              ", but the leader's term is " + to_string(why.term));
     case raft::refusal_code::too_large:
       return r.done->fail(error_code::too_large, "the command has " +
                                                      std::to_string(r.command.size()) +
-                                                     " bytes, more than a group takes");
+                                                     " bytes, which exceeds the group's limit");
     case raft::refusal_code::overloaded:
       return r.done->fail(error_code::overloaded,
                           "group '" + spec_.name + "' has too much uncommitted data");
@@ -259,7 +261,8 @@ void member::decline(propose_request&& r, const raft::refusal& why) {
   if (address.empty() || why.leader == node_.facts->self) {
     return r.done->fail(error_code::no_leader, "group '" + spec_.name + "' has no leader");
   }
-  r.done->fail(error_code::not_leader, "this node does not lead '" + spec_.name + "'", address);
+  r.done->fail(error_code::not_leader, "this node is not the leader of '" + spec_.name + "'",
+               address);
 }
 
 void member::refuse_while_loading(propose_request&& r) {
@@ -300,7 +303,7 @@ void member::raise_level(clock::time_point now) {
 
 void member::agreed(const codec::agreement& on) {
   if (on.level > level_.level()) {
-    actors::log_debug("group {}: its members agreed on level {}", spec_.name,
+    actors::log_debug("group {}: now at feature level {}", spec_.name,
                       static_cast<std::uint32_t>(on.level));
   }
   level_.agreed(on.level);
@@ -494,10 +497,11 @@ void member::make_way(raft::node_id successor, clock::time_point now) {
   const auto why =
       node_.room->is_short()
           ? std::string("the disk is full")
-          : "the log has been at one write for " +
+          : "log write stalled for " +
                 std::to_string(node_.writing->under_way(now) / std::chrono::milliseconds{1}) +
                 " ms";
-  actors::log_warning("group {}: {}, node {} is to lead", spec_.name, why, to_string(successor));
+  actors::log_warning("group {}: {}; transferring leadership to node {}", spec_.name, why,
+                      to_string(successor));
   candidacy_->make_way();
   story_->hands_over(true);
 }

@@ -20,7 +20,7 @@ using actors::send;
 template <class Forward, class Request>
 void member::pass_on(Request&& r, raft::node_id leader) {
   if (r.may_forward) return send(node_.forwarder, Forward{spec_.name, leader, std::move(r)});
-  r.done->fail(error_code::not_leader, "this node does not lead '" + spec_.name + "'",
+  r.done->fail(error_code::not_leader, "this node is not the leader of '" + spec_.name + "'",
                node_.facts->address_of(leader));
 }
 
@@ -41,12 +41,12 @@ void member::refuse_transfer(transfer_request&& r, const raft::refusal& why) {
     case raft::refusal_code::unknown_peer:
       return r.done->fail(
           error_code::unknown_peer,
-          "node " + to_string(r.to) + " is no member of group '" + spec_.name + "'");
+          "node " + to_string(r.to) + " is not a member of group '" + spec_.name + "'");
     case raft::refusal_code::not_a_voter:
       return r.done->fail(error_code::invalid_argument,
-                          "node " + to_string(r.to) + " is a learner: it cannot lead");
+                          "node " + to_string(r.to) + " is a learner and cannot lead");
     default:
-      return r.done->fail(error_code::overloaded, "another transfer or change is under way");
+      return r.done->fail(error_code::overloaded, "another transfer or change is in progress");
   }
 }
 
@@ -70,12 +70,13 @@ error member::objection_to(const codec::wanted_change& c) const {
   const auto& peers = core_->peers();
   const auto who = "node " + to_string(c.id);
   if (c.address.empty() && !peers.contains(c.id)) {
-    return {error_code::unknown_peer, who + " is no member of group '" + spec_.name + "'", {}};
+    return {error_code::unknown_peer, who + " is not a member of group '" + spec_.name + "'", {}};
   }
   const bool adds_learner = c.kind == raft::change_kind::add_learner && !c.address.empty();
   if (adds_learner && peers.is_voter(c.id)) {
     return {error_code::invalid_argument,
-            "changes: " + who + " votes in group '" + spec_.name + "' already; demote it, if meant",
+            "changes: " + who + " is already a voter of group '" + spec_.name +
+                "'; use demote to make it a learner",
             {}};
   }
   return {};
@@ -105,7 +106,7 @@ void member::change(change_request&& r) {
   if (step.is_unfinished) {
     return r.done->fail(
         error_code::not_caught_up,
-        "group '" + spec_.name + "': the new voters receive the log first; try again later");
+        "group '" + spec_.name + "': the new voters are still catching up; try again later");
   }
   r.done->if_dropped(std::make_shared<const error>(
       error{error_code::outcome_unknown, "the member was restarted", {}}));
@@ -142,7 +143,7 @@ void member::promote_learner(clock::time_point now) {
                                                 .changes = {{raft::change_kind::add_voter, ready}},
                                                 .context = context_of(std::move(book), others)});
   if (!at) return;
-  actors::log_info("group {}: node {} has caught up and is to vote, from index {}", spec_.name,
+  actors::log_info("group {}: node {} has caught up; promoting it to voter at index {}", spec_.name,
                    to_string(ready), to_string(at->first));
 }
 
@@ -157,9 +158,9 @@ void member::refuse_change(change_request&& r, const raft::refusal& why) {
           error_code::not_caught_up,
           "group '" + spec_.name + "': " + promotion_obstacle(core_->status(), r.wanted));
     default:
-      return r.done->fail(
-          error_code::change_pending,
-          "group '" + spec_.name + "': another change of members or leadership is under way");
+      return r.done->fail(error_code::change_pending,
+                          "group '" + spec_.name +
+                              "': another membership change or leadership transfer is in progress");
   }
 }
 

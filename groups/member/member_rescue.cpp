@@ -42,11 +42,12 @@ bool member::rescue(const rescue_request& r, clock::time_point now) {
     return false;
   }
   if (view.quorum != quorum_state::lost || r.plan != view.plan) {
-    r.done->fail(error_code::refused,
-                 "group '" + spec_.name +
-                     (view.quorum == quorum_state::lost
-                          ? "': its log, or who is lost, has changed since this plan was made"
-                          : "' has a quorum or a leader, or this node is no member of it"));
+    r.done->fail(
+        error_code::refused,
+        "group '" + spec_.name +
+            (view.quorum == quorum_state::lost
+                 ? "': its log, or the set of lost nodes, has changed since this plan was made"
+                 : "' has a quorum or a leader, or this node is not a member of it"));
     return false;
   }
   if (origin_ == raft::log_origin::put_back) {
@@ -57,7 +58,7 @@ bool member::rescue(const rescue_request& r, clock::time_point now) {
   auto peers = raft::survivors_of(core_->peers(), view.lost, view.self);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !peers.is_learner(id); });
   auto context = context_of(node_.facts->nodes->book_of(peers.members()), to_vote_);
-  actors::log_warning("group {}: rescued after entry {}, it goes on without {}", spec_.name,
+  actors::log_warning("group {}: rescued after entry {}; continuing without {}", spec_.name,
                       to_string(view.last_index), listed(view.lost));
   write(raft::forced_configuration(core_->status().hard, view.last_index, std::move(peers),
                                    std::move(context)),

@@ -55,7 +55,7 @@ void member::exported(const actors::exported& e) {
   const auto healed = std::exchange(to_heal_, {});
   if (e.snapshot && !healed.is_none()) {
     actors::log_warning(
-        "group {}: node {} gets the state of this node, as its own is wrong, lost or held up",
+        "group {}: sending a snapshot to node {}, whose state is wrong, lost or blocked",
         spec_.name, to_string(healed));
     // Without a term: a core must not take the sender for its leader if the state is not wanted.
     send_snapshot({node_.facts->self, healed, raft::term{},
@@ -189,7 +189,7 @@ void member::snapshot(const snapshot_request& r) {
   if (wait_for_snapshot_.size() >= snapshots_waiting_max) {
     return (*r.done)({error_code::overloaded,
                       "group '" + spec_.name + "': " + std::to_string(snapshots_waiting_max) +
-                          " requests for a snapshot wait already",
+                          " snapshot requests are already pending",
                       {}});
   }
   wait_for_snapshot_.push_back(r);

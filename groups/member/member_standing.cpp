@@ -46,16 +46,16 @@ void member::tell_of_standing(standing before) {
   }
   switch (standing_) {
     case standing::belongs:
-      return actors::log_info("group {}: this node takes part{}", group,
+      return actors::log_info("group {}: this node is a member{}", group,
                               before == standing::removed ? " again" : "");
     case standing::waits:
-      return actors::log_info("group {}: this node waits to be added", group);
+      return actors::log_info("group {}: this node is waiting to be added", group);
     case standing::removed:
-      return actors::log_warning("group {}: this node was removed, and the others go on without it",
-                                 group);
+      return actors::log_warning("group {}: this node was removed from the group", group);
     case standing::lost_its_data:
-      return node_.fatal("most others refuse this node: node " + to_string(node_.facts->self) +
-                         " was a member with other data; remove it from the groups and add it "
+      return node_.fatal("a majority of the other voters reject this node: node " +
+                         to_string(node_.facts->self) +
+                         " was a member with different data; remove it from the groups and add it "
                          "again: troupectl member replace " +
                          to_string(node_.facts->self));
   }
@@ -64,7 +64,7 @@ void member::tell_of_standing(standing before) {
 /// Another node can do what is asked here: nobody has to wait for that.
 error member::not_a_member() const {
   return {error_code::no_leader,
-          "this node is no member of group '" + spec_.name + "': ask another one",
+          "this node is not a member of group '" + spec_.name + "': use another node",
           {}};
 }
 

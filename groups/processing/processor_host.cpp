@@ -129,7 +129,7 @@ void run_hook(const actors::monitored_state& data, const char* which, Hook&& hoo
     const actors::processor_call call(data.monitor(), actors::activity::hook);
     hook();
   } catch (const load_abandoned&) {
-    actors::log_debug("a processor stops loading, as its member has ended");
+    actors::log_debug("loading a processor was cancelled because its replica exited");
   } catch (const std::exception& e) {
     data.monitor().note_exception(which, e.what());
   } catch (...) {

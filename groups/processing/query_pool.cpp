@@ -37,11 +37,11 @@ reply ask(const processor& p, std::string_view request, const persistence::state
 
 /// Who asks need not know where our files are.
 void fail_reading(actors::promise& done, const persistence::status& why) {
-  actors::log_error("a query cannot be answered: {}", why.message());
+  actors::log_error("a query failed: {}", why.message());
   if (why.code() == persistence::status_code::lacking) {
     return done.fail(error_code::overloaded, "the node is short of memory or open files");
   }
-  done.fail(error_code::storage_failed, "the node cannot read its disk; its log says more");
+  done.fail(error_code::storage_failed, "the node cannot read its disk; see its log");
 }
 
 }  // namespace
@@ -98,7 +98,7 @@ void answer_query(const processor& p, actors::waiting_query& query,
                   actors::apply_monitor* monitor) {
   auto& done = *query.done;
   if (query.deadline <= now) {
-    return done.fail(error_code::read_timed_out, "the query waited too long for its turn");
+    return done.fail(error_code::read_timed_out, "the query timed out in the queue");
   }
   auto r = ask(p, query.request.view(), view, monitor);
   // A read that failed looks like "absent" to the processor: what it made of it is worth nothing.
@@ -129,7 +129,7 @@ void query_pool::answer(std::shared_ptr<const processor> p, actors::waiting_quer
   if (desk_->waiting.size() >= desk_->queries_max) {
     lock.unlock();
     return done.fail(error_code::overloaded,
-                     "more than " + std::to_string(desk_->queries_max) + " queries wait");
+                     "more than " + std::to_string(desk_->queries_max) + " queries are waiting");
   }
   desk_->waiting.push_back({std::move(p), std::move(query), std::move(data)});
   *desk_->length = desk_->waiting.size();

@@ -92,7 +92,7 @@ class comparison {
     for (const auto node : others) {
       actors::log_error("group {}: this node and node {} hold different data at entry {}{}",
                         entry_->name(), to_string(node), to_string(own_.content.index),
-                        is_ours ? ", and most nodes agree with that one" : "");
+                        is_ours ? ", and most nodes agree with that node" : "");
     }
   }
 

@@ -330,7 +330,7 @@ void group_ended(self_pointer self, running_group& g, const caf::error& why) {
     starts.add_again(g.spec.id);
     return start_next(self);
   }
-  actors::log_warning("group {} ended ({}), starting it again", g.spec.name,
+  actors::log_warning("group {} exited ({}); restarting it", g.spec.name,
                       self->system().render(why));
   if (++g.restarts <= restarts_at_once) {
     starts.add(g.spec.id);
@@ -386,7 +386,7 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
     return group_ended(self, state.groups.at(member.mapped()), m.reason);
   }
   if (replace_shared(self, m.source)) {
-    actors::log_error("a role of all groups ended, the groups start again from disk");
+    actors::log_error("an actor shared by all groups exited; restarting the groups from disk");
     return stop_all_groups(state);
   }
   if (replace_link(self, m.source)) return;

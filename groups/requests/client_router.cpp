@@ -86,7 +86,7 @@ void let_idle_nodes_go(router_self self) {
 }
 
 void give_up(const router_state& state, const client_request& r) {
-  auto why = "no node of the cluster could take the request for group '" + r.request.group + "'";
+  auto why = "no node of the cluster could accept the request for group '" + r.request.group + "'";
   if (const auto refusal = state.options.refusal(); !refusal.empty()) why += ": " + refusal;
   r.done->fail(error_code::no_leader, why);
 }

@@ -80,8 +80,9 @@ void ask_member(self_pointer self, held h) {
 
 void give_up(const forwarder_state& state, const doubt& d) {
   for (const auto& done : state.asked->take_others(d.group, d.leader, d.newest)) {
-    done->fail(error_code::outcome_unknown,
-               "the node that led group '" + d.group + "' was asked, and leads it no longer");
+    done->fail(
+        error_code::outcome_unknown,
+        "the request went to a node that is no longer the leader of group '" + d.group + "'");
   }
 }
 
@@ -161,7 +162,7 @@ void ask_leader(self_pointer self, codec::request r, Forward f) {
     shared->leader = {};  // whoever it is now, the local member learns first
     send(me, std::move(*shared));
   };
-  const error lost{error_code::outcome_unknown, "the link to the leader's node was restarted", {}};
+  const error lost{error_code::outcome_unknown, "the link to the leader was restarted", {}};
   send(*link, actors::forward_request{std::move(r), deadline,
                                       std::make_shared<actors::promise>(std::move(done), lost)});
 }

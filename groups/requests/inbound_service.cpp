@@ -67,7 +67,7 @@ void inbound_service::note(rejection rejected) const {
   if (!codec::split_address(rejected.address)) rejected.address.clear();
   const auto where = rejected.address.empty() ? std::string{} : " at " + rejected.address;
   rejected.message =
-      "node " + to_string(rejected.peer) + where + " is refused: " + rejected.message;
+      "node " + to_string(rejected.peer) + where + " is rejected: " + rejected.message;
   facts_->nodes->note(std::move(rejected));
 }
 
@@ -189,7 +189,8 @@ void inbound_service::tell_content(const codec::request& r, completion done) {
   {
     const std::lock_guard lock(guard_);
     if (!reading_.expired()) {
-      return done(raft::unexpected(error{error_code::overloaded, "another one is asking", {}}));
+      return done(
+          raft::unexpected(error{error_code::overloaded, "another state read is in progress", {}}));
     }
     reading_ = turn;
   }

@@ -25,7 +25,7 @@ promise_ptr admitted(const group_entry_ptr& entry, std::size_t bytes, completion
 error too_large(std::size_t bytes) {
   return {error_code::too_large,
           "a request has " + std::to_string(bytes) + " bytes, at most " +
-              std::to_string(codec::payload_bytes_max) + " are taken",
+              std::to_string(codec::payload_bytes_max) + " are allowed",
           {}};
 }
 
@@ -92,8 +92,8 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
   if (entry->admit(bytes, facts_->requests_max, facts_->request_bytes_max)) return true;
   fail(done, {error_code::overloaded,
               "group '" + group + "' on this node has " + std::to_string(entry->waiting()) +
-                  " unanswered requests; at most " + std::to_string(facts_->requests_max) +
-                  ", of " + std::to_string(facts_->request_bytes_max) + " bytes in all",
+                  " pending requests; the limit is " + std::to_string(facts_->requests_max) +
+                  " requests and " + std::to_string(facts_->request_bytes_max) + " bytes in total",
               {}});
   return false;
 }

@@ -59,7 +59,7 @@ void neighbours::answer(const std::string& part, raft::bytes question, completio
     if (found != parts_.end()) served = found->second;
   }
   if (served) return (*served)(std::move(question), std::move(done));
-  done(raft::unexpected(error{error_code::unknown_group, "no such part of a server: " + part, {}}));
+  done(raft::unexpected(error{error_code::unknown_group, "no such server component: " + part, {}}));
 }
 
 }  // namespace troupe::groups

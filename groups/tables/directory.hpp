@@ -36,7 +36,7 @@ class group_entry {
         id_(id),
         not_taken_(std::make_shared<const error>(
             error{error_code::no_leader,
-                  "group '" + name_ + "' was restarted before it took the request",
+                  "group '" + name_ + "' was restarted before it accepted the request",
                   {}})) {}
 
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -122,13 +122,13 @@ inline bool wants_data(const group_entry& g) {
 
 /// Why the group is not ready here; empty when it holds nothing up.
 inline std::string held_up(const group_entry& g) {
-  if (g.lacks_data()) return g.name() + ": waits for its data from another node";
+  if (g.lacks_data()) return g.name() + ": waits for a snapshot from another node";
   if (const auto held = g.hold()->now()) {
     return g.name() + ": entry " + to_string(held->index) + " waits for " + held->lacks;
   }
   const auto differs = g.differs();
   if (!differs || !differs->is_ours) return {};
-  return g.name() + ": other data than on most nodes at entry " + to_string(differs->at);
+  return g.name() + ": data differs from the majority at entry " + to_string(differs->at);
 }
 
 using group_entry_ptr = std::shared_ptr<group_entry>;

@@ -104,7 +104,7 @@ status snapshot_maker::put(const codec::backup_record& r) {
   const auto space = static_cast<state_space>(r.space);
   if (space != state_space::data && space != state_space::own) {
     return {status_code::corrupt, "the records of group " + to_string(manifest_.group) +
-                                      " are not only of its processor and of its host"};
+                                      " include one outside the processor and host key spaces"};
   }
   if (space > state_space::applied) {
     if (auto done = put_point(); !done.ok()) return done;

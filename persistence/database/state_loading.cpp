@@ -79,7 +79,7 @@ class group_loader {
     if (const auto record = get(key, failure)) {
       const auto first = decode_generation(key, *record);
       if (!first) {
-        return damaged("the record that names the generation is damaged");
+        return damaged("the generation record is corrupt");
       }
       owner_->generation = *first;
     }
@@ -92,7 +92,7 @@ class group_loader {
     if (const auto record = get(key, failure)) {
       const auto point = decode_applied_point(key, *record);
       if (!point) {
-        return damaged("the applied index is damaged");
+        return damaged("the applied index is corrupt");
       }
       owner_->point.index = point->index;
       owner_->point.term = point->term;
@@ -108,7 +108,7 @@ class group_loader {
     if (const auto record = get(key, failure)) {
       auto found = decode_applied_configuration(key, *record);
       if (!found) {
-        return damaged("the configuration is damaged");
+        return damaged("the configuration is corrupt");
       }
       owner_->point.peers = std::move(found->peers);
       has_configuration_ = true;

@@ -94,7 +94,7 @@ class frozen_generation {
     auto decoded = decode(key, value);
     if (!decoded) {
       return unexpected(status(status_code::corrupt, "state of " + group + " in " + db_.GetName() +
-                                                         ": a record is damaged"));
+                                                         ": a record is corrupt"));
     }
     return *std::move(decoded);
   }
@@ -141,7 +141,7 @@ status delete_range(rocksdb::DB& db, const std::string& from, const std::string&
 status check_table(rocksdb::DB& db, const std::string& path, const std::string& prefix) {
   rocksdb::SstFileReader table(db.GetOptions());
   if (const auto opened = table.Open(path); !opened.ok()) {
-    return {status_code::corrupt, path + " is no table: " + opened.ToString()};
+    return {status_code::corrupt, path + " is not a table file: " + opened.ToString()};
   }
   const auto holds = table.GetTableProperties();
   rocksdb::ReadOptions reads;
@@ -152,8 +152,7 @@ status check_table(rocksdb::DB& db, const std::string& path, const std::string& 
   at->SeekToLast();
   fits = fits && at->Valid() && at->key().starts_with(prefix) && holds->num_deletions == 0 &&
          holds->num_range_deletions == 0 && holds->num_merge_operands == 0;
-  return fits ? status()
-              : status(status_code::corrupt, path + " holds what does not belong to its group");
+  return fits ? status() : status(status_code::corrupt, path + " contains keys outside its group");
 }
 
 /// The records that every generation has, as the manifest tells them.
@@ -190,7 +189,7 @@ raft::expected<snapshot_manifest, status> export_generation(rocksdb::DB& db,
   if (!peers) return unexpected(peers.error());
   if (std::filesystem::exists(directory)) {
     return unexpected(status(status_code::mismatch,
-                             directory + " exists already; give the snapshot another directory"));
+                             directory + " already exists; give the snapshot another directory"));
   }
   const std::string unfinished = directory + ".tmp";
   snapshot_manifest manifest{generation.group, {point->index, point->term, peers->peers}, {}};
@@ -227,7 +226,7 @@ status ingest_generation(rocksdb::DB& db, const snapshot_manifest& manifest,
     how.move_files = true;
     how.failed_move_fall_back_to_copy = true;
     how.write_global_seqno = false;  // a file that is linked in place is not written to
-    auto taken = to_status(db.IngestExternalFile(paths, how), "take files into", db.GetName());
+    auto taken = to_status(db.IngestExternalFile(paths, how), "ingest files into", db.GetName());
     if (!taken.ok()) return taken;
   }
   return check_records(db, manifest);

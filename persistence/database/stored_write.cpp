@@ -176,21 +176,20 @@ status stored_write::check_turn(const applied_change& at) const {
   const auto& owner = batch_.owner();
   const std::string group = "group " + to_string(owner.group);
   if (owner.epoch != epoch_) {
-    return {status_code::fenced, group + " has been opened anew; this writer may not commit"};
+    return {status_code::fenced, group + " has been reopened; this writer may not commit"};
   }
   if (owner.current() != batch_.generation()) {
     return {status_code::fenced,
-            group + " has installed a snapshot; a batch begun before may not be committed"};
+            group + " has installed a snapshot; an earlier batch may not be committed"};
   }
   if (owner.is_switching) {
     return {status_code::stalled, group + " is installing a snapshot"};
   }
   const auto& stored = owner.point;
   if (at.index <= stored.index || at.term < stored.term) {
-    return {status_code::corrupt, group + ": applied index " + to_string(at.index) + " of term " +
-                                      to_string(at.term) + " does not rise above " +
-                                      to_string(stored.index) + " of term " +
-                                      to_string(stored.term)};
+    return {status_code::corrupt,
+            group + ": applied index " + to_string(at.index) + " of term " + to_string(at.term) +
+                " is not above " + to_string(stored.index) + " of term " + to_string(stored.term)};
   }
   return {};
 }

@@ -82,7 +82,7 @@ status write_table(rocksdb::DB& db, std::span<const change> sorted) {
   how.move_files = true;
   how.failed_move_fall_back_to_copy = true;
   how.write_global_seqno = false;  // a file that is linked in place is not written to
-  return to_status(db.IngestExternalFile({path}, how), "take a table into", db.GetName());
+  return to_status(db.IngestExternalFile({path}, how), "ingest a table into", db.GetName());
 }
 
 }  // namespace troupe::persistence

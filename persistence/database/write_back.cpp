@@ -61,7 +61,7 @@ status write_back::admits() {
     if (!failed_.ok()) return failed_;
   }
   if (held_bytes_ < options_.held_bytes_max) return {};
-  return {status_code::stalled, "the state store asks writers to wait"};
+  return {status_code::stalled, "writes to the state store are stalled"};
 }
 
 void write_back::add(const std::shared_ptr<held_writes>& group, change_log& committed) {

@@ -69,9 +69,8 @@ status acknowledged_batch::create(rocksdb::Env& env, const std::string& path) {
 raft::expected<std::unique_ptr<acknowledged_batch>, status> acknowledged_batch::open(
     rocksdb::Env& env, const std::string& path) {
   if (env.FileExists(path).IsNotFound()) {
-    return raft::unexpected(
-        status(status_code::corrupt,
-               path + " is missing: without it nothing tells whether the log is whole"));
+    return raft::unexpected(status(
+        status_code::corrupt, path + " is missing, so the log cannot be checked for completeness"));
   }
   std::unique_ptr<rocksdb::RandomRWFile> file;
   auto outcome = env.NewRandomRWFile(path, &file, {});
@@ -90,7 +89,7 @@ raft::expected<std::unique_ptr<acknowledged_batch>, status> acknowledged_batch::
     return raft::unexpected(to_status(outcome, "read", path));
   }
   if (!number) {
-    return raft::unexpected(status(status_code::corrupt, path + " is damaged in both slots"));
+    return raft::unexpected(status(status_code::corrupt, path + " is corrupt in both slots"));
   }
   return std::unique_ptr<acknowledged_batch>(
       new acknowledged_batch(std::move(file), path, *number));

@@ -23,7 +23,7 @@ void log_contents::add(segment_number segment, std::uint64_t bytes) {
 
 void log_contents::remove(segment_number segment, std::uint64_t bytes) {
   auto& live = segments[segment].live;
-  RAFT_CHECK(live >= bytes, "a segment counts every record that lives in it");
+  RAFT_CHECK(live >= bytes, "a segment counts all of its live records");
   live -= bytes;
   live_ -= bytes;
 }

@@ -48,7 +48,8 @@ class reading {
     if (!outcome.ok()) {
       return to_status(outcome, "read", segment_path(directory_, places.front().segment));
     }
-    if (got.size() < text->size()) return damaged(first, places.front(), "the segment ends");
+    if (got.size() < text->size())
+      return damaged(first, places.front(), "unexpected end of segment");
     // An Env may answer out of memory of its own.
     if (got.data() != text->data()) text->assign(got.data(), got.size());
     for (std::size_t i = 0; i < places.size() && more; ++i, first = next(first)) {
@@ -57,7 +58,7 @@ class reading {
       auto entry = codec::decode_entry(record);
       if (!entry) return damaged(first, places[i], entry.error().what);
       if ((*entry)->index != first) {
-        return damaged(first, places[i], "here stands entry " + to_string((*entry)->index));
+        return damaged(first, places[i], "found entry " + to_string((*entry)->index));
       }
       more = take_(*std::move(entry), record.view());
     }

@@ -45,7 +45,7 @@ status log_reclaiming::stage_slice(log_contents& log, segment_number written, st
   const auto end = to.bytes() + bytes;
   // Nothing new gets into an old segment, so one pass over the groups finds all that lives there.
   const auto first = log.groups.lower_bound(staged_.group);
-  RAFT_CHECK(first != log.groups.end(), "what lives in a segment belongs to a group");
+  RAFT_CHECK(first != log.groups.end(), "every live record of a segment belongs to a group");
   for (auto at = first; at != log.groups.end() && to.bytes() < end; ++at) {
     if (at->first != staged_.group) staged_ = {oldest, at->first, {}};
     auto& group = at->second;

@@ -46,7 +46,7 @@ class recovery {
     return {status_code::corrupt, directory_ + ": the log ends at batch " +
                                       std::to_string(found_.last_batch) + ", but batch " +
                                       std::to_string(found_.acknowledged->number()) +
-                                      " was acknowledged: synced records are damaged or missing"};
+                                      " was acknowledged: synced records are corrupt or missing"};
   }
 
   status take_directory() {
@@ -196,9 +196,9 @@ class recovery {
     const auto salt = known != salts_.end() ? known->second : salt_of_damaged(*text);
     const auto from = std::min(text->size(), segment_header_bytes);
     if (const auto later = find_frame(*text, from, found_.last_batch, salt)) {
-      return corrupt(segment, 0,
-                     "the segment's beginning is damaged, but batch " +
-                         std::to_string(later->number) + " follows");
+      return corrupt(
+          segment, 0,
+          "the segment header is corrupt, but batch " + std::to_string(later->number) + " follows");
     }
     return {};
   }
@@ -231,8 +231,8 @@ class recovery {
                           first_batches_.begin()->first <= replay_.begin() ||
                           first_batches_.begin()->second == 1;
     if (!is_whole) {
-      return {status_code::corrupt, segment_path(directory_, replay_.begin()) +
-                                        " is missing, or its beginning is damaged"};
+      return {status_code::corrupt,
+              segment_path(directory_, replay_.begin()) + " is missing, or its header is corrupt"};
     }
     if (auto done = replay_.finish(found_.contents.groups); !done.ok()) {
       return {status_code::corrupt, directory_ + ": " + done.message()};
@@ -246,7 +246,8 @@ class recovery {
       if (number >= replay_.begin()) break;
       const auto held = found_.contents.segments.find(number);
       if (held != found_.contents.segments.end()) {
-        if (held->second.live > 0) return corrupt(number, 0, "records that count stand here");
+        if (held->second.live > 0)
+          return corrupt(number, 0, "an obsolete segment has live records");
         found_.contents.segments.erase(held);
       }
       const auto path = segment_path(directory_, number);

@@ -74,7 +74,7 @@ std::string replayed_group::finish_run(log_index first, const run& entries, grou
   for (auto i = skipped; i < entries.size(); ++i) {
     if (entries[i].term < log.term_at(log.last())) {
       return "entry " + to_string(first + i) + " has term " + to_string(entries[i].term) +
-             ", the one before " + to_string(log.term_at(log.last()));
+             ", but the previous entry has term " + to_string(log.term_at(log.last()));
     }
     log.add(entries[i].term, entries[i].place);
   }
@@ -160,7 +160,7 @@ status log_replay::add(segment_number segment, std::size_t body_at, std::string_
   if (!records.is_damaged() && records.at() == body.size()) return {};
   return {status_code::corrupt, "segment " + std::to_string(segment) + ", offset " +
                                     std::to_string(body_at + records.at()) +
-                                    ": no record of the log"};
+                                    ": not a valid log record"};
 }
 
 status log_replay::finish(std::map<raft::group_id, group_log>& groups) {

@@ -101,7 +101,7 @@ status log_staging::add(raft::group_id group, group_log& log, const raft::write&
 status log_staging::add_compaction(raft::group_id group, group_log& log,
                                    const raft::snapshot_point& point) {
   if (point.index > log.last() || log.term_at(point.index) != point.term) {
-    return broken(group, "cannot forget up to " + to_string(point.index) + " of term " +
+    return broken(group, "cannot compact up to " + to_string(point.index) + " of term " +
                              to_string(point.term) + " in a log that ends at " +
                              to_string(log.last()));
   }

@@ -153,7 +153,7 @@ TEST_CASE("an actor that holds a thread of the sockets is named in the log") {
     handled.get_future().wait();
   }
   spdlog::set_default_logger(before);
-  CHECK_THAT(written.str(), Catch::Contains("dawdler held a thread"));
+  CHECK_THAT(written.str(), Catch::Contains("dawdler blocked an I/O thread"));
 }
 
 TEST_CASE("after a long turn the sockets come before the next actor") {

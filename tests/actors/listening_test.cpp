@@ -63,7 +63,7 @@ TEST_CASE("what cannot be listened at says why") {
   CHECK(nobodys.error().why == boost::system::errc::address_not_available);
   const auto no_address = listen_everywhere(io.get_executor(), "1:2", 0);
   REQUIRE_FALSE(no_address);
-  CHECK(no_address.error().unresolved == "'1:2' is no address");
+  CHECK(no_address.error().unresolved == "'1:2' is not a valid address");
 }
 
 }  // namespace listening_test

@@ -98,7 +98,7 @@ TEST_CASE("an address needs no resolver, and what has colons but is none does no
   }
   const auto nonsense = r.ask("1:2");
   REQUIRE(nonsense->has_value());
-  CHECK((*nonsense)->why == "'1:2' is no address");
+  CHECK((*nonsense)->why == "'1:2' is not a valid address");
   CHECK(r.servers->asked("10.0.0.1") + r.servers->asked("::1") + r.servers->asked("1:2") == 0);
 }
 
@@ -178,7 +178,7 @@ TEST_CASE("beyond the limits nobody waits: what cannot be asked for is said so")
   }
   // That its turn did not come says nothing of a name.
   const auto impatient = r.ask("b", 1ms);
-  CHECK(r.text(impatient) == "too many names are being looked up");
+  CHECK(r.text(impatient) == "too many DNS lookups in progress");
   CHECK((*impatient)->overloaded);
   r.servers->let_go("a");
   CHECK(r.text(a) == "127.0.0.7");

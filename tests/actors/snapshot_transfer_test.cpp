@@ -222,7 +222,7 @@ TEST_CASE("a snapshot that fails to install or export logs the reason once, not 
   }
   const auto text = log.written.str();
   CHECK_THAT(text, Catch::Contains("installing a snapshot of group unopened failed: " +
-                                   directory.path() + "/7-1 is no snapshot of group 7"));
+                                   directory.path() + "/7-1 is not a snapshot of group 7"));
   CHECK_THAT(text,
              Catch::Contains("exporting a snapshot of group unopened failed: group 7 is not"));
   CHECK(std::count(text.begin(), text.end(), '\n') == 2);

@@ -109,7 +109,7 @@ TEST_CASE("backup: no part of one passes for a whole one") {
   for (std::size_t size = 0; size < file.size(); ++size) {
     INFO(size);
     const auto said = read(file.substr(0, size));
-    CHECK((said.find("is cut off") != std::string::npos || size < 12));
+    CHECK((said.find("is truncated") != std::string::npos || size < 12));
   }
 }
 
@@ -139,7 +139,7 @@ TEST_CASE("backup: a frame that is missing, doubled or moved is noticed") {
   using parts = std::vector<std::string>;
   for (const auto& file : {parts{begin, group, end}, parts{begin, group, records, records, end},
                            parts{begin, records, group, end}}) {
-    CHECK(read(std::accumulate(file.begin(), file.end(), std::string())).find("is damaged") !=
+    CHECK(read(std::accumulate(file.begin(), file.end(), std::string())).find("is corrupt") !=
           std::string::npos);
   }
 }

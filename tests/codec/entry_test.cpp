@@ -106,7 +106,7 @@ TEST_CASE("an entry cut short or with bytes behind it is refused") {
   for (std::size_t size = 0; size < record.size(); ++size) {
     CHECK(refusal_of(record.substr(0, size)) == "entry: msgpack: truncated");
   }
-  CHECK(refusal_of(record + '\0') == "entry: msgpack: 1 bytes behind the object");
+  CHECK(refusal_of(record + '\0') == "entry: msgpack: 1 bytes after the object");
 }
 
 TEST_CASE("an entry of another version is refused by that") {
@@ -119,11 +119,11 @@ TEST_CASE("only configuration entries carry a configuration, and they must") {
   raft::entry e = *samples::configuration_entry(7, 13);
   e.type = raft::entry_type::data;
   CHECK(refusal_of(codec::encode_entry(e)) ==
-        "entry.peers: must stand in configuration entries and in no others");
+        "entry.peers: must be present in configuration entries, and only there");
   e = *samples::make_entry(7, 13, "");
   e.type = raft::entry_type::configuration;
   CHECK(refusal_of(codec::encode_entry(e)) ==
-        "entry.peers: must stand in configuration entries and in no others");
+        "entry.peers: must be present in configuration entries, and only there");
 }
 
 TEST_CASE("the entry of a level has the bytes that it has always had") {

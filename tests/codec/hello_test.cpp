@@ -123,13 +123,13 @@ TEST_CASE("whoever knows later levels counts as knowing ours") {
 TEST_CASE("a refused hello names its field and limit") {
   CHECK(refusal_of(samples::from_hex("95 01 a0 00 00 00")) == "hello: 5 elements, must be 6 to 32");
   CHECK(refusal_of(samples::from_hex("96 01 01 00 00 00 a0")) ==
-        "hello.cluster: must be a text, is a number");
+        "hello.cluster: must be a string, is a number");
   CHECK(refusal_of(samples::from_hex("96 cf0000000100000000 a0 00 00 00 a0")) ==
         "hello.protocol: 4294967296, at most 4294967295");
   CHECK(refusal_of(samples::from_hex("96 01 d981") + std::string(129, 'c') +
                    samples::from_hex("00 00 00 a0")) == "hello.cluster: 129 bytes, at most 128");
   CHECK(refusal_of(codec::encode(node_hello()) + "x") ==
-        "hello: msgpack: 1 bytes behind the object");
+        "hello: msgpack: 1 bytes after the object");
   CHECK(codec::decode_hello_reply(samples::from_hex("98 00 a0 a0 00 00 00 03 00")).error().what ==
         "hello_reply: 8 fields, must be 6 or at least 10");
 }

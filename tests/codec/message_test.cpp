@@ -188,11 +188,10 @@ TEST_CASE("entries of an append must follow on each other and on the previous in
   const auto at = [](std::uint64_t index) { return samples::make_entry(1, index, "x"); };
   CHECK(refusal_of(append(4, {at(5), at(6)})) == "accepted");
   CHECK(refusal_of(append(4, {at(5), at(7)})) ==
-        "message 0: append_request.entries: index 7 stands where 6 must");
+        "message 0: append_request.entries: index 7, expected 6");
   CHECK(refusal_of(append(4, {at(5), at(5)})) ==
-        "message 0: append_request.entries: index 5 stands where 6 must");
-  CHECK(refusal_of(append(4, {at(4)})) ==
-        "message 0: append_request.entries: index 4 stands where 5 must");
+        "message 0: append_request.entries: index 5, expected 6");
+  CHECK(refusal_of(append(4, {at(4)})) == "message 0: append_request.entries: index 4, expected 5");
 }
 
 TEST_CASE("a frame holds no more messages than its limit") {

@@ -32,7 +32,7 @@ TEST_CASE("a client that proves who it is is served, and another hears why not")
     const auto refused = ask("wrong", std::chrono::milliseconds(300));
     REQUIRE_FALSE(refused);
     told = refused.error().message;
-    return told.find("refuses this client: user not found!") != std::string::npos;
+    return told.find("rejects this client: user not found!") != std::string::npos;
   }));
 }
 

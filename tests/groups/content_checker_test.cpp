@@ -128,7 +128,7 @@ TEST_CASE("a replica that was found wrong stays so until most agree with it") {
   };
   const groups::difference found{raft::log_index{7}, true};
   CHECK(answer(7, 2) == found);
-  CHECK(groups::held_up(*r.entry) == "g: other data than on most nodes at entry 7");
+  CHECK(groups::held_up(*r.entry) == "g: data differs from the majority at entry 7");
   CHECK(answer(8, 2) == found);
   CHECK_FALSE(answer(7, 1));
 }

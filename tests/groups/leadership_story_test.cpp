@@ -64,11 +64,12 @@ TEST_CASE("a leader that is cut off says that it lost the quorum") {
   CHECK(text_of(story.changed(led_by(2, 3), true, false, begin_of_story)) ==
         "info: this node leads in term 3");
   CHECK(text_of(story.changed(leaderless(3), true, false, begin_of_story + 1s)) ==
-        "warning: leadership lost in term 3: quorum lost, most members do not answer");
+        "warning: leadership lost in term 3: quorum lost, most members do not respond");
   CHECK_FALSE(story.is_long_without(begin_of_story + 2'900ms));
   REQUIRE(story.is_long_without(begin_of_story + 3s));
   const auto lasts = story.still_without(three, {node_id{1}, node_id{3}}, begin_of_story + 3s);
-  CHECK(text_of(lasts) == "warning: no leader for 2000 ms, quorum lost: nodes 1, 3 are away");
+  CHECK(text_of(lasts) ==
+        "warning: no leader for 2000 ms, quorum lost: nodes 1, 3 are unreachable");
   CHECK_FALSE(story.is_long_without(begin_of_story + 1h));
   CHECK(text_of(story.changed(led_by(2, 5), true, false, begin_of_story + 9s)) ==
         "info: this node leads in term 5, after 8000 ms without a leader");
@@ -86,7 +87,7 @@ TEST_CASE("leadership that is given away is no loss, for nobody") {
   from.changed(led_by(2, 3), true, false, begin_of_story);
   from.hands_over(true);
   CHECK(text_of(from.changed(leaderless(4), true, false, begin_of_story + 1s)) ==
-        "info: this node gave leadership away in term 3");
+        "info: this node transferred leadership in term 3");
   leadership_story watches(node_id{3}, 1s);
   watches.changed(led_by(2, 3), true, false, begin_of_story);
   CHECK(text_of(watches.changed(leaderless(4), true, false, begin_of_story + 1s)).empty());
@@ -99,7 +100,7 @@ TEST_CASE("a follower that lacks much for long is told once, and that it has it 
   CHECK_FALSE(lag.is_due(begin_of_story + 1s));
   const auto late = lag.look(with_follower(20'000, 5'000), begin_of_story + 10s);
   REQUIRE(late.size() == 1);
-  CHECK(text_of(late[0]) == "warning: node 3 lags: it lacks 15000 entries");
+  CHECK(text_of(late[0]) == "warning: node 3 is behind by 15000 entries");
   CHECK(lag.look(with_follower(20'000, 6'000), begin_of_story + 20s).empty());
   const auto there = lag.look(with_follower(20'000, 19'990), begin_of_story + 30s);
   REQUIRE(there.size() == 1);

@@ -42,12 +42,12 @@ TEST_CASE("a change that does not fit the present members is refused, whichever 
                             change_kind::update}) {
       const auto stranger = refusal({kind, node_id{9}, ""});
       CHECK(stranger.code == error_code::unknown_peer);
-      CHECK(stranger.message == "node 9 is no member of group 'counter'");
+      CHECK(stranger.message == "node 9 is not a member of group 'counter'");
     }
     const auto demotion =
         refusal({change_kind::add_learner, node_id{2}, c.members().at(node_id{2})});
     CHECK(demotion.code == error_code::invalid_argument);
-    CHECK(demotion.message.find("node 2 votes") != std::string::npos);
+    CHECK(demotion.message.find("node 2 is already a voter") != std::string::npos);
     const auto elsewhere = refusal({change_kind::add_voter, node_id{2}, "h:1"});
     CHECK(elsewhere.code == error_code::invalid_argument);
     CHECK(elsewhere.message.find("is known at " + c.members().at(node_id{2})) != std::string::npos);

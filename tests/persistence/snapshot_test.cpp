@@ -105,17 +105,17 @@ TEST_CASE("snapshot: a manifest that no exporter writes is refused, and the text
        {"", ".", "..", "../1.sst", "/1.sst", "a/b", "manifest", ".hidden", "1.SST", "a b", "x\n"}) {
     auto m = s.manifest;
     m.files[1].name = name;
-    CHECK(refusal_of(m).find("its name or size") != std::string::npos);
+    CHECK(refusal_of(m).find("invalid name or size") != std::string::npos);
   }
   auto m = s.manifest;
   m.files[1].name = std::string(65, 'x');
-  CHECK(refusal_of(m).find("its name or size") != std::string::npos);
+  CHECK(refusal_of(m).find("invalid name or size") != std::string::npos);
   m = s.manifest;
   m.files[1].name = m.files[0].name;
-  CHECK(refusal_of(m).find("its name or size") != std::string::npos);
+  CHECK(refusal_of(m).find("invalid name or size") != std::string::npos);
   m = s.manifest;
   m.files[0].bytes = UINT64_MAX;
-  CHECK(refusal_of(m).find("its name or size") != std::string::npos);
+  CHECK(refusal_of(m).find("invalid name or size") != std::string::npos);
   m = s.manifest;
   m.files.assign(snapshot_files_max + 1, {"x", 1, 1});
   CHECK(refusal_of(m).find("at most 4096") != std::string::npos);
@@ -124,7 +124,7 @@ TEST_CASE("snapshot: a manifest that no exporter writes is refused, and the text
                            +[](snapshot_manifest& x) { x.point.term = {}; }}) {
     m = s.manifest;
     spoil(m);
-    CHECK(refusal_of(m).find("not in the form") != std::string::npos);
+    CHECK(refusal_of(m).find("malformed") != std::string::npos);
   }
 }
 
