@@ -6,10 +6,10 @@
 #include <random>
 #include <vector>
 
+#include "actors/blocking_work.hpp"
 #include "actors/system_clock.hpp"
 #include "groups/node_internals.hpp"
 #include "http/nacos/naming_parameters.hpp"
-#include "naming/blocking_work.hpp"
 #include "naming/health_entry.hpp"
 #include "naming/probes/socket_prober.hpp"
 #include "naming/service_info.hpp"

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <memory>
 
+#include "actors/blocking_work.hpp"
 #include "groups/node.hpp"
 #include "http/naming/naming_services.hpp"
-#include "naming/blocking_work.hpp"
 #include "naming/copies/copies_file.hpp"
 #include "naming/periodic.hpp"
 

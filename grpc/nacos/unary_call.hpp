@@ -9,13 +9,13 @@
 #include <string>
 #include <string_view>
 
+#include "actors/blocking_work.hpp"
 #include "grpc/client_link.hpp"
 #include "grpc/nacos/request_kinds.hpp"
 #include "grpc/nacos/session.hpp"
 #include "http/wire/exchange.hpp"
 #include "http/wire/long_answer.hpp"
 #include "http/wire/request_trace.hpp"
-#include "naming/blocking_work.hpp"
 
 namespace troupe::grpc {
 

@@ -12,8 +12,8 @@
 #include <mutex>
 #include <string>
 
+#include "actors/blocking_work.hpp"
 #include "groups/backup/state_copies.hpp"
-#include "naming/blocking_work.hpp"
 
 namespace troupe::http {
 

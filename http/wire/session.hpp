@@ -9,10 +9,10 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/blocking_work.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
-#include "naming/blocking_work.hpp"
 
 namespace troupe::http {
 

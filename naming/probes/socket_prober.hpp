@@ -12,8 +12,8 @@
 #include <functional>
 #include <memory>
 
+#include "actors/blocking_work.hpp"
 #include "actors/links/name_lookup.hpp"
-#include "naming/blocking_work.hpp"
 #include "naming/probes/probe_sockets.hpp"
 #include "naming/probes/prober.hpp"
 
