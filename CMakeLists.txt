@@ -59,6 +59,7 @@ add_subdirectory(persistence)
 add_subdirectory(actors)
 add_subdirectory(groups)
 add_subdirectory(processors)
+add_subdirectory(nacos/state)
 if(TROUPE_APPS)
   include(ServerDependencies)
   troupe_precompile(json HEADERS "\"http/wire/json_instances.hpp\"" ${troupe_socket_headers}

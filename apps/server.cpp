@@ -32,14 +32,14 @@
 #include "http/config/config_history_trimmer.hpp"
 #include "http/config/config_table.hpp"
 #include "http/server.hpp"
+#include "nacos/state/configuration/configuration_items.hpp"
+#include "nacos/state/locks/locks.hpp"
+#include "nacos/state/namespaces.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/memory_share.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
-#include "processors/configuration/configuration_items.hpp"
 #include "processors/key_value.hpp"
-#include "processors/locks/locks.hpp"
-#include "processors/namespaces.hpp"
 #include "processors/server_list.hpp"
 
 namespace troupe {

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "apps/trouped_shared_instances.hpp"
-#include "processors/instance_metadata.hpp"
-#include "processors/naming_switches.hpp"
-#include "processors/persistent_instances.hpp"
-#include "processors/service_metadata.hpp"
+#include "nacos/state/instance_metadata.hpp"
+#include "nacos/state/naming_switches.hpp"
+#include "nacos/state/persistent_instances.hpp"
+#include "nacos/state/service_metadata.hpp"
 
 namespace troupe::apps {
 

@@ -12,6 +12,9 @@ foreach(folder IN LISTS troupe_libraries)
   install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
           FILES_MATCHING PATTERN "*.hpp")
 endforeach()
+install(TARGETS troupe_nacos_state EXPORT troupeTargets)
+install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
+        FILES_MATCHING PATTERN "*.hpp")
 include(MovedHeaders)
 troupe_install_moved_headers("${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
                              ${CMAKE_INSTALL_INCLUDEDIR}/troupe)

@@ -8,8 +8,8 @@
 #include "http/naming/naming_services.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
+#include "nacos/state/persistent_instances.hpp"
 #include "processors/configuration.hpp"
-#include "processors/persistent_instances.hpp"
 
 namespace troupe::http {
 

@@ -4,8 +4,8 @@
 
 #include "http/nacos/naming_parameters.hpp"
 #include "http/wire/error_answer.hpp"
+#include "nacos/state/persistent_instances.hpp"
 #include "processors/configuration.hpp"
-#include "processors/persistent_instances.hpp"
 
 namespace troupe::http {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "http/wire/exchange.hpp"
-#include "processors/naming/switch_values.hpp"
+#include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::http {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "processors/naming/naming_records.hpp"
+#include "nacos/state/naming/naming_records.hpp"
 
 namespace troupe::naming {
 

@@ -21,8 +21,8 @@
 #include <utility>
 #include <vector>
 
+#include "nacos/state/naming/naming_observer.hpp"
 #include "naming/service.hpp"
-#include "processors/naming/naming_observer.hpp"
 
 namespace troupe::naming {
 

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "processors/naming/naming_service_messages.hpp"
+#include "nacos/state/naming/naming_service_messages.hpp"
 
 namespace troupe::naming {
 

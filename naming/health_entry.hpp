@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "nacos/state/naming/naming_messages.hpp"
 #include "naming/probes/probe_book.hpp"
-#include "processors/naming/naming_messages.hpp"
 
 namespace troupe::naming {
 

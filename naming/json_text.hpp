@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "processors/naming/naming_records.hpp"
+#include "nacos/state/naming/naming_records.hpp"
 
 namespace troupe::naming {
 

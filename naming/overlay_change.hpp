@@ -2,8 +2,8 @@
 // of where overlays are kept and of HTTP. nacos-interfaces#instances, #overlays.
 #pragma once
 
+#include "nacos/state/naming/naming_overlay_messages.hpp"
 #include "naming/service.hpp"
-#include "processors/naming/naming_overlay_messages.hpp"
 
 namespace troupe::naming {
 

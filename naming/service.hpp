@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "processors/naming/naming_messages.hpp"
-#include "processors/naming/naming_records.hpp"
+#include "nacos/state/naming/naming_messages.hpp"
+#include "nacos/state/naming/naming_records.hpp"
 
 namespace troupe::naming {
 

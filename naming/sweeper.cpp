@@ -4,10 +4,10 @@
 #include <set>
 #include <utility>
 
-#include "processors/instance_metadata.hpp"
-#include "processors/naming/naming_service_messages.hpp"
-#include "processors/persistent_instances.hpp"
-#include "processors/service_metadata.hpp"
+#include "nacos/state/instance_metadata.hpp"
+#include "nacos/state/naming/naming_service_messages.hpp"
+#include "nacos/state/persistent_instances.hpp"
+#include "nacos/state/service_metadata.hpp"
 
 namespace troupe::naming {
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "processors/naming/switch_values.hpp"
+#include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::naming {
 

@@ -4,7 +4,7 @@
 PASSED=0
 FAILED=0
 # What fits. Whole clusters and the HTTP server on demand: asan groups http.
-ASAN_TESTS="raft codec persistence actors processors"
+ASAN_TESTS="raft codec persistence actors processors nacos/state"
 TSAN_TESTS="raft codec"
 
 count() {
@@ -69,8 +69,8 @@ with_sanitizer() {
   shift
   for folder in "$@"; do
     ls "tests/$folder"/*.cpp >/dev/null 2>&1 || continue
-    targets+=("${folder}_tests")
-    pattern+="${pattern:+|}^$folder:"
+    targets+=("${folder//\//_}_tests")
+    pattern+="${pattern:+|}^${folder//\//_}:"
     if [ "$folder" = raft ]; then
       targets+=(raft_script)
       pattern+="|^script:"

@@ -13,11 +13,12 @@ target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 target_compile_definitions(catch_main PRIVATE CATCH_CONFIG_MAIN)
 target_compile_options(catch_main PRIVATE -O0)
 
-# troupe_tests(NAME [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the tests
+# troupe_tests(FOLDER [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the tests
 # of one folder, with what it borrows from others. Its own code is optimized only where it COUNTS_MUCH: that would double the time to compile it.
-function(troupe_tests name)
+function(troupe_tests folder)
+  string(REPLACE "/" "_" name ${folder})
   cmake_parse_arguments(arg "COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.cpp")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp")
   list(REMOVE_ITEM sources ${arg_WITHOUT})
   if(NOT sources)
     return()
@@ -75,6 +76,9 @@ if(TROUPE_SANITIZE MATCHES "undefined")
 endif()
 # Without troupe_groups, of which they need headers alone: a build with sanitizers takes minutes less.
 troupe_tests(processors DEPENDS $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
+             nlohmann_json::nlohmann_json OpenSSL::Crypto)
+troupe_tests(nacos/state DEPENDS $<TARGET_OBJECTS:troupe_nacos_state>
+             $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 if(TROUPE_APPS)
   troupe_tests(naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)

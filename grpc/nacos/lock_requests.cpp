@@ -8,7 +8,7 @@
 
 #include "grpc/nacos/unary_call.hpp"
 #include "http/nacos/naming_parameters.hpp"
-#include "processors/locks/locks.hpp"
+#include "nacos/state/locks/locks.hpp"
 
 namespace troupe::grpc {
 

@@ -4,7 +4,7 @@
 #include "http/config/config_task.hpp"
 #include "http/config/listening_configs.hpp"
 #include "http/nacos/naming_parameters.hpp"
-#include "processors/configuration/namespace_messages.hpp"
+#include "nacos/state/configuration/namespace_messages.hpp"
 
 namespace troupe::http {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <mutex>
 
-#include "processors/configuration/namespace_messages.hpp"
+#include "nacos/state/configuration/namespace_messages.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {

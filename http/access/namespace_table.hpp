@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "processors/configuration/namespace_observer.hpp"
+#include "nacos/state/configuration/namespace_observer.hpp"
 
 namespace troupe::http {
 

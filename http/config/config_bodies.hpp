@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "http/wire/exchange.hpp"
-#include "processors/configuration/configuration_queries.hpp"
+#include "nacos/state/configuration/configuration_queries.hpp"
 
 namespace troupe::http {
 

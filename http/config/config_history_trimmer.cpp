@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "nacos/state/configuration/configuration_messages.hpp"
 #include "processors/configuration.hpp"
-#include "processors/configuration/configuration_messages.hpp"
 
 namespace troupe::http {
 

@@ -14,7 +14,7 @@
 #include "http/config/config_dialect.hpp"
 #include "http/nacos/boolean_words.hpp"
 #include "http/wire/text_forms.hpp"
-#include "processors/configuration/configuration_queries.hpp"
+#include "nacos/state/configuration/configuration_queries.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "processors/configuration/configuration_observer.hpp"
+#include "nacos/state/configuration/configuration_observer.hpp"
 
 namespace troupe::http {
 

@@ -14,8 +14,8 @@
 #include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
+#include "nacos/state/persistent_instances.hpp"
 #include "persistence/free_space.hpp"
-#include "processors/persistent_instances.hpp"
 
 namespace troupe::http {
 

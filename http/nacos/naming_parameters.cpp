@@ -3,7 +3,7 @@
 #include "http/nacos/boolean_words.hpp"
 #include "http/nacos/naming_text.hpp"
 #include "http/wire/json_body.hpp"
-#include "processors/naming/naming_messages.hpp"
+#include "nacos/state/naming/naming_messages.hpp"
 
 namespace troupe::http {
 

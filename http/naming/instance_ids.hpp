@@ -5,7 +5,7 @@
 #include <string>
 
 #include "http/naming/instance_parameters.hpp"
-#include "processors/naming/naming_messages.hpp"
+#include "nacos/state/naming/naming_messages.hpp"
 
 namespace troupe::http {
 

@@ -5,7 +5,7 @@
 #include "http/naming/ephemeral_answers.hpp"
 #include "http/naming/instance_entries.hpp"
 #include "http/naming/instance_ids.hpp"
-#include "processors/persistent_instances.hpp"
+#include "nacos/state/persistent_instances.hpp"
 
 namespace troupe::http {
 

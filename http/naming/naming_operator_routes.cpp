@@ -12,8 +12,8 @@
 #include "http/naming/switches_json.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "processors/naming/naming_switch_messages.hpp"
-#include "processors/naming_switches.hpp"
+#include "nacos/state/naming/naming_switch_messages.hpp"
+#include "nacos/state/naming_switches.hpp"
 
 namespace troupe::http {
 

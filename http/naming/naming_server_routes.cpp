@@ -9,7 +9,7 @@
 #include "http/naming/naming_services.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "processors/persistent_instances.hpp"
+#include "nacos/state/persistent_instances.hpp"
 
 namespace troupe::http {
 

@@ -10,10 +10,10 @@
 #include "http/naming/naming_services.hpp"
 #include "http/naming/naming_settings_parameters.hpp"
 #include "http/naming/naming_writes.hpp"
-#include "processors/naming/naming_service_messages.hpp"
-#include "processors/naming/naming_settings_messages.hpp"
-#include "processors/persistent_instances.hpp"
-#include "processors/service_metadata.hpp"
+#include "nacos/state/naming/naming_service_messages.hpp"
+#include "nacos/state/naming/naming_settings_messages.hpp"
+#include "nacos/state/persistent_instances.hpp"
+#include "nacos/state/service_metadata.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "http/connected_clients.hpp"
+#include "nacos/state/persistent_instances.hpp"
+#include "nacos/state/service_metadata.hpp"
 #include "naming/catalogue.hpp"
 #include "naming/copies/shared_instances.hpp"
 #include "naming/ephemeral_instances.hpp"
 #include "naming/health_counts.hpp"
 #include "naming/push/subscriptions.hpp"
 #include "naming/switch_board.hpp"
-#include "processors/persistent_instances.hpp"
-#include "processors/service_metadata.hpp"
 
 namespace troupe::http {
 

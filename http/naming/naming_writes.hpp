@@ -10,7 +10,7 @@
 #include "http/wire/error_answer.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/server_options.hpp"
-#include "processors/naming/naming_messages.hpp"
+#include "nacos/state/naming/naming_messages.hpp"
 
 namespace troupe::http {
 

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "processors/naming/switch_values.hpp"
+#include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::http {
 

@@ -11,7 +11,7 @@
 #include "http/transfer/metadata_list.hpp"
 #include "http/transfer/zip_reader.hpp"
 #include "http/transfer/zip_writer.hpp"
-#include "processors/configuration/configuration_messages.hpp"
+#include "nacos/state/configuration/configuration_messages.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "processors/naming/naming_fields.hpp"
+#include "nacos/state/naming/naming_fields.hpp"
+#include "nacos/state/stamp.hpp"
 #include "processors/payload.hpp"
-#include "processors/stamp.hpp"
 
 namespace troupe::naming {
 

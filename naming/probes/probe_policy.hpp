@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "nacos/state/naming/switch_values.hpp"
 #include "naming/probes/prober.hpp"
 #include "naming/service.hpp"
-#include "processors/naming/switch_values.hpp"
 
 namespace troupe::naming {
 

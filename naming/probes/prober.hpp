@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
+#include "nacos/state/naming/naming_records.hpp"
 #include "naming/probes/probe_state.hpp"
-#include "processors/naming/naming_records.hpp"
 
 namespace troupe::naming {
 

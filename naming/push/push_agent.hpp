@@ -9,7 +9,7 @@
 #include <optional>
 #include <string_view>
 
-#include "processors/naming/switch_values.hpp"
+#include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::naming {
 

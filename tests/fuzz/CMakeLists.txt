@@ -15,24 +15,24 @@ set(fuzz_target_sources
   ${root}/persistence/sealed_record.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
-  ${root}/processors/configuration/configuration_forms.cpp
-  ${root}/processors/configuration/configuration_messages.cpp
-  ${root}/processors/configuration/configuration_queries.cpp
-  ${root}/processors/configuration/release_audience.cpp
+  ${root}/nacos/state/configuration/configuration_forms.cpp
+  ${root}/nacos/state/configuration/configuration_messages.cpp
+  ${root}/nacos/state/configuration/configuration_queries.cpp
+  ${root}/nacos/state/configuration/release_audience.cpp
   ${root}/processors/configuration/account_messages.cpp
   ${root}/processors/key_value_messages.cpp
-  ${root}/processors/configuration/namespace_messages.cpp
-  ${root}/processors/locks/lock_messages.cpp
-  ${root}/processors/naming/naming_fields.cpp
-  ${root}/processors/naming/naming_messages.cpp
-  ${root}/processors/naming/naming_overlay_messages.cpp
-  ${root}/processors/naming/naming_service_messages.cpp
-  ${root}/processors/naming/naming_settings_messages.cpp
-  ${root}/processors/naming/naming_switch_messages.cpp
+  ${root}/nacos/state/configuration/namespace_messages.cpp
+  ${root}/nacos/state/locks/lock_messages.cpp
+  ${root}/nacos/state/naming/naming_fields.cpp
+  ${root}/nacos/state/naming/naming_messages.cpp
+  ${root}/nacos/state/naming/naming_overlay_messages.cpp
+  ${root}/nacos/state/naming/naming_service_messages.cpp
+  ${root}/nacos/state/naming/naming_settings_messages.cpp
+  ${root}/nacos/state/naming/naming_switch_messages.cpp
   ${root}/processors/payload.cpp
   ${root}/processors/configuration/server_messages.cpp
   ${root}/processors/string_list_messages.cpp
-  ${root}/processors/naming/switch_values.cpp
+  ${root}/nacos/state/naming/switch_values.cpp
   ${root}/naming/beat_times.cpp
   ${root}/naming/copies/copies_codec.cpp
   ${root}/naming/json_text.cpp

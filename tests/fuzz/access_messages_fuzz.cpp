@@ -1,6 +1,6 @@
 // Commands, queries, replies and records of accounts, namespaces and servers.
+#include "nacos/state/configuration/namespace_messages.hpp"
 #include "processors/configuration/account_messages.hpp"
-#include "processors/configuration/namespace_messages.hpp"
 #include "processors/configuration/server_messages.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"

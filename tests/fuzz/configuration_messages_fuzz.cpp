@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "http/config/listening_configs.hpp"
-#include "processors/configuration/configuration_queries.hpp"
+#include "nacos/state/configuration/configuration_queries.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
 

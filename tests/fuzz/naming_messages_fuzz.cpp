@@ -1,11 +1,11 @@
 // Commands, queries, replies and records of the naming groups beside those of instances.
 #include <algorithm>
 
-#include "processors/naming/naming_overlay_messages.hpp"
-#include "processors/naming/naming_service_messages.hpp"
-#include "processors/naming/naming_settings_messages.hpp"
-#include "processors/naming/naming_switch_messages.hpp"
-#include "processors/naming/switch_values.hpp"
+#include "nacos/state/naming/naming_overlay_messages.hpp"
+#include "nacos/state/naming/naming_service_messages.hpp"
+#include "nacos/state/naming/naming_settings_messages.hpp"
+#include "nacos/state/naming/naming_switch_messages.hpp"
+#include "nacos/state/naming/switch_values.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
 

@@ -1,7 +1,7 @@
 // Commands, queries and replies of the built-in processors.
+#include "nacos/state/locks/lock_messages.hpp"
+#include "nacos/state/naming/naming_messages.hpp"
 #include "processors/key_value_messages.hpp"
-#include "processors/locks/lock_messages.hpp"
-#include "processors/naming/naming_messages.hpp"
 #include "processors/string_list_messages.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"

@@ -2,18 +2,18 @@
 
 #include <algorithm>
 
+#include "nacos/state/configuration/configuration_items.hpp"
+#include "nacos/state/instance_metadata.hpp"
+#include "nacos/state/locks/locks.hpp"
+#include "nacos/state/namespaces.hpp"
+#include "nacos/state/naming_switches.hpp"
+#include "nacos/state/observed_processor.hpp"
+#include "nacos/state/persistent_instances.hpp"
+#include "nacos/state/service_metadata.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
-#include "processors/configuration/configuration_items.hpp"
-#include "processors/instance_metadata.hpp"
 #include "processors/key_value.hpp"
-#include "processors/locks/locks.hpp"
-#include "processors/namespaces.hpp"
-#include "processors/naming_switches.hpp"
-#include "processors/observed_processor.hpp"
-#include "processors/persistent_instances.hpp"
 #include "processors/server_list.hpp"
-#include "processors/service_metadata.hpp"
 
 namespace troupe::test {
 

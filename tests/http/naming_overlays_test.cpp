@@ -1,6 +1,6 @@
 // What operators lay over instances: PUT, PATCH and metadata in batches, of both kinds and in both
 // versions of the API.
-#include "processors/naming/naming_overlay_messages.hpp"
+#include "nacos/state/naming/naming_overlay_messages.hpp"
 #include "tests/http/naming_client.hpp"
 
 namespace naming_overlays_test {

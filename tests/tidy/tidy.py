@@ -13,7 +13,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
 ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "naming", "http",
          "grpc", "apps"]
-FOLDERS = ARROW + ["examples", "bench", "tests", "scripts", "cmake", "web"]
+FOLDERS = ARROW + ["nacos", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}
 TEXT = CODE | {".cmake", ".js", ".css", ".html", ".table"}

@@ -1,0 +1,146 @@
+#include "nacos/state/locks/locks.hpp"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "processors/fixed_width.hpp"
+
+namespace troupe::processors {
+
+namespace {
+
+// On disk: do not change. Every number has 8 bytes, big-endian.
+//   'c'              → locks held, last fence
+//   'l' name         → until when in ms since the epoch, connection, NUL, address
+//   'u' until, name  → nothing: who is free again first stands first
+constexpr std::string_view counters_key = "c";
+constexpr char lock_space = 'l';
+constexpr char until_space = 'u';
+constexpr char text_end = '\0';
+
+/// So many that are over go with each command: no more are left than are taken.
+constexpr std::size_t forgotten_at_once = 4;
+
+struct lock_counters {
+  std::uint64_t held = 0;
+  std::uint64_t last_fence = 0;
+};
+
+struct held_lock {
+  std::uint64_t until_ms = 0;
+  std::string connection;
+  std::string address;
+
+  [[nodiscard]] bool is_of(const locks::holder& who) const {
+    return connection == who.connection || address == who.address;
+  }
+};
+
+std::string lock_key(std::string_view name) {
+  return std::string(1, lock_space).append(name);
+}
+
+std::string until_key(std::uint64_t until_ms, std::string_view name) {
+  std::string key(1, until_space);
+  append_fixed(key, until_ms);
+  return key.append(name);
+}
+
+lock_counters read_lock_counters(const persistence::state_view& view) {
+  const auto stored = view.get(counters_key);
+  if (!stored || stored->size() != 2 * fixed_bytes) return {};
+  return {read_fixed(*stored), read_fixed(std::string_view(*stored).substr(fixed_bytes))};
+}
+
+void write_lock_counters(persistence::state_batch& batch, const lock_counters& c) {
+  std::string out;
+  append_fixed(out, c.held);
+  append_fixed(out, c.last_fence);
+  batch.put(counters_key, out);
+}
+
+std::optional<held_lock> read_lock(const persistence::state_view& view, std::string_view name) {
+  const auto stored = view.get(lock_key(name));
+  if (!stored || stored->size() <= fixed_bytes) return std::nullopt;
+  const auto texts = std::string_view(*stored).substr(fixed_bytes);
+  const auto end = texts.find(text_end);
+  return held_lock{read_fixed(*stored), std::string(texts.substr(0, end)),
+                   std::string(texts.substr(end + 1))};
+}
+
+void free_lock(persistence::state_batch& batch, lock_counters& c, std::uint64_t until_ms,
+               std::string_view name) {
+  batch.erase(lock_key(name));
+  batch.erase(until_key(until_ms, name));
+  --c.held;
+}
+
+void forget_some(persistence::state_batch& batch, lock_counters& c, std::uint64_t now_ms) {
+  std::vector<std::pair<std::uint64_t, std::string>> over;
+  batch.scan(std::string(1, until_space), {}, [&](std::string_view key, std::string_view) {
+    const auto until_ms = read_fixed(key.substr(1));
+    if (until_ms > now_ms || over.size() == forgotten_at_once) return false;
+    over.emplace_back(until_ms, key.substr(1 + fixed_bytes));
+    return true;
+  });
+  for (const auto& [until_ms, name] : over) free_lock(batch, c, until_ms, name);
+}
+
+}  // namespace
+
+locks::reply lock_table::perform(const locks::acquire& c, persistence::state_batch& batch) const {
+  const auto now_ms = c.stamp.proposer_ms;
+  auto counters = read_lock_counters(batch);
+  forget_some(batch, counters, now_ms);
+  const auto standing = read_lock(batch, c.name);
+  const bool is_free = !standing || standing->until_ms <= now_ms;
+  if (standing && is_free) free_lock(batch, counters, standing->until_ms, c.name);
+  if (!is_free || counters.held >= locks_max_) {
+    write_lock_counters(batch, counters);
+    return {};
+  }
+  const auto until_ms = now_ms + c.held_ms;
+  std::string record;
+  append_fixed(record, until_ms);
+  record.append(c.by.connection).append(1, text_end).append(c.by.address);
+  batch.put(lock_key(c.name), record);
+  batch.put(until_key(until_ms, c.name), {});
+  ++counters.held;
+  ++counters.last_fence;
+  write_lock_counters(batch, counters);
+  return {true, counters.last_fence};
+}
+
+locks::reply lock_table::perform(const locks::release& c, persistence::state_batch& batch) const {
+  const auto standing = read_lock(batch, c.name);
+  if (!standing) return {};
+  const bool is_over = standing->until_ms <= c.stamp.proposer_ms;
+  // Whoever was too slow must not free what somebody else has taken since.
+  if (!is_over && !standing->is_of(c.by)) return {};
+  auto counters = read_lock_counters(batch);
+  free_lock(batch, counters, standing->until_ms, c.name);
+  write_lock_counters(batch, counters);
+  return {!is_over, 0};
+}
+
+troupe::reply lock_table::apply(const command& entry, persistence::state_batch& batch) {
+  const auto decoded = locks::decode_command(entry.data.view());
+  if (!decoded) return troupe::reply::refused("locks: " + decoded.error().what);
+  return std::visit(
+      [&](const auto& c) {
+        if (auto answered = recent_.answer(batch, c.stamp)) {
+          return troupe::reply::ok(std::move(*answered));
+        }
+        auto answer = locks::encode(perform(c, batch));
+        recent_.remember(batch, c.stamp, answer);
+        return troupe::reply::ok(std::move(answer));
+      },
+      *decoded);
+}
+
+troupe::reply lock_table::query(std::string_view, const persistence::state_view&) const {
+  return troupe::reply::refused("locks: there is nothing to ask");
+}
+
+}  // namespace troupe::processors
