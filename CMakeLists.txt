@@ -64,7 +64,7 @@ if(TROUPE_APPS)
   include(ServerDependencies)
   troupe_precompile(json HEADERS "\"http/wire/json_instances.hpp\"" ${troupe_socket_headers}
                     DEPENDS troupe::raft nlohmann_json::nlohmann_json Boost::headers)
-  add_subdirectory(naming)
+  add_subdirectory(nacos/naming)
   add_subdirectory(http)
   add_subdirectory(grpc)
   add_subdirectory(apps)

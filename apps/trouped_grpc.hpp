@@ -10,7 +10,7 @@
 #include "groups/node.hpp"
 #include "grpc/nacos/nacos_clients.hpp"
 #include "grpc/server.hpp"
-#include "naming/periodic.hpp"
+#include "nacos/naming/periodic.hpp"
 
 namespace troupe::apps {
 

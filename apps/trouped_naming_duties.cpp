@@ -10,11 +10,11 @@
 #include "actors/system_clock.hpp"
 #include "groups/node_internals.hpp"
 #include "http/nacos/naming_parameters.hpp"
+#include "nacos/naming/health_entry.hpp"
+#include "nacos/naming/probes/socket_prober.hpp"
+#include "nacos/naming/service_info.hpp"
+#include "nacos/naming/sweeper.hpp"
 #include "nacos/state/persistent_instances.hpp"
-#include "naming/health_entry.hpp"
-#include "naming/probes/socket_prober.hpp"
-#include "naming/service_info.hpp"
-#include "naming/sweeper.hpp"
 
 namespace troupe::apps {
 

@@ -10,9 +10,9 @@
 
 #include "groups/node.hpp"
 #include "http/naming/naming_services.hpp"
-#include "naming/health_checker.hpp"
-#include "naming/periodic.hpp"
-#include "naming/push/push.hpp"
+#include "nacos/naming/health_checker.hpp"
+#include "nacos/naming/periodic.hpp"
+#include "nacos/naming/push/push.hpp"
 
 namespace troupe::apps {
 

@@ -4,7 +4,7 @@
 
 #include "actors/system_clock.hpp"
 #include "groups/node_internals.hpp"
-#include "naming/copies/copies_codec.hpp"
+#include "nacos/naming/copies/copies_codec.hpp"
 
 namespace troupe::apps {
 

@@ -8,8 +8,8 @@
 #include "actors/blocking_work.hpp"
 #include "groups/node.hpp"
 #include "http/naming/naming_services.hpp"
-#include "naming/copies/copies_file.hpp"
-#include "naming/periodic.hpp"
+#include "nacos/naming/copies/copies_file.hpp"
+#include "nacos/naming/periodic.hpp"
 
 namespace troupe::apps {
 

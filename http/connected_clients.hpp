@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "naming/push/subscriptions.hpp"
+#include "nacos/naming/push/subscriptions.hpp"
 
 namespace troupe::http {
 

@@ -9,7 +9,7 @@
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "http/wire/text_forms.hpp"
-#include "naming/catalogue.hpp"
+#include "nacos/naming/catalogue.hpp"
 #include "persistence/free_space.hpp"
 
 namespace troupe::http {

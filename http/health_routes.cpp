@@ -2,7 +2,7 @@
 #include "http/naming/naming_services.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
-#include "naming/catalogue.hpp"
+#include "nacos/naming/catalogue.hpp"
 
 namespace troupe::http {
 

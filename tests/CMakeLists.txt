@@ -81,12 +81,12 @@ troupe_tests(nacos/state DEPENDS $<TARGET_OBJECTS:troupe_nacos_state>
              $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 if(TROUPE_APPS)
-  troupe_tests(naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)
+  troupe_tests(nacos/naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)
   # Nodes that share their ephemeral instances, in virtual time.
-  set(copies_main "${CMAKE_CURRENT_SOURCE_DIR}/copies/main.cpp")
-  troupe_tests(copies COUNTS_MUCH WITHOUT ${copies_main} DEPENDS troupe::naming)
-  add_executable(troupe_simulate_copies ${copies_main} copies/world.cpp)
-  troupe_compile_together(troupe_simulate_copies ${copies_main} copies/world.cpp)
+  set(copies_main "${CMAKE_CURRENT_SOURCE_DIR}/nacos/copies/main.cpp")
+  troupe_tests(nacos/copies COUNTS_MUCH WITHOUT ${copies_main} DEPENDS troupe::naming)
+  add_executable(troupe_simulate_copies ${copies_main} nacos/copies/world.cpp)
+  troupe_compile_together(troupe_simulate_copies ${copies_main} nacos/copies/world.cpp)
   target_compile_options(troupe_simulate_copies PRIVATE -Wall -Wextra)
   target_link_libraries(troupe_simulate_copies PRIVATE troupe::naming)
   add_test(NAME "copies: 200 seeds end with the same instances on all nodes"
@@ -98,7 +98,7 @@ if(TROUPE_APPS)
                     DEPENDS Catch2::Catch2 nlohmann_json::nlohmann_json Boost::headers
                     OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
   troupe_use_precompiled(json_tests http_tests grpc_tests)
-  troupe_use_precompiled(actor_tests naming_tests)
+  troupe_use_precompiled(actor_tests nacos_naming_tests)
   troupe_tests(apps DEPENDS trouped_options troupectl_commands)
   add_executable(faulty_server process/faulty_server.cpp)
   target_link_libraries(faulty_server PRIVATE troupe::server)

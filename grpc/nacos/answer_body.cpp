@@ -1,6 +1,6 @@
 #include "grpc/nacos/answer_body.hpp"
 
-#include "naming/json_text.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace troupe::grpc {
 

@@ -12,7 +12,7 @@
 #include "grpc/nacos/service_subscribers.hpp"
 #include "grpc/nacos/session_table.hpp"
 #include "http/connected_clients.hpp"
-#include "naming/ephemeral_instances.hpp"
+#include "nacos/naming/ephemeral_instances.hpp"
 
 namespace troupe::grpc {
 

@@ -8,7 +8,7 @@
 #include "grpc/nacos/name_watchers.hpp"
 #include "grpc/nacos/request_kinds.hpp"
 #include "http/config/config_table.hpp"
-#include "naming/catalogue.hpp"
+#include "nacos/naming/catalogue.hpp"
 
 namespace troupe::grpc {
 

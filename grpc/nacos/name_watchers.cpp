@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "naming/json_text.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace troupe::grpc {
 

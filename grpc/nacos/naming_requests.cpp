@@ -15,7 +15,7 @@
 #include "http/naming/naming_handler.hpp"
 #include "http/naming/naming_pages.hpp"
 #include "http/naming/naming_writes.hpp"
-#include "naming/json_text.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace troupe::grpc {
 

@@ -4,7 +4,7 @@
 
 #include "grpc/nacos/answer_body.hpp"
 #include "http/nacos/naming_parameters.hpp"
-#include "naming/service_info.hpp"
+#include "nacos/naming/service_info.hpp"
 
 namespace troupe::grpc {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "naming/service.hpp"
+#include "nacos/naming/service.hpp"
 
 namespace troupe::grpc {
 

@@ -27,10 +27,10 @@
 
 #include "grpc/nacos/service_list.hpp"
 #include "grpc/nacos/session.hpp"
-#include "naming/catalogue.hpp"
-#include "naming/changed_services.hpp"
-#include "naming/push/subscriptions.hpp"
-#include "naming/switch_board.hpp"
+#include "nacos/naming/catalogue.hpp"
+#include "nacos/naming/changed_services.hpp"
+#include "nacos/naming/push/subscriptions.hpp"
+#include "nacos/naming/switch_board.hpp"
 
 namespace troupe::grpc {
 

@@ -13,7 +13,7 @@
 
 #include "http/wire/exchange.hpp"
 #include "http/wire/text_forms.hpp"
-#include "naming/service.hpp"
+#include "nacos/naming/service.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {

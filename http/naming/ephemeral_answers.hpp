@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "http/naming/naming_dialect.hpp"
-#include "naming/ephemeral_instances.hpp"
+#include "nacos/naming/ephemeral_instances.hpp"
 
 namespace troupe::http {
 

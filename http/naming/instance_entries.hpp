@@ -7,8 +7,8 @@
 
 #include "http/naming/instance_parameters.hpp"
 #include "http/naming/naming_dialect.hpp"
+#include "nacos/naming/catalogue.hpp"
 #include "nacos/state/naming/naming_messages.hpp"
-#include "naming/catalogue.hpp"
 
 namespace troupe::http {
 

@@ -4,7 +4,7 @@
 
 #include "http/nacos/naming_text.hpp"
 #include "http/wire/json_body.hpp"
-#include "naming/beat_times.hpp"
+#include "nacos/naming/beat_times.hpp"
 
 namespace troupe::http {
 

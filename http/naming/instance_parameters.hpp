@@ -9,7 +9,7 @@
 
 #include "http/nacos/naming_parameters.hpp"
 #include "http/naming/naming_dialect.hpp"
-#include "naming/overlay_change.hpp"
+#include "nacos/naming/overlay_change.hpp"
 
 namespace troupe::http {
 

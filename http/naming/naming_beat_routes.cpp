@@ -7,7 +7,7 @@
 #include "http/naming/naming_routes.hpp"
 #include "http/naming/naming_services.hpp"
 #include "http/naming/naming_writes.hpp"
-#include "naming/beat_times.hpp"
+#include "nacos/naming/beat_times.hpp"
 
 namespace troupe::http {
 

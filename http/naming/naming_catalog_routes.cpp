@@ -10,7 +10,7 @@
 #include "http/naming/naming_services.hpp"
 #include "http/naming/naming_settings_parameters.hpp"
 #include "http/wire/json_answer.hpp"
-#include "naming/service_info.hpp"
+#include "nacos/naming/service_info.hpp"
 
 namespace troupe::http {
 

@@ -12,7 +12,7 @@
 #include "http/naming/naming_services.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "naming/service_info.hpp"
+#include "nacos/naming/service_info.hpp"
 
 namespace troupe::http {
 

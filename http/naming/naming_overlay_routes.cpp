@@ -11,9 +11,9 @@
 #include "http/naming/naming_routes.hpp"
 #include "http/naming/naming_services.hpp"
 #include "http/naming/naming_writes.hpp"
+#include "nacos/naming/push/push_agent.hpp"
 #include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/naming/naming_overlay_messages.hpp"
-#include "naming/push/push_agent.hpp"
 
 namespace troupe::http {
 

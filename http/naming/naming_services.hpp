@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "http/connected_clients.hpp"
+#include "nacos/naming/catalogue.hpp"
+#include "nacos/naming/copies/shared_instances.hpp"
+#include "nacos/naming/ephemeral_instances.hpp"
+#include "nacos/naming/health_counts.hpp"
+#include "nacos/naming/push/subscriptions.hpp"
+#include "nacos/naming/switch_board.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "nacos/state/service_metadata.hpp"
-#include "naming/catalogue.hpp"
-#include "naming/copies/shared_instances.hpp"
-#include "naming/ephemeral_instances.hpp"
-#include "naming/health_counts.hpp"
-#include "naming/push/subscriptions.hpp"
-#include "naming/switch_board.hpp"
 
 namespace troupe::http {
 

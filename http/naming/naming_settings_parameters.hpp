@@ -9,8 +9,8 @@
 #include <string>
 
 #include "http/nacos/naming_parameters.hpp"
+#include "nacos/naming/service.hpp"
 #include "nacos/state/naming/naming_records.hpp"
-#include "naming/service.hpp"
 
 namespace troupe::http {
 

@@ -33,11 +33,11 @@ set(fuzz_target_sources
   ${root}/processors/configuration/server_messages.cpp
   ${root}/processors/string_list_messages.cpp
   ${root}/nacos/state/naming/switch_values.cpp
-  ${root}/naming/beat_times.cpp
-  ${root}/naming/copies/copies_codec.cpp
-  ${root}/naming/json_text.cpp
-  ${root}/naming/service.cpp
-  ${root}/naming/service_info.cpp
+  ${root}/nacos/naming/beat_times.cpp
+  ${root}/nacos/naming/copies/copies_codec.cpp
+  ${root}/nacos/naming/json_text.cpp
+  ${root}/nacos/naming/service.cpp
+  ${root}/nacos/naming/service_info.cpp
   ${root}/http/config/config_table.cpp
   ${root}/http/naming/instance_parameters.cpp
   ${root}/http/config/listening_configs.cpp

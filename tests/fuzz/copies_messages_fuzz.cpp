@@ -1,5 +1,5 @@
 // What nodes ask each other about ephemeral instances, what they answer, and what they save.
-#include "naming/copies/copies_codec.hpp"
+#include "nacos/naming/copies/copies_codec.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

@@ -8,7 +8,7 @@
 #include "http/nacos/naming_text.hpp"
 #include "http/naming/instance_parameters.hpp"
 #include "http/wire/text_forms.hpp"
-#include "naming/service_info.hpp"
+#include "nacos/naming/service_info.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

@@ -15,7 +15,7 @@
 #include "grpc/wire/message_framing.hpp"
 #include "http/transfer/metadata_list.hpp"
 #include "http/transfer/zip_writer.hpp"
-#include "naming/copies/copies_codec.hpp"
+#include "nacos/naming/copies/copies_codec.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/segments/log_frames.hpp"
 #include "persistence/segments/log_records.hpp"

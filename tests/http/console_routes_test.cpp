@@ -6,7 +6,7 @@
 #include "http/access/account_table.hpp"
 #include "http/console_files.hpp"
 #include "http/routes.hpp"
-#include "naming/catalogue.hpp"
+#include "nacos/naming/catalogue.hpp"
 
 namespace console_routes_test {
 

@@ -19,8 +19,8 @@
 #include "http/access/namespace_table.hpp"
 #include "http/cluster/server_directory.hpp"
 #include "http/config/config_table.hpp"
-#include "naming/catalogue.hpp"
-#include "naming/switch_board.hpp"
+#include "nacos/naming/catalogue.hpp"
+#include "nacos/naming/switch_board.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace troupe::test {

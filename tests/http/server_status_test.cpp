@@ -1,7 +1,7 @@
 // Which naming requests are let in (nacos-interfaces#server-status).
 #include "http/server_status.hpp"
 
-#include "naming/catalogue.hpp"
+#include "nacos/naming/catalogue.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace server_status_test {

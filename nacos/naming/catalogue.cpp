@@ -1,0 +1,253 @@
+#include "nacos/naming/catalogue.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "nacos/naming/catalogue_slot.hpp"
+#include "nacos/naming/overlay_change.hpp"
+
+namespace troupe::naming {
+
+catalogue::catalogue() = default;
+catalogue::~catalogue() = default;
+
+// ---- reading -----------------------------------------------------------------------------------
+
+service_ptr catalogue::snapshot_of(const slot& s) {
+  auto out = std::make_shared<service>();
+  out->key = s.key;
+  out->ephemeral = s.is_ephemeral();
+  out->revision = s.revision;
+  if (s.record) {
+    out->created_by_user = s.record->created_by_user;
+    out->changed_ms = s.record->changed_ms;
+  }
+  out->settings = s.settings;
+  out->hosts.reserve(s.entries.size());
+  for (const auto& [client, e] : s.entries) {
+    out->hosts.push_back(e.shown);
+    if (e.shown->healthy) ++out->healthy;
+  }
+  return out;
+}
+
+service_ptr catalogue::find(const service_key& key) const {
+  const std::lock_guard lock(mutex_);
+  return find_locked(key);
+}
+
+host_ptr catalogue::find_host(const service_key& key, std::string_view client) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = slots_.find(key);
+  if (found == slots_.end()) return nullptr;
+  const auto at = found->second->entries.find(client);
+  return at == found->second->entries.end() ? nullptr : at->second.shown;
+}
+
+std::uint64_t catalogue::reference_time(const service_key& key, const service_ptr& shown,
+                                        std::uint64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  return stamp_locked(key, shown, now_ms);
+}
+
+catalogue::stamped catalogue::find_stamped(const service_key& key, std::uint64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  auto shown = find_locked(key);
+  const auto reference_ms = stamp_locked(key, shown, now_ms);
+  return {std::move(shown), reference_ms};
+}
+
+service_ptr catalogue::find_locked(const service_key& key) const {
+  const auto found = slots_.find(key);
+  if (found == slots_.end() || !found->second->exists()) return nullptr;
+  auto& s = *found->second;
+  if (!s.shown) s.shown = snapshot_of(s);
+  return s.shown;
+}
+
+std::uint64_t catalogue::stamp_locked(const service_key& key, const service_ptr& shown,
+                                      std::uint64_t now_ms) const {
+  // A client may have the list of another node, whose clock is ahead.
+  now_ms = std::max(now_ms, now_ms_());
+  const auto found = slots_.find(key);
+  if (found == slots_.end()) {
+    floor_ms_ = std::max(floor_ms_, now_ms);
+    return floor_ms_;
+  }
+  auto& s = *found->second;
+  const auto revision = shown ? shown->revision : 0;
+  // Only what differs costs a millisecond, so that stamps do not run ahead of the clock.
+  const bool differs = std::exchange(s.reference_revision, revision) != revision;
+  s.reference_ms = std::max(s.reference_ms + static_cast<std::uint64_t>(differs), now_ms);
+  return s.reference_ms;
+}
+
+void catalogue::each(std::string_view namespace_id,
+                     const std::function<bool(const service_ptr&)>& visit) const {
+  service_key at{std::string(namespace_id), {}, {}};
+  while (true) {
+    {
+      const std::lock_guard lock(mutex_);
+      const auto next = slots_.upper_bound(at);
+      if (next == slots_.end() || next->first.namespace_id != namespace_id) return;
+      at = next->first;
+    }
+    // Unlocked, since a visitor may take its time; a service that went meanwhile is passed over.
+    if (const auto s = find(at); s && !visit(s)) return;
+  }
+}
+
+std::vector<service_key> catalogue::keys_after(const service_key& last, std::size_t most) const {
+  std::vector<service_key> out;
+  const std::lock_guard lock(mutex_);
+  for (auto at = slots_.upper_bound(last); at != slots_.end() && out.size() < most; ++at) {
+    out.push_back(at->first);
+  }
+  return out;
+}
+
+std::vector<service_key> catalogue::published_by(std::string_view client) const {
+  std::vector<service_key> out;
+  each_slot([&](const slot& s) {
+    if (s.entries.contains(client)) out.push_back(s.key);
+  });
+  return out;
+}
+
+std::vector<std::string> catalogue::clients() const {
+  std::vector<std::string> out;
+  each_slot([&](const slot& s) {
+    for (const auto& [client, e] : s.entries) out.push_back(client);
+  });
+  std::sort(out.begin(), out.end());
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  return out;
+}
+
+catalogue_counts catalogue::counts() const {
+  const std::lock_guard lock(mutex_);
+  return counts_;
+}
+
+bool catalogue::is_loaded() const {
+  return (loaded_ & expected_) == expected_;
+}
+
+// ---- ephemeral instances -----------------------------------------------------------------------
+
+std::optional<ephemeral_refusal> catalogue::refusal_of(const slot& s, std::string_view client,
+                                                       std::size_t instances_max) {
+  const bool is_new = !s.record && s.entries.empty();
+  if (!is_new && !s.is_ephemeral()) return ephemeral_refusal::persistent_service;
+  const bool is_full = s.entries.size() >= instances_max && !s.entries.contains(client);
+  return is_full ? std::optional(ephemeral_refusal::too_many) : std::nullopt;
+}
+
+std::optional<ephemeral_refusal> catalogue::refusal_of(const service_key& key,
+                                                       std::string_view client) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = slots_.find(key);
+  if (found == slots_.end()) return std::nullopt;
+  return refusal_of(*found->second, client, processors::naming::instances_per_service_max);
+}
+
+std::optional<ephemeral_refusal> catalogue::put_ephemeral(const service_key& key, host h) {
+  return put_ephemeral(key, std::make_shared<const host>(std::move(h)),
+                       processors::naming::instances_per_service_max);
+}
+
+std::optional<ephemeral_refusal> catalogue::show_ephemeral(const service_key& key, host_ptr h) {
+  return put_ephemeral(key, std::move(h), SIZE_MAX);
+}
+
+std::optional<ephemeral_refusal> catalogue::put_ephemeral(const service_key& key, host_ptr h,
+                                                          std::size_t instances_max) {
+  {
+    const std::lock_guard lock(mutex_);
+    change in(*this, key);
+    const auto client = h->client();
+    if (const auto refused = refusal_of(*in, client, instances_max)) return refused;
+    const auto known = in->entries.find(client);
+    // Clients that change nodes register anew: nobody has to hear of it.
+    if (known != in->entries.end() && *known->second.registered == *h) return std::nullopt;
+    put_host(in, client, std::move(h));
+  }
+  committed();
+  return std::nullopt;
+}
+
+bool catalogue::erase_ephemeral(const service_key& key, std::string_view client) {
+  {
+    const std::lock_guard lock(mutex_);
+    const auto found = slots_.find(key);
+    if (found == slots_.end() || !found->second->is_ephemeral()) return false;
+    change in(*this, key);
+    if (!erase_host(in, client)) return false;
+  }
+  committed();
+  return true;
+}
+
+// ---- hosts -------------------------------------------------------------------------------------
+
+host_ptr catalogue::shown_of(const slot& in, const host_ptr& registered) {
+  const auto found = in.overlays.empty() ? in.overlays.end() : in.overlays.find(registered->tag());
+  if (found == in.overlays.end()) return registered;
+  return std::make_shared<host>(laid_over(*registered, found->second.overlay));
+}
+
+void catalogue::put_host(change& in, const std::string& client, host_ptr registered) {
+  auto [at, is_new] = in->entries.try_emplace(client);
+  if (is_new) {
+    ++counts_.instances;
+    if (registered->ephemeral) ++counts_.ephemeral_instances;
+  }
+  at->second.shown = shown_of(*in, registered);
+  at->second.registered = std::move(registered);
+  at->second.told = instances_told_;
+  in.touch();
+}
+
+bool catalogue::erase_host(change& in, std::string_view client) {
+  const auto at = in->entries.find(client);
+  if (at == in->entries.end()) return false;
+  --counts_.instances;
+  if (at->second.registered->ephemeral) --counts_.ephemeral_instances;
+  in->entries.erase(at);
+  in.touch();
+  return true;
+}
+
+// ---- watching ----------------------------------------------------------------------------------
+
+void catalogue::watch(std::function<void(const service_key&)> changed) {
+  watchers_.push_back(std::move(changed));
+}
+
+void catalogue::watch_leadership(std::function<void(bool)> changed) {
+  leadership_watchers_.push_back(std::move(changed));
+}
+
+void catalogue::tell(const std::set<service_key>& changed) const {
+  for (const auto& key : changed) {
+    for (const auto& hear : watchers_) hear(key);
+  }
+}
+
+void catalogue::committed() {
+  std::set<service_key> changed;
+  {
+    const std::lock_guard lock(mutex_);
+    // A whole state changes all services: telling that is for the thread which tells the state.
+    if (telling_ != 0) return;
+    changed.swap(changed_);
+  }
+  tell(changed);
+}
+
+void catalogue::leading(bool leads) {
+  leads_ = leads;
+  for (const auto& hear : leadership_watchers_) hear(leads);
+}
+
+}  // namespace troupe::naming

@@ -1,0 +1,333 @@
+#include "nacos/naming/copies/copies.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::naming {
+
+namespace {
+
+/// What a node slept through, stopped or suspended, is no silence of the others: it heard nobody.
+constexpr std::uint64_t gap_ms_max = 2'000;
+constexpr std::size_t at_once = 512;
+constexpr std::size_t visits_at_once = 2'000;
+constexpr std::uint64_t over_kept_ms = 600'000;
+
+}  // namespace
+
+copies::copies(copies_options o, std::uint64_t wall_ms, std::uint64_t steady_ms)
+    : options_(o), time_(wall_ms, steady_ms), steady_ms_(steady_ms) {
+  // So that whoever has got nothing is told that there is nothing, once.
+  own_.begin_at(1);
+}
+
+void copies::advance(std::uint64_t steady_ms) {
+  if (steady_ms <= steady_ms_) return;
+  now_ms_ += std::min(steady_ms - steady_ms_, gap_ms_max);
+  if (steady_ms - steady_ms_ > gap_ms_max) woke_ms_ = now_ms_;
+  steady_ms_ = steady_ms;
+}
+
+// ---- clients of this node -----------------------------------------------------------------------
+
+void copies::publish(const instance_name& name, host_ptr instance, std::uint64_t registered_us,
+                     bool beats) {
+  own_.put({name, std::move(instance), own_.last_revision() + 1, registered_us, beats}, now_ms_);
+}
+
+bool copies::withdraw(const instance_name& name) {
+  const auto* known = own_.find(name.service, name.address);
+  if (!known || !known->instance) return false;
+  contested_.erase(name);
+  own_.put({name, nullptr, own_.last_revision() + 1, known->registered_us, known->beats}, now_ms_);
+  return true;
+}
+
+const owner_records::record* copies::visited(const instance_name& name, bool deregisters) {
+  const owner_records::record* latest = nullptr;
+  for (auto& [owner, copy] : copies_) {
+    auto* r = copy.records.find(name.service, name.address);
+    if (!r || !r->instance || !r->beats || r->is_withdrawn) continue;
+    visits_[owner].insert({name, deregisters});
+    if (deregisters) {
+      r->is_withdrawn = true;
+      changed_.insert(name);
+    }
+    // What was registered anew since is of no use to who takes over.
+    if (r->outdone_ms != 0) continue;
+    if (!latest || latest->registered_us < r->registered_us) latest = r;
+  }
+  return latest;
+}
+
+bool copies::is_without_owner(const instance_name& name) const {
+  return std::none_of(copies_.begin(), copies_.end(), [&](const auto& each) {
+    const auto& [owner, copy] = each;
+    const auto* r = copy.records.find(name.service, name.address);
+    const bool is_replaced =
+        owner.node == options_.self.node || heard_.owner_at(owner.node).value_or(owner) != owner;
+    return r && r->instance && !copy.is_leaving && !is_replaced &&
+           now_ms_ - copy.confirmed_ms() < patience_ms();
+  });
+}
+
+// ---- what is shown ------------------------------------------------------------------------------
+
+std::vector<instance_name> copies::take_changed() {
+  std::vector<instance_name> out;
+  while (!changed_.empty() && out.size() < at_once) {
+    out.push_back(std::move(changed_.extract(changed_.begin()).value()));
+  }
+  return out;
+}
+
+std::vector<instance_name> copies::next_names(std::size_t most) {
+  std::vector<instance_name> out;
+  const auto copy = copies_.lower_bound(named_.of);
+  const bool is_own = named_.of == instance_owner{};
+  if (is_own || copy != copies_.end()) {
+    const auto& records = is_own ? own_ : copy->second.records;
+    if (!is_own && copy->first != named_.of) named_ = {copy->first, 0, false};
+    std::size_t looked_at = 0;
+    records.each_after(named_.revision, [&](const auto& r) {
+      if (looked_at == most) return false;
+      ++looked_at;
+      named_.revision = r.revision;
+      if (r.instance) out.push_back(r.name());
+      return true;
+    });
+    if (looked_at == most) return out;
+  }
+  // On to the next owner, or back to this node's own.
+  const auto next = is_own ? copies_.begin() : copies_.upper_bound(named_.of);
+  named_ = next == copies_.end() ? copy_position{} : copy_position{next->first, 0, false};
+  return out;
+}
+
+std::vector<copies::candidate> copies::candidates(const instance_name& name) {
+  std::vector<candidate> out;
+  const auto add = [&](owner_records& in, owner_copy* of, const instance_owner& owner) {
+    auto* r = in.find(name.service, name.address);
+    if (r && r->instance && !r->is_withdrawn) out.push_back({r, of, owner});
+  };
+  add(own_, nullptr, options_.self);
+  for (auto& [owner, copy] : copies_) add(copy.records, &copy, owner);
+  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) {
+    return std::pair(a.record->registered_us, a.owner) >
+           std::pair(b.record->registered_us, b.owner);
+  });
+  return out;
+}
+
+bool copies::is_back(const candidate& c) {
+  if (c.record->outdone_ms == 0 || !c.of) return true;
+  const auto confirmed_ms = c.of->confirmed_ms();
+  // The client has left that node, and what it left there must not rise when it ends elsewhere.
+  const bool lives = !c.of->is_leaving && confirmed_ms > c.record->outdone_ms &&
+                     now_ms_ - confirmed_ms < heard_nodes::late_after_ms;
+  if (!lives) hidden_[c.owner].insert(c.record->name());
+  return lives;
+}
+
+host_ptr copies::shown(const instance_name& name) {
+  host_ptr best;
+  for (const auto& c : candidates(name)) {
+    auto& r = *c.record;
+    const bool was_outdone = r.outdone_ms != 0;
+    if (best) {
+      if (!was_outdone) r.outdone_ms = now_ms_;
+    } else if (is_back(c)) {
+      best = r.instance;
+      r.outdone_ms = 0;
+      r.is_hidden = false;
+    } else {
+      r.is_hidden = true;
+    }
+    if (!c.of && !r.beats && was_outdone != (r.outdone_ms != 0)) contested_.insert(name);
+  }
+  return best;
+}
+
+// ---- asking -------------------------------------------------------------------------------------
+
+std::vector<raft::node_id> copies::due() const {
+  std::vector<raft::node_id> out;
+  for (const auto node : heard_.all()) {
+    const auto owner = heard_.owner_at(node);
+    const auto visits = owner ? visits_.find(*owner) : visits_.end();
+    // Beats can wait for the next question.
+    const bool is_urgent =
+        visits != visits_.end() && std::any_of(visits->second.begin(), visits->second.end(),
+                                               [](const auto& v) { return v.deregisters; });
+    if (heard_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
+  }
+  return out;
+}
+
+copy_question copies::ask(raft::node_id node) {
+  copy_question q;
+  q.from = options_.self;
+  q.time_ms = time_.at(steady_ms_);
+  const auto has = [&](const instance_owner& owner) {
+    const auto copy = copies_.find(owner);
+    q.has.push_back(copy == copies_.end() ? copy_position{owner, 0, false}
+                                          : copy->second.position_for(node));
+  };
+  const auto owner = heard_.owner_at(node);
+  if (owner) has(*owner);
+  for (const auto& other : heard_.known_to(node, now_ms_)) {
+    const auto& who = other.who;
+    if (who == options_.self || heard_.hears(who, now_ms_, heard_nodes::late_after_ms)) continue;
+    if (is_recalling(who)) continue;
+    // Any node may be the first to hear a silent owner again, and has to tell of it before it tells
+    // what follows from that: an instance that it has given up to that owner.
+    const bool waits_for_it = other.remembered != 0 && !lacks(other);
+    if (waits_for_it ? copies_.contains(who) : heard_.best_teller(who, now_ms_) == node) has(who);
+  }
+  if (owner) {
+    auto& waiting = visits_[*owner];
+    auto& told = told_visits_[node];
+    while (!waiting.empty() && q.visits.size() < visits_at_once) {
+      q.visits.push_back(std::move(waiting.extract(waiting.begin()).value()));
+      told.push_back(q.visits.back());
+    }
+    if (waiting.empty()) visits_.erase(*owner);
+  }
+  heard_.asked(node, now_ms_);
+  return q;
+}
+
+bool copies::lacks(const heard_owner& of) const {
+  if (of.who == options_.self || over_.contains(of.who)) return false;
+  const auto copy = copies_.find(of.who);
+  return copy == copies_.end() || !copy->second.is_whole() ||
+         copy->second.revision() < of.remembered;
+}
+
+/// Every copy is named, however short its owner's silence: a node that restarts within seconds
+/// needs its own last run.
+std::vector<heard_owner> copies::known_owners(const instance_owner& asker) const {
+  const auto is_replaced = [&](const auto& who) { return who.node == asker.node && who != asker; };
+  auto out = heard_.heard(now_ms_);
+  std::erase_if(out, [&](const auto& h) { return is_replaced(h.who); });
+  for (const auto& [owner, copy] : copies_) {
+    if (heard_.hears(owner, now_ms_) && !is_replaced(owner)) continue;
+    if (!copy.is_whole() || copy.is_over) continue;
+    out.push_back({owner, now_ms_ - copy.confirmed_ms(), copy.is_leaving, copy.revision()});
+  }
+  return out;
+}
+
+void copies::failed(raft::node_id node, bool has_no_copies) {
+  heard_.failed(node, has_no_copies, now_ms_);
+  const auto owner = heard_.owner_at(node);
+  const auto told = told_visits_.extract(node);
+  if (!owner || !told) return;
+  visits_[*owner].insert(told.mapped().begin(), told.mapped().end());
+}
+
+void copies::take(raft::node_id node, const copy_answer& answer) {
+  time_.hear(answer.time_ms, steady_ms_);
+  heard_.answered(node, answer, now_ms_);
+  awake_since_ms_ = std::min(awake_since_ms_, now_ms_ - answer.awake_ms);
+  told_visits_.erase(node);
+  for (const auto& news : answer.news) take_news(answer.from.who, news);
+}
+
+void copies::take_news(const instance_owner& teller, const owner_news& news) {
+  const auto& owner = news.of.who;
+  const bool is_second_hand = owner != teller;
+  const bool is_remembered = news.of.remembered != 0;
+  if (owner == options_.self || (is_remembered && over_.contains(owner))) return;
+  if (is_second_hand && heard_.hears(owner, now_ms_, heard_nodes::late_after_ms)) return;
+  const auto heard_ms = now_ms_ - std::min(now_ms_, news.of.before_ms);
+  auto& copy = copies_.try_emplace(owner, owner, heard_ms).first->second;
+  if (copy.is_over) return;  // it begins anew as soon as the old one is gone
+  copy.is_leaving = news.of.leaving;
+  std::vector<instance_name> changed;
+  copy.take(teller.node, news, now_ms_, changed);
+  changed_.insert(changed.begin(), changed.end());
+  if (copy.is_leaving) return;
+  // What was hidden while its node was silent may be shown now.
+  if (auto hidden = hidden_.extract(owner)) changed_.merge(hidden.mapped());
+}
+
+// ---- being asked --------------------------------------------------------------------------------
+
+std::optional<copy_answer> copies::answer(const copy_question& question, bool now) {
+  time_.hear(question.time_ms, steady_ms_);
+  copy_answer a;
+  a.from = {options_.self, 0, leaving_};
+  a.time_ms = time_.at(steady_ms_);
+  a.ready = ready_ && !leaving_;
+  a.awake_ms = now_ms_ - awake_since_ms_;
+  a.hears = known_owners(question.from);
+  telling_room room;
+  bool has_news = false;
+  const auto add = [&](const owner_records& records, std::uint64_t revision,
+                       const copy_position& has, const heard_owner& of) {
+    a.news.push_back(of.remembered != 0 ? tell_rest(records, revision, has, room)
+                                        : tell(records, revision, has, room));
+    a.news.back().of = of;
+    has_news =
+        has_news || has.in_full || a.news.back().from_start || !a.news.back().changes.empty();
+  };
+  const auto own = std::find_if(question.has.begin(), question.has.end(),
+                                [&](const auto& has) { return has.of == options_.self; });
+  add(own_, own_.last_revision(),
+      own == question.has.end() ? copy_position{options_.self, 0, false} : *own, a.from);
+  for (const auto& of : a.hears) {
+    const auto has = std::find_if(question.has.begin(), question.has.end(),
+                                  [&](const auto& h) { return h.of == of.who; });
+    const auto copy = copies_.find(of.who);
+    if (has == question.has.end() || copy == copies_.end() || !copy->second.is_whole()) continue;
+    // Nodes that kept confirming to each other what they only remember would prolong its life.
+    if (of.remembered != 0 && has->revision >= of.remembered && !has->in_full) continue;
+    add(copy->second.records, copy->second.revision(), *has, of);
+  }
+  if (!has_news && !now) return std::nullopt;
+  return a;
+}
+
+// ---- silence ------------------------------------------------------------------------------------
+
+std::uint64_t copies::grace_of(const owner_copy& c) const {
+  // Who hears no more than half of all nodes is probably the one that is cut off. Afterwards the
+  // links come back one by one: the first must not cost the instances behind the others.
+  if (now_ms_ - heard_few_ms_ <= patience_ms()) return options_.grace_ms * 3;
+  return c.is_leaving ? leaving_grace_ms() : options_.grace_ms;
+}
+
+bool copies::expire() {
+  if (!heard_.hears_most(now_ms_, patience_ms())) heard_few_ms_ = now_ms_;
+  own_.forget_removals(now_ms_);
+  std::erase_if(over_, [&](const auto& o) { return now_ms_ - o.second > over_kept_ms; });
+  for (auto at = copies_.begin(); at != copies_.end(); ++at) {
+    auto& copy = at->second;
+    copy.records.forget_removals(now_ms_);
+    copy.is_over = copy.is_over || now_ms_ - copy.confirmed_ms() >= grace_of(copy);
+    if (!copy.is_over) continue;
+    for (auto& name : copy.records.first_names(at_once)) {
+      copy.records.drop(*copy.records.find(name.service, name.address));
+      changed_.insert(std::move(name));
+    }
+    if (copy.records.is_empty()) {
+      hidden_.erase(at->first);
+      visits_.erase(at->first);
+      over_[at->first] = now_ms_;
+      copies_.erase(at);
+    }
+    return true;
+  }
+  return false;
+}
+
+std::vector<copies::owner_figures> copies::figures() const {
+  std::vector<owner_figures> out{{options_.self, own_.count(), 0}};
+  for (const auto& [owner, copy] : copies_) {
+    out.push_back({owner, copy.records.count(), now_ms_ - copy.confirmed_ms()});
+  }
+  return out;
+}
+
+}  // namespace troupe::naming

@@ -1,0 +1,258 @@
+#include "nacos/naming/copies/copies_codec.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "nacos/state/naming/naming_fields.hpp"
+#include "nacos/state/stamp.hpp"
+#include "processors/payload.hpp"
+
+namespace troupe::naming {
+
+namespace {
+
+namespace told = processors::naming;
+using processors::payload_kind;
+using processors::payload_reader;
+using processors::payload_writer;
+
+constexpr std::uint32_t copies_version = 1;
+constexpr std::uint64_t operation_news = 1;
+constexpr std::uint64_t operation_long_news = 2;
+
+/// A reader takes more than a writer writes: the next release may write more.
+constexpr std::size_t fields_max = 4U << 20U;
+constexpr std::size_t owners_max = 4'096;
+constexpr std::size_t records_max = 65'536;
+
+std::uint32_t size_of(const auto& list) {
+  return static_cast<std::uint32_t>(list.size());
+}
+
+// ---- writing ------------------------------------------------------------------------------------
+
+void write(payload_writer& w, const instance_owner& o) {
+  w.integer(o.node.value()).integer(o.run);
+}
+
+void write(payload_writer& w, const instance_name& n) {
+  told::write(w, n.service.view());
+  w.text(n.address);
+}
+
+void write(payload_writer& w, const heard_owner& h, bool is_long) {
+  write(w, h.who);
+  // The short form tells a remembered owner by its silence.
+  const auto at_least_ms = !is_long && h.remembered != 0 ? silent_after_ms : 0;
+  w.integer(std::max(h.before_ms, at_least_ms)).boolean(h.leaving);
+  if (is_long) w.integer(h.remembered);
+}
+
+void write(payload_writer& w, const host& h) {
+  w.array(10).text(h.ip).integer(h.port).text(h.cluster);
+  w.boolean(h.healthy).boolean(h.enabled).number(h.weight).text(h.generated_id);
+  told::write(w, h.metadata);
+  w.integer(h.health_since_ms).text(h.health_reason);
+}
+
+void write(payload_writer& w, const copied_instance& c) {
+  w.array(8);
+  write(w, c.name);
+  w.integer(c.revision).integer(c.registered_us).boolean(c.beats);
+  if (c.instance) {
+    write(w, *c.instance);
+  } else {
+    w.array(0);
+  }
+}
+
+void write(payload_writer& w, const owner_news& n, bool is_long) {
+  w.array(is_long ? 11 : 10);
+  write(w, n.of, is_long);
+  w.boolean(n.from_start).integer(n.after).integer(n.revision).boolean(n.complete).integer(n.count);
+  w.array(size_of(n.changes));
+  for (const auto& c : n.changes) write(w, c);
+}
+
+std::string answer_bytes(const copy_answer& a, bool is_long) {
+  payload_writer w(copies_version, payload_kind::reply, is_long ? 11 : 9);
+  w.integer(is_long ? operation_long_news : operation_news);
+  write(w, a.from, is_long);
+  w.integer(a.time_ms).boolean(a.ready);
+  if (is_long) w.integer(a.awake_ms);
+  w.array(size_of(a.hears));
+  for (const auto& h : a.hears) {
+    w.array(is_long ? 5 : 4);
+    write(w, h, is_long);
+  }
+  w.array(size_of(a.news));
+  for (const auto& n : a.news) write(w, n, is_long);
+  return std::move(w).take();
+}
+
+// ---- reading ------------------------------------------------------------------------------------
+
+instance_owner read_owner(payload_reader& r) {
+  instance_owner o;
+  o.node = raft::node_id{r.integer("node")};
+  o.run = r.integer("run");
+  return o;
+}
+
+instance_name read_instance_name(payload_reader& r) {
+  instance_name n;
+  n.service = key_of(told::read_service(r));
+  n.address = r.text("address", told::ip_bytes_max + 8);
+  return n;
+}
+
+heard_owner read_heard(payload_reader& r, bool is_long) {
+  heard_owner h;
+  h.who = read_owner(r);
+  h.before_ms = r.integer("before");
+  h.leaving = r.boolean("leaving");
+  h.remembered = is_long ? r.integer("remembered") : std::uint64_t{h.before_ms >= silent_after_ms};
+  return h;
+}
+
+host_ptr read_host(payload_reader& r) {
+  auto h = std::make_shared<host>();
+  h->ephemeral = true;
+  h->ip = r.text("ip", told::ip_bytes_max);
+  h->port = static_cast<std::uint16_t>(r.integer("port", UINT16_MAX));
+  h->cluster = r.text("cluster", told::cluster_bytes_max);
+  h->healthy = r.boolean("healthy");
+  h->enabled = r.boolean("enabled");
+  h->weight = told::read_between(r, "weight", 0, told::weight_max);
+  h->generated_id = r.text("instance id", told::instance_id_bytes_max);
+  h->metadata = told::read_text_map(r, "metadata");
+  h->health_since_ms = r.integer("health since");
+  h->health_reason = r.text("health reason");
+  return h;
+}
+
+copied_instance read_copied(payload_reader& r) {
+  r.tuple("change", 8);
+  copied_instance c;
+  c.name = read_instance_name(r);
+  c.revision = r.integer("revision");
+  c.registered_us = r.integer("registered");
+  c.beats = r.boolean("beats");
+  const auto fields = r.array("instance", 10);
+  if (fields == 10) {
+    c.instance = read_host(r);
+  } else if (fields != 0) {
+    r.fail("instance: has neither 10 fields nor none");
+  }
+  return c;
+}
+
+owner_news read_news(payload_reader& r, bool is_long) {
+  r.tuple("news", is_long ? 11 : 10);
+  owner_news n;
+  n.of = read_heard(r, is_long);
+  n.from_start = r.boolean("from start");
+  n.after = r.integer("after");
+  n.revision = r.integer("revision");
+  n.complete = r.boolean("complete");
+  n.count = r.integer("count");
+  const auto count = r.array("changes", records_max);
+  for (std::size_t i = 0; i < count && r.ok(); ++i) n.changes.push_back(read_copied(r));
+  return n;
+}
+
+}  // namespace
+
+std::string encode(const copy_question& q) {
+  payload_writer w(copies_version, payload_kind::query, 6);
+  w.integer(operation_news);
+  write(w, q.from);
+  w.integer(q.time_ms).array(size_of(q.has));
+  for (const auto& has : q.has) {
+    w.array(4);
+    write(w, has.of);
+    w.integer(has.revision).boolean(has.in_full);
+  }
+  w.array(size_of(q.visits));
+  for (const auto& v : q.visits) {
+    w.array(5);
+    write(w, v.name);
+    w.boolean(v.deregisters);
+  }
+  return std::move(w).take();
+}
+
+raft::expected<copy_question, codec::decode_error> decode_question(std::string_view bytes) {
+  payload_reader r(bytes, copies_version, payload_kind::query, fields_max);
+  r.expect(operation_news);
+  copy_question q;
+  q.from = read_owner(r);
+  q.time_ms = r.integer("time", told::proposer_ms_max);
+  const auto owners = r.array("owners", owners_max);
+  for (std::size_t i = 0; i < owners && r.ok(); ++i) {
+    r.tuple("owner", 4);
+    copy_position has;
+    has.of = read_owner(r);
+    has.revision = r.integer("revision");
+    has.in_full = r.boolean("in full");
+    q.has.push_back(has);
+  }
+  const auto visits = r.array("visits", records_max);
+  for (std::size_t i = 0; i < visits && r.ok(); ++i) {
+    r.tuple("visit", 5);
+    visit v;
+    v.name = read_instance_name(r);
+    v.deregisters = r.boolean("deregisters");
+    q.visits.push_back(std::move(v));
+  }
+  return r.finish(std::move(q));
+}
+
+std::string encode(const copy_answer& a) {
+  return answer_bytes(a, true);
+}
+
+std::string encode_short(const copy_answer& a) {
+  return answer_bytes(a, false);
+}
+
+raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view bytes) {
+  payload_reader r(bytes, copies_version, payload_kind::reply, fields_max);
+  const auto operation = r.integer("operation");
+  const bool is_long = operation == operation_long_news;
+  if (!is_long && operation != operation_news) r.fail("operation: is unknown");
+  copy_answer a;
+  a.from = read_heard(r, is_long);
+  a.time_ms = r.integer("time", told::proposer_ms_max);
+  a.ready = r.boolean("ready");
+  if (is_long) a.awake_ms = r.integer("awake", told::proposer_ms_max);
+  const auto heard = r.array("hears", owners_max);
+  for (std::size_t i = 0; i < heard && r.ok(); ++i) {
+    r.tuple("owner", is_long ? 5 : 4);
+    a.hears.push_back(read_heard(r, is_long));
+  }
+  const auto news = r.array("news", owners_max);
+  for (std::size_t i = 0; i < news && r.ok(); ++i) a.news.push_back(read_news(r, is_long));
+  return r.finish(std::move(a));
+}
+
+std::string encode(const saved_copies& s) {
+  payload_writer w(copies_version, payload_kind::record, 4);
+  w.integer(operation_news).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.news));
+  for (const auto& n : s.news) write(w, n, true);
+  return std::move(w).take();
+}
+
+raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view bytes) {
+  // A field takes at least one byte.
+  payload_reader r(bytes, copies_version, payload_kind::record, std::max(fields_max, bytes.size()));
+  r.expect(operation_news);
+  saved_copies s;
+  s.wall_ms = r.integer("wall", told::proposer_ms_max);
+  s.time_ms = r.integer("time", told::proposer_ms_max);
+  const auto news = r.array("news", bytes.size());
+  for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r, true));
+  return r.finish(std::move(s));
+}
+
+}  // namespace troupe::naming

@@ -1,0 +1,72 @@
+#include "nacos/naming/copies/owner_copy.hpp"
+
+#include <algorithm>
+
+namespace troupe::naming {
+
+copy_position owner_copy::position_for(raft::node_id node) const {
+  // What another node has begun only that one can go on with.
+  if (in_full_ && teller_ != node) return {owner_, 0, false};
+  return {owner_, revision_, in_full_};
+}
+
+void owner_copy::take(raft::node_id teller, const owner_news& news, std::uint64_t now_ms,
+                      std::vector<instance_name>& changed) {
+  if (news.from_start) {
+    begin_full(teller);
+  } else if ((in_full_ && teller_ != teller) || news.after > revision_) {
+    return;  // an answer to what was asked before a telling from the start
+  }
+  for (const auto& c : news.changes) {
+    auto* known = records.find(c.name.service, c.name.address);
+    if (!known || known->revision < c.revision) {
+      known = &records.put(c, now_ms);
+      changed.push_back(c.name);
+    }
+    known->told_in = tellings_;
+  }
+  revision_ = std::max(revision_, news.revision);
+  if (!news.complete) return;
+  if (in_full_) finish_full(news, changed);
+  was_whole_ = true;
+  judge(news, now_ms);
+}
+
+void owner_copy::begin_full(raft::node_id teller) {
+  in_full_ = true;
+  teller_ = teller;
+  revision_ = 0;
+  ++tellings_;
+}
+
+void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>& changed) {
+  std::vector<const owner_records::record*> gone;
+  records.each_after(0, [&](const auto& r) {
+    if (r.revision > news.revision) return false;
+    if (r.told_in != tellings_) gone.push_back(&r);
+    return true;
+  });
+  for (const auto* r : gone) {
+    changed.push_back(r->name());
+    records.drop(*r);
+  }
+  records.begin_at(news.revision);
+  in_full_ = false;
+}
+
+void owner_copy::judge(const owner_news& news, std::uint64_t now_ms) {
+  // What others remember of a silent owner is what is left of it.
+  const bool is_rest = news.of.remembered != 0;
+  if (is_rest || records.count() == news.count) {
+    const auto heard_ms = now_ms - std::min(now_ms, news.of.before_ms);
+    confirmed_ms_ = std::max(confirmed_ms_, heard_ms);
+    return;
+  }
+  if (has_asked_again_ && now_ms - asked_again_ms_ < full_telling_pause_ms) return;
+  has_asked_again_ = true;
+  asked_again_ms_ = now_ms;
+  was_whole_ = false;
+  revision_ = 0;
+}
+
+}  // namespace troupe::naming

@@ -1,0 +1,296 @@
+#include "nacos/naming/copies/shared_instances.hpp"
+
+#include <thread>
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "nacos/naming/copies/copies_codec.hpp"
+
+namespace troupe::naming {
+
+namespace {
+
+/// A question waits so long for news: the answer is a sign of life, too.
+constexpr std::uint64_t news_wait_ms = 1'000;
+
+/// All of 200,000 within three minutes, for a thousandth of a core.
+constexpr std::size_t reviewed_at_once = 64;
+
+/// 40,000 saved instances a second.
+constexpr int start_steps_at_once = 4;
+
+/// Clocks that are set by the network agree within a second.
+constexpr std::uint64_t lead_ms_max = 60'000;
+
+constexpr std::string_view ephemeral_mark = "#true";
+
+instance_name name_of(const service_key& key, std::string_view client) {
+  return {key, std::string(client.substr(0, client.size() - ephemeral_mark.size()))};
+}
+
+}  // namespace
+
+shared_instances::shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o)
+    : catalogue_(std::move(shown)),
+      options_(std::move(o)),
+      copies_(options_.copies, options_.wall_ms(), options_.steady_ms()) {
+  catalogue_->expect_copies();
+}
+
+std::unique_lock<std::mutex> shared_instances::at_this_moment() const {
+  std::unique_lock lock(mutex_);
+  copies_.advance(options_.steady_ms());
+  return lock;
+}
+
+// ---- what is shown ------------------------------------------------------------------------------
+
+void shared_instances::show(const instance_name& name) {
+  if (auto h = copies_.shown(name)) {
+    // A persistent service in its place counts; see there.
+    static_cast<void>(catalogue_->show_ephemeral(name.service, std::move(h)));
+  } else {
+    catalogue_->erase_ephemeral(name.service, name.address + std::string(ephemeral_mark));
+  }
+}
+
+void shared_instances::show_changed() {
+  for (const auto& name : copies_.take_changed()) {
+    show(name);
+    ++changes_;
+  }
+}
+
+/// A persistent service may have been in the place of instances, and gone again.
+void shared_instances::review() {
+  for (const auto& name : copies_.next_names(reviewed_at_once)) show(name);
+}
+
+void shared_instances::warn_about_clocks() {
+  const auto behind = behind_ms();
+  if (behind < warned_ms_ + lead_ms_max) return;
+  warned_ms_ = behind;
+  actors::log_error(
+      "the clock of another node is {} s ahead of this one's: clients are told its time, as they "
+      "take no list that is older than the one they have; set the clocks",
+      behind / 1'000);
+}
+
+// ---- clients of this node -----------------------------------------------------------------------
+
+std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_key& key,
+                                                                 ephemeral_registration r) {
+  const auto client = r.instance.client();
+  const auto name = name_of(key, client);
+  auto h = std::make_shared<const host>(std::move(r.instance));
+  ready_answers ready;
+  std::optional<ephemeral_refusal> refused;
+  {
+    const auto lock = at_this_moment();
+    refused = catalogue_->refusal_of(key, client);
+    if (refused) {
+      copies_.withdraw(name);
+    } else {
+      copies_.publish(name, std::move(h), r.registered_us, r.beats);
+    }
+    show(name);
+    ++changes_;
+    ready = answers(false);
+  }
+  give(std::move(ready));
+  return refused;
+}
+
+bool shared_instances::erase_ephemeral(const service_key& key, std::string_view client) {
+  const auto name = name_of(key, client);
+  ready_answers ready;
+  {
+    const auto lock = at_this_moment();
+    if (!copies_.withdraw(name)) return false;
+    show(name);
+    ++changes_;
+    ready = answers(false);
+  }
+  give(std::move(ready));
+  return true;
+}
+
+ephemeral_display::elsewhere shared_instances::beaten_here(const service_key& key,
+                                                           const std::string& address) {
+  const auto lock = at_this_moment();
+  const instance_name name{key, address};
+  const auto* r = copies_.visited(name, false);
+  if (!r) return {};
+  return {r->instance, r->registered_us, copies_.is_without_owner(name)};
+}
+
+bool shared_instances::withdrawn_here(const service_key& key, const std::string& address) {
+  auto lock = at_this_moment();
+  if (!copies_.visited({key, address}, true)) return false;
+  show_changed();
+  ask_due(std::move(lock));
+  return true;
+}
+
+std::vector<std::pair<service_key, std::string>> shared_instances::take_contested() {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::pair<service_key, std::string>> out;
+  for (const auto& name : copies_.take_contested()) out.emplace_back(name.service, name.address);
+  return out;
+}
+
+bool shared_instances::is_waking() const {
+  const auto lock = at_this_moment();
+  return copies_.is_waking();
+}
+
+void shared_instances::leave() {
+  is_leaving_ = true;
+  ready_answers ready;
+  {
+    const auto lock = at_this_moment();
+    copies_.leave();
+    ready = answers(true);
+  }
+  give(std::move(ready));
+}
+
+// ---- being asked --------------------------------------------------------------------------------
+
+shared_instances::ready_answers shared_instances::answers(bool all) {
+  const auto now = options_.steady_ms();
+  ready_answers out;
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    auto& w = at->second;
+    auto a = copies_.answer(w.question, all || now - w.since_ms >= news_wait_ms);
+    if (!a) {
+      ++at;
+      continue;
+    }
+    out.emplace_back(std::move(w.done), std::move(*a));
+    at = waiting_.erase(at);
+  }
+  return out;
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): they end here, without the lock
+void shared_instances::give(ready_answers all) {
+  for (const auto& [done, a] : all) done(response{raft::bytes(encode(a)), {}, {}});
+}
+
+void shared_instances::answer(const raft::bytes& question, completion done) {
+  auto q = decode_question(question.view());
+  if (!q) {
+    return done(raft::unexpected(error{error_code::invalid_argument, q.error().what, {}}));
+  }
+  if (std::erase(q->has, reads_long_answers) == 0) {
+    done = [to = std::move(done)](const result& r) {
+      const auto a = decode_answer(r->data.view());
+      to(a ? result(response{raft::bytes(encode_short(*a)), {}, {}}) : r);
+    };
+  }
+  // Without the lock: whoever is told uses this.
+  if (visited_) {
+    for (const auto& v : q->visits) visited_(v);
+  }
+  ready_answers ready;
+  {
+    const auto lock = at_this_moment();
+    const auto node = q->from.node;
+    if (auto before = waiting_.extract(node)) {
+      auto& w = before.mapped();
+      ready.emplace_back(std::move(w.done), *copies_.answer(w.question, true));
+    }
+    if (auto a = copies_.answer(*q, false)) {
+      ready.emplace_back(std::move(done), std::move(*a));
+    } else {
+      waiting_[node] = {std::move(*q), options_.steady_ms(), std::move(done)};
+    }
+  }
+  give(std::move(ready));
+}
+
+// ---- asking -------------------------------------------------------------------------------------
+
+void shared_instances::ask_due(std::unique_lock<std::mutex> lock) {
+  std::vector<std::pair<raft::node_id, copy_question>> questions;
+  for (const auto node : copies_.due()) questions.emplace_back(node, copies_.ask(node));
+  lock.unlock();
+  for (auto& [node, question] : questions) {
+    question.has.push_back(reads_long_answers);
+    options_.ask(node, raft::bytes(encode(question)),
+                 [weak = weak_from_this(), node = node](const result& r) {
+                   if (const auto self = weak.lock()) self->answered(node, r);
+                 });
+  }
+}
+
+void shared_instances::answered(raft::node_id node, const result& r) {
+  auto a = r ? decode_answer(r->data.view()) : raft::unexpected(codec::decode_error{std::string()});
+  auto lock = at_this_moment();
+  if (!a) {
+    const auto& why = a.error().what;
+    if (!why.empty()) actors::log_error("node {} says of instances: {}", to_string(node), why);
+    const bool has_none = !r && r.error().code == error_code::unknown_group;
+    return copies_.failed(node, has_none);
+  }
+  copies_.take(node, *a);
+  show_changed();
+  // Others may wait for what this one said.
+  auto ready = answers(false);
+  ask_due(std::move(lock));
+  give(std::move(ready));
+}
+
+void shared_instances::tick() {
+  const auto others = options_.others();
+  auto lock = at_this_moment();
+  copies_.meet(others);
+  copies_.expire();
+  show_changed();
+  review();
+  warn_about_clocks();
+  for (int i = 0; i < start_steps_at_once && copies_.catch_up(); ++i) show_changed();
+  if (copies_.has_caught_up()) catalogue_->copies_loaded();
+  copies_.set_ready(catalogue_->is_loaded());
+  auto ready = answers(false);
+  ask_due(std::move(lock));
+  give(std::move(ready));
+}
+
+// ---- on disk ------------------------------------------------------------------------------------
+
+void shared_instances::recall(saved_copies saved) {
+  const auto lock = at_this_moment();
+  copies_.recall(std::move(saved), options_.wall_ms());
+}
+
+std::optional<saved_copies> shared_instances::saved() const {
+  saved_copies all{options_.wall_ms(), time_ms(), {}};
+  while (true) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (!copies_.has_caught_up()) return std::nullopt;
+      if (!copies_.save_some(all)) return all;
+    }
+    std::this_thread::yield();  // the lock is not fair
+  }
+}
+
+// ---- figures ------------------------------------------------------------------------------------
+
+std::vector<raft::node_id> shared_instances::ready_nodes() const {
+  const auto lock = at_this_moment();
+  return copies_.ready_nodes();
+}
+
+std::uint64_t shared_instances::time_ms() const {
+  return copies_.time().at(options_.steady_ms());
+}
+
+std::vector<copies::owner_figures> shared_instances::figures() const {
+  const auto lock = at_this_moment();
+  return copies_.figures();
+}
+
+}  // namespace troupe::naming

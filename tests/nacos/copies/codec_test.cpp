@@ -1,0 +1,124 @@
+// The bytes of docs/wire-format.md#ephemeral-instances.
+#include <catch2/catch.hpp>
+
+#include "nacos/naming/copies/copies_codec.hpp"
+
+namespace copies_codec_test {
+
+using namespace troupe::naming;
+using troupe::raft::node_id;
+
+namespace {
+
+std::string hex(const std::string& bytes) {
+  constexpr const char* digits = "0123456789abcdef";
+  std::string out;
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    out += digits[byte / 16];
+    out += digits[byte % 16];
+  }
+  return out;
+}
+
+const instance_name orders{{"public", "g", "orders"}, "10.0.0.1:80"};
+
+copy_question question() {
+  copy_question q;
+  q.from = {node_id{1}, 7};
+  q.time_ms = 1'000;
+  q.has = {{{node_id{2}, 9}, 812, false}};
+  q.visits = {{orders, true}};
+  return q;
+}
+
+copy_answer answer() {
+  host h;
+  h.ip = "10.0.0.1";
+  h.port = 80;
+  h.cluster = "DEFAULT";
+  h.ephemeral = true;
+  h.metadata["zone"] = "a";
+  copy_answer a;
+  a.from = {{node_id{2}, 9}, 0, true};
+  a.time_ms = 1'000;
+  a.ready = true;
+  a.hears = {{{node_id{3}, 5}, 40, false}};
+  owner_news news;
+  news.of = a.from;
+  news.after = 812;
+  news.revision = 814;
+  news.complete = true;
+  news.count = 1;
+  news.changes = {{orders, std::make_shared<host>(h), 813, 5'000, false},
+                  {{orders.service, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
+  a.news = {news};
+  return a;
+}
+
+}  // namespace
+
+TEST_CASE("a question about instances has the bytes that are written down") {
+  CHECK(hex(encode(question())) ==
+        "98"
+        "01"
+        "02"
+        "01"
+        "01"
+        "07"
+        "cd03e8"
+        "91"
+        "94"
+        "02"
+        "09"
+        "cd032c"
+        "c2"
+        "91"
+        "95"
+        "a67075626c6963"
+        "a167"
+        "a66f7264657273"
+        "ab31302e302e302e313a3830"
+        "c3");
+}
+
+TEST_CASE("questions and answers about instances are read as they were written") {
+  const auto q = decode_question(encode(question()));
+  REQUIRE(q);
+  CHECK(q->from == question().from);
+  CHECK(q->has == question().has);
+  CHECK(q->visits == question().visits);
+  const auto bytes = encode(answer());
+  const auto a = decode_answer(bytes);
+  REQUIRE(a);
+  CHECK(encode(*a) == bytes);
+  CHECK(*a->news[0].changes[0].instance == *answer().news[0].changes[0].instance);
+  CHECK_FALSE(a->news[0].changes[1].instance);
+}
+
+TEST_CASE("questions and answers about instances are refused when they are cut or go on") {
+  const auto bytes = encode(answer());
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    CHECK_FALSE(decode_answer(bytes.substr(0, size)));
+  }
+  CHECK_FALSE(decode_answer(bytes + '\0'));
+  CHECK_FALSE(decode_question(bytes));
+}
+
+TEST_CASE("a short answer tells a remembered owner by its silence") {
+  copy_answer a;
+  a.from = {{node_id{2}, 9}};
+  a.hears = {{{node_id{3}, 5}, 40, false, 812}};
+  CHECK(hex(encode_short(a)) == "9b010301020900c200c291940305cd2710c290");
+  CHECK(decode_answer(encode_short(a)).value().hears.at(0).remembered != 0);
+}
+
+TEST_CASE("saved instances have the bytes that are written down") {
+  owner_news news;
+  news.of = {{node_id{2}, 9}, 0, false, 5};
+  news.from_start = news.complete = true;
+  news.revision = 5;
+  CHECK(hex(encode(saved_copies{7, 8, {news}})) == "960104010708919b020900c205c30005c30090");
+}
+
+}  // namespace copies_codec_test

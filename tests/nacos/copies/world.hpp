@@ -1,0 +1,120 @@
+// world: nodes that share their ephemeral instances, the links between them and their clients, in
+// virtual time on one thread. The sharing, the beats and the catalogue are the real ones; what
+// nodes say to each other goes through the real bytes. Knows nothing of what ought to happen.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "nacos/naming/copies/shared_instances.hpp"
+#include "nacos/naming/ephemeral_instances.hpp"
+
+namespace copies_world {
+
+namespace naming = troupe::naming;
+
+constexpr std::uint64_t second = 1'000;
+
+inline const naming::service_key orders{"public", "DEFAULT_GROUP", "orders"};
+
+class world {
+ public:
+  /// Nodes look what is due every `tick_ms`.
+  explicit world(std::size_t nodes, std::uint64_t grace_ms = 60 * second,
+                 std::uint64_t tick_ms = 50);
+  ~world();
+
+  // ---- time
+  [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
+  void run_for(std::uint64_t ms);
+  /// Until `done`, for `most_ms` at most; false when it did not come true.
+  bool run_until(const std::function<bool()>& done, std::uint64_t most_ms);
+  /// Ten times a second.
+  void on_step(std::function<void()> look) { look_ = std::move(look); }
+
+  // ---- nodes: numbers from 0
+  [[nodiscard]] std::size_t size() const { return nodes_.size(); }
+  void start(std::size_t n);
+  void kill(std::size_t n);
+  /// Its next starts find what it knows now.
+  void save(std::size_t n);
+  void stop_in_order(std::size_t n);
+  /// As by SIGSTOP; or of the whole machine.
+  void freeze(std::size_t n);
+  void go_on(std::size_t n);
+  /// The wall clock of a node, from its next start on.
+  void set_clock(std::size_t n, std::int64_t ahead_ms) { nodes_.at(n).ahead_ms = ahead_ms; }
+  [[nodiscard]] bool is_up(std::size_t n) const { return nodes_.at(n).shared != nullptr; }
+  /// It answers clients.
+  [[nodiscard]] bool is_ready(std::size_t n) const {
+    return is_up(n) && nodes_.at(n).shown->is_loaded();
+  }
+  [[nodiscard]] bool is_frozen(std::size_t n) const { return nodes_.at(n).is_frozen; }
+  [[nodiscard]] naming::shared_instances& shared(std::size_t n) { return *nodes_.at(n).shared; }
+  [[nodiscard]] naming::ephemeral_instances& own(std::size_t n) { return *nodes_.at(n).own; }
+
+  // ---- links: what is sent from one node to the other
+  void cut(std::size_t from, std::size_t to) { cut_.insert({from, to}); }
+  void cut_off(std::size_t n);
+  void mend(std::size_t from, std::size_t to) { cut_.erase({from, to}); }
+  void mend_all() { cut_.clear(); }
+  void set_delay(std::uint64_t ms) { delay_ms_ = ms; }
+  /// What all questions and answers had together.
+  [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_; }
+
+  // ---- clients
+  /// With a connection to node `n`, which has its name.
+  void connect(std::size_t n, const std::string& ip, const std::string& says = "");
+  void deregister(std::size_t n, const std::string& ip);
+  /// Its connection to that node ends.
+  void disconnect(std::size_t n, const std::string& ip);
+
+  /// "10.0.0.1 10.0.0.2=says 10.0.0.3!": what node `n` shows; ! is for unhealthy.
+  [[nodiscard]] std::string list(std::size_t n) const;
+  [[nodiscard]] std::set<std::string> ips(std::size_t n) const;
+  /// All nodes that are up show this list.
+  [[nodiscard]] bool all_show(const std::string& wanted) const;
+  /// How often a subscriber of node `n` would have been told.
+  [[nodiscard]] std::uint64_t changes(std::size_t n) const { return *nodes_.at(n).changes; }
+
+ private:
+  struct node {
+    std::int64_t ahead_ms = 0;
+    std::uint64_t run = 0;
+    bool is_frozen = false;
+    std::string file;
+    std::shared_ptr<naming::catalogue> shown;
+    std::shared_ptr<naming::shared_instances> shared;
+    std::unique_ptr<naming::ephemeral_instances> own;
+    std::shared_ptr<std::uint64_t> changes = std::make_shared<std::uint64_t>(0);
+    std::vector<std::function<void()>> missed;  ///< while it was frozen
+  };
+
+  void at(std::uint64_t when_ms, std::function<void()> happens) {
+    events_.emplace(when_ms, std::move(happens));
+  }
+  /// On that run of the node, as soon as it can.
+  void on(std::size_t n, std::uint64_t run, const std::function<void(node&)>& happens);
+  void tick(std::size_t n, std::uint64_t run);
+  void ask(std::size_t from, std::size_t to, const troupe::raft::bytes& question,
+           troupe::completion done);
+
+  const std::uint64_t grace_ms_;
+  const std::uint64_t tick_ms_;
+  std::uint64_t now_ms_ = 1'000'000;
+  std::uint64_t runs_ = 0;
+  std::uint64_t delay_ms_ = 1;
+  std::uint64_t bytes_ = 0;
+  std::multimap<std::uint64_t, std::function<void()>> events_;
+  std::vector<node> nodes_;
+  std::set<std::pair<std::size_t, std::size_t>> cut_;
+  std::function<void()> look_;
+  std::uint64_t looked_ms_ = 0;
+};
+
+}  // namespace copies_world
