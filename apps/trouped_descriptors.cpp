@@ -8,7 +8,7 @@
 
 #include "actors/links/peer_listener.hpp"
 #include "actors/logging.hpp"
-#include "grpc/wire/server_options.hpp"
+#include "nacos/grpc/wire/server_options.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::apps {

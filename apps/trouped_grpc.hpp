@@ -8,8 +8,8 @@
 
 #include "apps/trouped_options.hpp"
 #include "groups/node.hpp"
-#include "grpc/nacos/nacos_clients.hpp"
-#include "grpc/server.hpp"
+#include "nacos/grpc/requests/nacos_clients.hpp"
+#include "nacos/grpc/server.hpp"
 #include "nacos/naming/periodic.hpp"
 
 namespace troupe::apps {

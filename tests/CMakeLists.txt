@@ -92,12 +92,12 @@ if(TROUPE_APPS)
   add_test(NAME "copies: 200 seeds end with the same instances on all nodes"
            COMMAND troupe_simulate_copies --seeds 1..200)
   troupe_tests(http DEPENDS troupe::http)
-  troupe_tests(grpc WITH http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp
+  troupe_tests(nacos/grpc WITH http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp
                DEPENDS troupe::grpc PkgConfig::NGHTTP2)
   troupe_precompile(json_tests HEADERS <catch2/catch.hpp> <nlohmann/json.hpp> ${troupe_socket_headers}
                     DEPENDS Catch2::Catch2 nlohmann_json::nlohmann_json Boost::headers
                     OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-  troupe_use_precompiled(json_tests http_tests grpc_tests)
+  troupe_use_precompiled(json_tests http_tests nacos_grpc_tests)
   troupe_use_precompiled(actor_tests nacos_naming_tests)
   troupe_tests(apps DEPENDS trouped_options troupectl_commands)
   add_executable(faulty_server process/faulty_server.cpp)

@@ -54,8 +54,8 @@ set(fuzz_target_sources
   ${root}/http/wire/json_instances.cpp
   ${root}/http/wire/multipart_form.cpp
   ${root}/http/wire/text_forms.cpp
-  ${root}/grpc/wire/message_framing.cpp
-  ${root}/grpc/wire/payload.cpp
+  ${root}/nacos/grpc/wire/message_framing.cpp
+  ${root}/nacos/grpc/wire/payload.cpp
   ${root}/apps/nearest_name.cpp
   ${root}/apps/saved_text.cpp
   ${root}/apps/trouped_options.cpp

@@ -1,6 +1,6 @@
 // What clients that speak gRPC send within a call: messages behind their lengths, each in protobuf.
-#include "grpc/wire/message_framing.hpp"
-#include "grpc/wire/payload.hpp"
+#include "nacos/grpc/wire/message_framing.hpp"
+#include "nacos/grpc/wire/payload.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

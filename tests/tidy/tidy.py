@@ -11,7 +11,7 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "http", "grpc", "apps"]
+ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "http", "apps"]
 FOLDERS = ARROW + ["nacos", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}

@@ -1,0 +1,18 @@
+// lock_requests: locks that clients take and free. nacos-interfaces#locks. Knows nothing of how
+// requests arrive.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "http/wire/on_strand.hpp"
+#include "nacos/grpc/requests/request_kinds.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::grpc {
+
+/// `now_ms`: on which the nodes agree.
+void add_lock_requests(request_kinds& kinds, const http::view_ptr& view, raft::node_id node,
+                       std::function<std::uint64_t()> now_ms);
+
+}  // namespace troupe::grpc

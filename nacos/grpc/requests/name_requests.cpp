@@ -1,0 +1,135 @@
+#include "nacos/grpc/requests/name_requests.hpp"
+
+#include <utility>
+
+#include "nacos/grpc/requests/unary_call.hpp"
+
+namespace troupe::grpc {
+
+namespace {
+
+constexpr std::string_view default_namespace = "public";
+
+/// Configurations of the default namespace are kept under no name.
+std::string_view tenant_of(std::string_view namespace_id) {
+  return namespace_id == default_namespace ? std::string_view() : namespace_id;
+}
+
+/// Who may see all names of the namespace may watch them.
+plain_request read_namespace(const body_json& body, const char* parameter) {
+  plain_request r;
+  const auto pattern = name_pattern::read(text_at(body, "groupKeyPattern"));
+  r.form->add(parameter, pattern ? pattern->namespace_id() : std::string());
+  return r;
+}
+plain_request read_service_pattern(body_json& body) {
+  return read_namespace(body, "namespaceId");
+}
+plain_request read_configuration_pattern(body_json& body) {
+  return read_namespace(body, "tenant");
+}
+
+void watch(const std::shared_ptr<name_watchers>& by, const call_ptr& call) {
+  const auto pattern = text_at(call->body(), "groupKeyPattern");
+  const auto& who = call->who();
+  if (text_at(call->body(), "watchType") == "CANCEL_WATCH") {
+    by->ignore(who, pattern);
+    return call->succeed();
+  }
+  std::vector<std::string> known;
+  for (const auto& each : field_at(call->body(), "receivedGroupKeys")) {
+    if (each.is_string()) known.push_back(each.get<std::string>());
+  }
+  const auto seen = by->watch(who, pattern, flag_at(call->body(), "initializing"), known);
+  if (who->has_ended()) by->forget(who);
+  switch (seen) {
+    case name_watchers::outcome::watching:
+      return call->succeed();
+    case name_watchers::outcome::unreadable:
+      return call->refuse(nacos_error::invalid,
+                          "groupKeyPattern: " + pattern + " is not namespace>>group>>name");
+    case name_watchers::outcome::too_many_patterns:
+      return call->refuse(nacos_error::too_many_patterns,
+                          "this node has no room for another pattern");
+    case name_watchers::outcome::too_many_names:
+      return call->refuse(nacos_error::too_many_names,
+                          "more names fit the pattern than are told: it needs to say more");
+  }
+}
+
+std::function<void(const call_ptr&)> watching(const std::shared_ptr<name_watchers>& by) {
+  // Looks at all there are.
+  return [by](const call_ptr& call) { call->post_aside([by, call] { watch(by, call); }); };
+}
+
+}  // namespace
+
+watched_names watched_services(const std::shared_ptr<const naming::catalogue>& services) {
+  watched_names w;
+  w.module = "naming";
+  w.sync_type = "NamingFuzzyWatchSyncRequest";
+  w.change_type = "NamingFuzzyWatchChangeNotifyRequest";
+  w.key = "serviceKey";
+  w.change_member = "changedType";
+  w.added = "ADD_SERVICE";
+  w.removed = "DELETE_SERVICE";
+  w.portion = 10;
+  w.text = [](const resource_name& n) {
+    std::string out(n.namespace_id);
+    return out.append("@@").append(n.group).append("@@").append(n.name);
+  };
+  w.exists = [services](const resource_name& n) {
+    return services->find(
+               {std::string(n.namespace_id), std::string(n.group), std::string(n.name)}) != nullptr;
+  };
+  w.each = [services](const std::string& in, const watched_names::visitor& visit) {
+    services->each(in, [&](const naming::service_ptr& s) {
+      return visit({s->key.namespace_id, s->key.service_group, s->key.name});
+    });
+  };
+  return w;
+}
+
+watched_names watched_configurations(const std::shared_ptr<const http::config_table>& configs) {
+  watched_names w;
+  w.module = "config";
+  w.sync_type = "ConfigFuzzyWatchSyncRequest";
+  w.change_type = "ConfigFuzzyWatchChangeNotifyRequest";
+  w.key = "groupKey";
+  w.change_member = "changeType";
+  w.added = "ADD_CONFIG";
+  w.removed = "DELETE_CONFIG";
+  w.portion = 20;
+  w.text = [](const resource_name& n) {
+    // None of them may hold what parts them.
+    std::string out(n.name);
+    return out.append("+").append(n.group).append("+").append(n.namespace_id);
+  };
+  w.exists = [configs](const resource_name& n) {
+    return !configs->md5(http::config_key({tenant_of(n.namespace_id), n.group, n.name})).empty();
+  };
+  w.each = [configs](const std::string& in, const watched_names::visitor& visit) {
+    for (const auto& key : configs->keys(tenant_of(in))) {
+      if (!visit(watched_name(key))) return;
+    }
+  };
+  return w;
+}
+
+resource_name watched_name(std::string_view config_key) {
+  const auto names = http::config_names(config_key);
+  return {names.tenant.empty() ? default_namespace : names.tenant, names.config_group,
+          names.data_id};
+}
+
+void add_name_requests(request_kinds& kinds, const std::shared_ptr<name_watchers>& services,
+                       const std::shared_ptr<name_watchers>& configurations) {
+  kinds["NamingFuzzyWatchRequest"] = {
+      "NamingFuzzyWatchResponse", "GET",        "/nacos/v1/ns/catalog/services",
+      read_service_pattern,       nothing_more, watching(services)};
+  kinds["ConfigFuzzyWatchRequest"] = {
+      "ConfigFuzzyWatchResponse", "GET",        "/nacos/v1/cs/history/configs",
+      read_configuration_pattern, nothing_more, watching(configurations)};
+}
+
+}  // namespace troupe::grpc

@@ -1,0 +1,24 @@
+// naming_requests: what clients ask about services: instances that live as long as their
+// connection, persistent ones, lists, subscriptions. Knows nothing of how requests arrive.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "http/naming/naming_services.hpp"
+#include "http/wire/on_strand.hpp"
+#include "http/wire/server_options.hpp"
+#include "nacos/grpc/requests/request_kinds.hpp"
+#include "nacos/grpc/requests/service_subscribers.hpp"
+
+namespace troupe::grpc {
+
+/// `steady_ms`: the time that `subscribers` are told.
+void add_naming_requests(request_kinds& kinds, const http::view_ptr& view,
+                         const http::naming_services& services,
+                         const std::shared_ptr<service_subscribers>& subscribers,
+                         const http::server_options& options,
+                         std::function<std::uint64_t()> steady_ms);
+
+}  // namespace troupe::grpc

@@ -1,0 +1,404 @@
+#include "nacos/grpc/wire/connection.hpp"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <boost/asio/post.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/contained.hpp"
+#include "actors/held_thread.hpp"
+#include "actors/links/memory_budget.hpp"
+#include "actors/logging.hpp"
+#include "actors/system_clock.hpp"
+#include "http/wire/moving_deadline.hpp"
+#include "nacos/grpc/wire/error_response.hpp"
+#include "nacos/grpc/wire/h2_session.hpp"
+#include "nacos/grpc/wire/message_framing.hpp"
+#include "nacos/grpc/wire/outbox.hpp"
+
+namespace troupe::grpc {
+
+namespace {
+
+namespace asio = boost::asio;
+using boost::system::error_code;
+
+constexpr std::size_t read_bytes = 64U << 10U;
+constexpr std::size_t write_bytes = 64U << 10U;
+/// Then others have their turn.
+constexpr int writes_max = 16;
+/// How often the limits of time of single calls are looked at.
+constexpr std::chrono::seconds calls_checked_after{1};
+
+/// What libraries for gRPC read unless they are told otherwise.
+constexpr std::size_t answer_bytes_usual = 4U << 20U;
+
+/// IPv4 as such also where the socket takes both.
+std::string text_of(const asio::ip::address& address) {
+  if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address.to_string();
+  return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string();
+}
+
+/// As the log tells it: what a client sent may hold any bytes.
+std::string printable(const std::string& type) {
+  auto text = type.substr(0, 100);
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  return text;
+}
+
+}  // namespace
+
+class connection final : public client_link, public std::enable_shared_from_this<connection> {
+ public:
+  connection(actors::tcp_socket socket, const asio::ip::tcp::endpoint& remote,
+             std::shared_ptr<connection_parts> parts)
+      : parts_(std::move(parts)),
+        remote_ip_(text_of(remote.address())),
+        remote_port_(remote.port()),
+        id_(make_id()),
+        incoming_(options().incoming_bytes_max, options().client_memory.get()),
+        outgoing_(options().outgoing_bytes_max, options().client_memory.get()),
+        session_(options().calls, incoming_),
+        stream_(std::move(socket)),
+        deadline_(stream_.get_executor()) {}
+  ~connection() override { parts_->open.remove(this); }
+
+  void start() {
+    parts_->open.add(shared_from_this());
+    on_strand([this] {
+      expect_bytes_within(options().first_bytes_timeout);
+      stream_.accept(options().tls, actors::tls_port::grpc,
+                     [self = shared_from_this()](error_code failure) {
+                       if (!self->is_closed_) self->guarded([&] { self->accepted(failure); });
+                     });
+    });
+  }
+
+  [[nodiscard]] const std::string& id() const override { return id_; }
+  [[nodiscard]] const std::string& remote_ip() const override { return remote_ip_; }
+  [[nodiscard]] std::uint16_t remote_port() const override { return remote_port_; }
+
+  bool push(const message& m) override {
+    if (!has_stream_) return false;
+    client_claim memory(outgoing_);
+    auto bytes = encode_message(m);
+    if (!memory.grow_to(bytes.size())) return false;
+    put({0, {std::move(bytes), std::move(memory), clock::now()}});
+    return true;
+  }
+
+  void end() override {
+    on_strand([this] { leave(); });
+  }
+
+ private:
+  using clock = std::chrono::steady_clock;
+  class request;
+
+  [[nodiscard]] const server_options& options() const { return parts_->options; }
+
+  [[nodiscard]] std::string make_id() const {
+    const auto now_ms = options().now_ms ? options().now_ms() : system_now_ms();
+    return std::to_string(now_ms) + '_' + remote_ip_ + '_' + std::to_string(remote_port_) + '_' +
+           std::to_string(options().node.value());
+  }
+
+  template <class Work>
+  void on_strand(Work work) {
+    asio::post(stream_.get_executor(), [self = shared_from_this(), work = std::move(work)] {
+      if (!self->is_closed_) self->guarded(work);
+    });
+  }
+
+  /// What fails here ends this connection alone.
+  template <class Work>
+  void guarded(const Work& work) {
+    if (!actors::contained(remote_ip_, work)) close("it failed");
+  }
+
+  /// Binds a continuation to the life of the connection; does nothing once that is closed.
+  template <class Step>
+  auto then(Step step) {
+    return [self = shared_from_this(), step](error_code) {
+      if (!self->is_closed_) self->guarded([&] { (self.get()->*step)(); });
+    };
+  }
+
+  void accepted(error_code failure) {
+    if (actors::is_tls_failure(failure)) return refuse(failure.message());
+    if (failure) return close("the client closed it");
+    if (stream_.tls() == nullptr && actors::is_at_least(options().tls, actors::tls_mode::all)) {
+      return refuse("clients need TLS");
+    }
+    is_accepted_ = true;
+    await_bytes();
+  }
+
+  void refuse(const std::string& why) {
+    actors::log_warning("refused {} at the gRPC port: {}", remote_ip_, why);
+    close(why);
+  }
+
+  void await_bytes() { stream_.wait_to_read(then(&connection::read)); }
+
+  void read() {
+    static thread_local std::array<char, read_bytes> buffer;  // an idle connection needs none
+    error_code failure;
+    const auto size = stream_.read_some(asio::buffer(buffer), failure);
+    if (failure && failure != asio::error::would_block) return close("the client closed it");
+    const auto now = clock::now();
+    if (size > 0) {
+      heard();
+      if (!is_silent_) session_.receive({buffer.data(), size}, now);
+    }
+    if (!keeps_time(now)) return close("what waits for the client, or from it, takes too long");
+    settle();
+    if (!is_closed_) await_bytes();
+  }
+
+  void heard() {
+    has_spoken_ = true;
+    is_pinged_ = false;
+    if (!is_leaving_) expect_bytes_within(options().silence_max);
+  }
+
+  [[nodiscard]] bool keeps_time(clock::time_point now) {
+    if (now - calls_checked_ < calls_checked_after) return true;
+    calls_checked_ = now;
+    return session_.keep_time(now);
+  }
+
+  void expect_bytes_within(std::chrono::milliseconds limit) {
+    deadline_.expires_after(limit, [self = shared_from_this()] {
+      if (!self->is_closed_) self->guarded([&self] { self->heard_nothing(); });
+    });
+  }
+
+  void heard_nothing() {
+    if (is_leaving_) return close("the client did not take the end of its stream");
+    // This thread may have been late, and not the client.
+    if (stream_.has_more()) return expect_bytes_within(options().silence_max);
+    if (!has_spoken_) return close("the client said nothing");
+    if (is_pinged_) return close("the client does not answer");
+    is_pinged_ = true;
+    session_.ping();
+    expect_bytes_within(options().silence_max);
+    settle();
+  }
+
+  /// Everything goes through here: what arrived is handed out, what was said meanwhile is written.
+  void settle() {
+    outbox_.take_care();
+    bool is_more = true;
+    while (is_more && !is_closed_) {
+      is_more = hand_out();
+      is_more = take_outbox() || is_more;
+      write();
+    }
+    if (is_closed_) return;
+    if (session_.is_spent() || session_.is_over()) leave();
+  }
+
+  bool hand_out() {
+    auto arrived = session_.take_arrivals();
+    for (auto& one : arrived) hand_out(one);
+    return !arrived.empty();
+  }
+  void hand_out(arrival& one);
+  void hand_out_request(arrival& asked);
+
+  bool take_outbox() {
+    auto items = outbox_.take();
+    for (auto& item : items) {
+      if (item.answers == 0) {
+        session_.push(std::move(item.said));
+      } else {
+        session_.answer(item.answers, std::move(item.said));
+      }
+    }
+    return !items.empty();
+  }
+
+  void put(outbox::item one) {
+    if (!outbox_.put(std::move(one))) return;
+    asio::post(stream_.get_executor(), [self = shared_from_this()] {
+      if (self->is_closed_) return self->drop_outbox();
+      self->guarded([&self] { self->settle(); });
+    });
+  }
+
+  void drop_outbox() {
+    while (!outbox_.take().empty()) {
+    }
+  }
+
+  void answer(call_id call, const message& m);
+  void warn_about_size(const message& m, std::size_t bytes);
+
+  void write() {
+    for (int i = 0; i < writes_max && !is_blocked_; ++i) {
+      if (written_.empty()) {
+        out_.clear();
+        session_.write_to(out_, write_bytes);
+        written_ = out_;
+      }
+      if (written_.empty()) return all_written();
+      error_code failure;
+      const auto size = stream_.write_some(asio::buffer(written_), failure);
+      if (failure && failure != asio::error::would_block) return close("the client closed it");
+      written_.remove_prefix(size);
+      if (!written_.empty()) return await_room();
+    }
+    if (is_blocked_ || std::exchange(goes_on_, true)) return;
+    on_strand([this] {
+      goes_on_ = false;
+      settle();
+    });
+  }
+
+  void await_room() {
+    is_blocked_ = true;
+    stream_.wait_to_write(then(&connection::has_room));
+  }
+
+  /// The client has read something: that counts as a sign of it, too.
+  void has_room() {
+    is_blocked_ = false;
+    heard();
+    settle();
+  }
+
+  void all_written() {
+    std::string().swap(out_);
+    if (is_leaving_ && !std::exchange(is_silent_, true)) stream_.end_writing();
+  }
+
+  /// The client has to take what is under way before the socket is closed: that would destroy it.
+  void leave() {
+    if (!is_accepted_) return close("it was ended before the client had begun");
+    if (std::exchange(is_leaving_, true)) return;
+    session_.end_stream(call_status::unavailable);
+    expect_bytes_within(options().leave_timeout);
+    settle();
+  }
+
+  void close(std::string_view why) {
+    if (std::exchange(is_closed_, true)) return;
+    actors::log_debug("gRPC client {}: connection closed: {}", id_, why);
+    stream_.close();
+    deadline_.cancel();
+    session_.end_stream(call_status::unavailable);
+    while (hand_out()) {
+    }
+    drop_outbox();
+  }
+
+  const std::shared_ptr<connection_parts> parts_;
+  const std::string remote_ip_;
+  const std::uint16_t remote_port_;
+  const std::string id_;
+  client_memory incoming_;
+  client_memory outgoing_;
+  outbox outbox_;
+  std::atomic<bool> has_stream_{false};
+
+  // On the strand.
+  h2_session session_;
+  actors::byte_stream stream_;
+  http::moving_deadline<actors::byte_stream::executor> deadline_;
+  std::string out_;
+  std::string_view written_;  ///< what is left of `out_`
+  clock::time_point calls_checked_;
+  bool is_accepted_ = false;  ///< with TLS or without: nothing is written before that is known
+  bool has_spoken_ = false;
+  bool is_pinged_ = false;
+  bool is_blocked_ = false;  ///< until the socket takes more
+  bool goes_on_ = false;     ///< with writing, after others
+  bool is_leaving_ = false;
+  bool is_silent_ = false;  ///< nothing will be written any more
+  bool is_closed_ = false;
+};
+
+/// A unary call that somebody is to answer.
+class connection::request {
+ public:
+  request(std::shared_ptr<connection> from, call_id call, client_claim memory)
+      : from_(std::move(from)), call_(call), memory_(std::move(memory)) {}
+  ~request() {  // NOLINT(bugprone-exception-escape): only memory may lack
+    if (!is_answered_) from_->answer(call_, error_response("nobody answered the request"));
+  }
+  request(const request&) = delete;
+  request& operator=(const request&) = delete;
+
+  void answer(const message& m) {
+    if (!is_answered_.exchange(true)) from_->answer(call_, m);
+  }
+
+ private:
+  const std::shared_ptr<connection> from_;
+  const call_id call_;
+  const client_claim memory_;
+  std::atomic<bool> is_answered_{false};
+};
+
+void connection::hand_out(arrival& one) {
+  const actors::held_thread watched([type = one.said.type] { return "gRPC " + printable(type); });
+  const auto self = shared_from_this();
+  actors::contained(remote_ip_, [&] {
+    switch (one.what) {
+      case arrival::kind::streamed:
+        has_stream_ = true;
+        return parts_->events->streamed(self, std::move(one.said));
+      case arrival::kind::stream_ended:
+        has_stream_ = false;
+        return parts_->events->stream_ended(self);
+      case arrival::kind::requested:
+        return hand_out_request(one);
+    }
+  });
+}
+
+void connection::hand_out_request(arrival& asked) {
+  const auto call =
+      std::make_shared<request>(shared_from_this(), asked.call, std::move(asked.memory));
+  if (outgoing_.is_full()) return call->answer(error_response("too much waits to be read"));
+  parts_->events->requested(shared_from_this(), std::move(asked.said),
+                            [call](const message& m) { call->answer(m); });
+}
+
+void connection::answer(call_id call, const message& m) {
+  auto bytes = encode_message(m);
+  if (bytes.size() > answer_bytes_usual) warn_about_size(m, bytes.size());
+  client_claim memory(outgoing_);
+  // A small one may tell what was done: it goes out in any case.
+  if (bytes.size() > actors::memory_budget::small_bytes_max && !memory.grow_to(bytes.size())) {
+    bytes = encode_message(error_response("answers that wait to be read take all the memory"));
+  }
+  memory.hold(bytes.size());
+  put({call, {std::move(bytes), std::move(memory), clock::now()}});
+}
+
+void connection::warn_about_size(const message& m, std::size_t bytes) {
+  const auto now =
+      std::chrono::duration_cast<std::chrono::milliseconds>(clock::now().time_since_epoch());
+  if (!parts_->warnings.passes(static_cast<std::uint64_t>(now.count()))) return;
+  actors::log_warning(
+      "{}: {} of {} MiB: clients in C# and Rust read no more than {} MiB unless "
+      "they are told to",
+      id_, printable(m.type), bytes >> 20U, answer_bytes_usual >> 20U);
+}
+
+void serve_client(actors::tcp_socket socket, const std::shared_ptr<connection_parts>& parts) {
+  error_code failure;
+  const auto remote = socket.remote_endpoint(failure);
+  if (failure) return;
+  actors::contained("a new gRPC client", [&] {
+    std::make_shared<connection>(std::move(socket), remote, parts)->start();
+  });
+}
+
+}  // namespace troupe::grpc
