@@ -3,7 +3,7 @@
 #include "http/config/config_parameters.hpp"
 #include "http/config/config_task.hpp"
 #include "http/config/listening_configs.hpp"
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/state/configuration/namespace_messages.hpp"
 
 namespace troupe::http {

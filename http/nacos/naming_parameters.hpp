@@ -13,13 +13,14 @@
 
 #include "http/wire/exchange.hpp"
 #include "http/wire/text_forms.hpp"
-#include "nacos/naming/service.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {
 
 /// A plain text, as the v1 naming API answers everything that is not JSON.
 response plain_text(unsigned status, std::string body);
+/// 400 `Param '<param>' is illegal, <why>`.
+response illegal_parameter(std::string_view param, std::string_view why);
 
 /// What was read, or the refusal to answer with.
 template <class T>
@@ -52,25 +53,5 @@ class naming_parameters {
  private:
   form_ptr all_;
 };
-
-using service_name = naming::service_key;
-
-/// The limits on lengths and characters (nacos-interfaces#parameter-checks) of whatever is given;
-/// nothing when all hold.
-std::optional<response> check_parameters(const naming_parameters& p);
-
-/// serviceName, groupName, namespaceId.
-naming_read<service_name> read_service(const naming_parameters& p);
-enum class null_values : std::uint8_t {
-  absent,
-  empty,  ///< for whoever asks about the keys alone
-};
-/// The parameter `metadata`, empty when absent: a JSON object, whose scalars become texts as they
-/// are written, or `k=v,k2=v2`.
-naming_read<std::map<std::string, std::string>> read_metadata(
-    const naming_parameters& p, null_values nulls = null_values::absent);
-
-/// Elements of a comma list that are not blank.
-std::vector<std::string> split_clusters(std::string_view list);
 
 }  // namespace troupe::http

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "http/nacos/naming_parameters.hpp"
 #include "http/naming/naming_dialect.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/naming/overlay_change.hpp"
 
 namespace troupe::http {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 
 namespace troupe::http {

@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "http/nacos/naming_parameters.hpp"
 #include "http/naming/naming_dialect.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "http/wire/router.hpp"
 
 namespace troupe::http {

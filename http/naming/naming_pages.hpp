@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "http/nacos/naming_parameters.hpp"
 #include "http/naming/naming_dialect.hpp"
+#include "http/naming/service_parameters.hpp"
 
 namespace troupe::http {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/naming/service.hpp"
 #include "nacos/state/naming/naming_records.hpp"
 

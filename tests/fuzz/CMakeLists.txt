@@ -40,6 +40,7 @@ set(fuzz_target_sources
   ${root}/nacos/naming/service_info.cpp
   ${root}/http/config/config_table.cpp
   ${root}/http/naming/instance_parameters.cpp
+  ${root}/http/naming/service_parameters.cpp
   ${root}/http/config/listening_configs.cpp
   ${root}/http/membership_body.cpp
   ${root}/http/nacos/nacos_result.cpp

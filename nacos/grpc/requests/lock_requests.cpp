@@ -6,7 +6,7 @@
 #include <random>
 #include <utility>
 
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/state/locks/locks.hpp"
 

@@ -13,7 +13,7 @@
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
 #include "http/gate.hpp"
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/config_requests.hpp"
 #include "nacos/grpc/requests/connected.hpp"
 #include "nacos/grpc/requests/held_listens.hpp"

@@ -5,7 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "http/nacos/naming_parameters.hpp"
 #include "http/naming/ephemeral_answers.hpp"
 #include "http/naming/instance_entries.hpp"
 #include "http/naming/instance_ids.hpp"
@@ -13,6 +12,7 @@
 #include "http/naming/naming_handler.hpp"
 #include "http/naming/naming_pages.hpp"
 #include "http/naming/naming_writes.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/service_list.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/naming/json_text.hpp"

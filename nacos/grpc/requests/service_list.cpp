@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "http/nacos/naming_parameters.hpp"
+#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/answer_body.hpp"
 #include "nacos/naming/service_info.hpp"
 
