@@ -9,7 +9,7 @@
 #include "actors/blocking_work.hpp"
 #include "actors/system_clock.hpp"
 #include "groups/node_internals.hpp"
-#include "http/nacos/naming_parameters.hpp"
+#include "http/dialect/naming_parameters.hpp"
 #include "nacos/naming/health_entry.hpp"
 #include "nacos/naming/probes/socket_prober.hpp"
 #include "nacos/naming/service_info.hpp"

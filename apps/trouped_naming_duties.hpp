@@ -9,7 +9,7 @@
 #include <string>
 
 #include "groups/node.hpp"
-#include "http/naming/naming_services.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/health_checker.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "nacos/naming/push/push.hpp"

@@ -7,7 +7,7 @@
 
 #include "actors/blocking_work.hpp"
 #include "groups/node.hpp"
-#include "http/naming/naming_services.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/copies/copies_file.hpp"
 #include "nacos/naming/periodic.hpp"
 

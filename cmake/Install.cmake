@@ -37,7 +37,7 @@ install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR
 
 # One header, and a component of its own: who uses the library alone needs fewer packages.
 if(TARGET troupe_server)
-  install(TARGETS troupe_naming troupe_http troupe_grpc troupe_typed_text trouped_options
+  install(TARGETS troupe_naming troupe_http troupe_nacos troupe_grpc troupe_typed_text trouped_options
           troupe_server EXPORT troupeServerTargets)
   install(EXPORT troupeServerTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir})
   install(FILES cmake/ServerDependencies.cmake DESTINATION ${troupe_package_dir})

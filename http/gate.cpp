@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "http/server_status.hpp"
+#include "nacos/http/server_status.hpp"
 
 namespace troupe::http {
 

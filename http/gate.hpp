@@ -8,8 +8,8 @@
 #include <string>
 
 #include "http/access/guard.hpp"
-#include "http/naming/naming_services.hpp"
 #include "http/wire/router.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 
 namespace troupe::http {
 

@@ -1,7 +1,7 @@
 // Liveness and readiness, docs/http/state.md.
-#include "http/naming/naming_services.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/catalogue.hpp"
 
 namespace troupe::http {

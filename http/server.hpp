@@ -23,9 +23,9 @@
 #include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"
-#include "http/naming/naming_services.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 #include "raft/expected.hpp"
 
 namespace boost::asio {

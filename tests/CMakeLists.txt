@@ -91,13 +91,20 @@ if(TROUPE_APPS)
   target_link_libraries(troupe_simulate_copies PRIVATE troupe::naming)
   add_test(NAME "copies: 200 seeds end with the same instances on all nodes"
            COMMAND troupe_simulate_copies --seeds 1..200)
-  troupe_tests(http DEPENDS troupe::http)
-  troupe_tests(nacos/grpc WITH http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp
-               DEPENDS troupe::grpc PkgConfig::NGHTTP2)
+  # The HTTP server with the Nacos routes, in front of a fake cluster.
+  set(test_server_sources http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp)
+  list(TRANSFORM test_server_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
+  add_library(test_server STATIC ${test_server_sources})
+  troupe_compile_together(test_server ${test_server_sources})
+  target_link_libraries(test_server PUBLIC troupe::nacos Catch2::Catch2)
+  target_compile_options(test_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_tests(http WITHOUT ${test_server_sources} DEPENDS test_server)
+  troupe_tests(nacos/http DEPENDS test_server)
+  troupe_tests(nacos/grpc DEPENDS test_server troupe::grpc PkgConfig::NGHTTP2)
   troupe_precompile(json_tests HEADERS <catch2/catch.hpp> <nlohmann/json.hpp> ${troupe_socket_headers}
                     DEPENDS Catch2::Catch2 nlohmann_json::nlohmann_json Boost::headers
                     OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-  troupe_use_precompiled(json_tests http_tests nacos_grpc_tests)
+  troupe_use_precompiled(json_tests test_server http_tests nacos_http_tests nacos_grpc_tests)
   troupe_use_precompiled(actor_tests nacos_naming_tests)
   troupe_tests(apps DEPENDS trouped_options troupectl_commands)
   add_executable(faulty_server process/faulty_server.cpp)

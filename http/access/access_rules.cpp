@@ -1,9 +1,9 @@
 #include "http/access/access_rules.hpp"
 
-#include "http/config/config_parameters.hpp"
-#include "http/config/config_task.hpp"
-#include "http/config/listening_configs.hpp"
-#include "http/naming/service_parameters.hpp"
+#include "nacos/config/config_parameters.hpp"
+#include "nacos/config/config_task.hpp"
+#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/state/configuration/namespace_messages.hpp"
 
 namespace troupe::http {

@@ -6,7 +6,7 @@
 
 #include "http/access/account_table.hpp"
 #include "http/access/authenticator.hpp"
-#include "http/access/namespace_table.hpp"
+#include "nacos/http/namespace_table.hpp"
 
 namespace troupe::http {
 

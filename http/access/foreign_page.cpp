@@ -1,6 +1,6 @@
 #include "http/access/foreign_page.hpp"
 
-#include "http/nacos/naming_parameters.hpp"
+#include "http/dialect/naming_parameters.hpp"
 #include "http/wire/error_answer.hpp"
 
 namespace troupe::http {

@@ -4,8 +4,8 @@
 #include <array>
 #include <ctime>
 
-#include "http/nacos/nacos_result.hpp"
-#include "http/nacos/naming_parameters.hpp"
+#include "http/dialect/nacos_result.hpp"
+#include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 
 namespace troupe::http {

@@ -1,7 +1,7 @@
 #include "http/cluster/cluster_members.hpp"
 
 #include "codec/address.hpp"
-#include "http/nacos/nacos_version.hpp"
+#include "http/dialect/nacos_version.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/text_forms.hpp"
 

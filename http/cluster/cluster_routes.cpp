@@ -5,8 +5,8 @@
 #include "http/cluster/cluster_members.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/cluster/member_routes.hpp"
-#include "http/nacos/nacos_result.hpp"
-#include "http/nacos/naming_parameters.hpp"
+#include "http/dialect/nacos_result.hpp"
+#include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 

@@ -11,7 +11,7 @@
 #include "actors/tls/settings.hpp"
 #include "groups/requests/node_poll.hpp"
 #include "http/cluster/server_directory.hpp"
-#include "http/connected_clients.hpp"
+#include "nacos/naming/connected_clients.hpp"
 
 namespace troupe::http {
 

@@ -5,7 +5,7 @@
 
 #include "http/cluster/cluster_members.hpp"
 #include "http/cluster/server_client.hpp"
-#include "http/nacos/nacos_version.hpp"
+#include "http/dialect/nacos_version.hpp"
 #include "http/wire/json_answer.hpp"
 #include "processors/configuration.hpp"
 

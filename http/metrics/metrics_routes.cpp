@@ -9,11 +9,11 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/system_clock.hpp"
 #include "actors/tls/context.hpp"
-#include "http/config/config_table.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
+#include "nacos/config/config_table.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "persistence/free_space.hpp"
 

@@ -7,9 +7,9 @@
 #include <memory>
 
 #include "actors/queue_table.hpp"
-#include "http/naming/naming_services.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 
 namespace troupe::http {
 

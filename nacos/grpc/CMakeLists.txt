@@ -10,6 +10,6 @@ if(NOT TROUPE_NGHTTP2_LIMITS_RESETS)
 endif()
 
 troupe_unit(grpc * */*)
-troupe_folder(grpc DEPENDS troupe::http nlohmann_json::nlohmann_json
+troupe_folder(grpc DEPENDS troupe::nacos nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2)
 troupe_use_precompiled(json troupe_grpc)

@@ -38,18 +38,18 @@ set(fuzz_target_sources
   ${root}/nacos/naming/json_text.cpp
   ${root}/nacos/naming/service.cpp
   ${root}/nacos/naming/service_info.cpp
-  ${root}/http/config/config_table.cpp
-  ${root}/http/naming/instance_parameters.cpp
-  ${root}/http/naming/service_parameters.cpp
-  ${root}/http/config/listening_configs.cpp
+  ${root}/nacos/config/config_table.cpp
+  ${root}/nacos/http/naming/instance_parameters.cpp
+  ${root}/nacos/http/naming/service_parameters.cpp
+  ${root}/nacos/config/listening_configs.cpp
   ${root}/http/membership_body.cpp
-  ${root}/http/nacos/nacos_result.cpp
-  ${root}/http/naming/naming_dialect.cpp
-  ${root}/http/nacos/naming_parameters.cpp
-  ${root}/http/nacos/naming_text.cpp
-  ${root}/http/transfer/metadata_list.cpp
-  ${root}/http/transfer/zip_reader.cpp
-  ${root}/http/transfer/zip_writer.cpp
+  ${root}/http/dialect/nacos_result.cpp
+  ${root}/nacos/http/naming/naming_dialect.cpp
+  ${root}/http/dialect/naming_parameters.cpp
+  ${root}/http/dialect/naming_text.cpp
+  ${root}/nacos/transfer/metadata_list.cpp
+  ${root}/nacos/transfer/zip_reader.cpp
+  ${root}/nacos/transfer/zip_writer.cpp
   ${root}/http/wire/exchange.cpp
   ${root}/http/wire/json_body.cpp
   ${root}/http/wire/json_instances.cpp

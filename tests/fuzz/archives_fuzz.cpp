@@ -1,7 +1,7 @@
 // Archives of configurations that somebody imports, and the list of details in them. An input that
 // begins with a letter is a list.
-#include "http/transfer/metadata_list.hpp"
-#include "http/transfer/zip_reader.hpp"
+#include "nacos/transfer/metadata_list.hpp"
+#include "nacos/transfer/zip_reader.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "codec/trace_context.hpp"
-#include "http/nacos/naming_text.hpp"
-#include "http/naming/instance_parameters.hpp"
+#include "http/dialect/naming_text.hpp"
 #include "http/wire/text_forms.hpp"
+#include "nacos/http/naming/instance_parameters.hpp"
 #include "nacos/naming/service_info.hpp"
 #include "tests/fuzz/demands.hpp"
 

@@ -2,9 +2,9 @@
 #include <catch2/catch.hpp>
 
 #include "http/access/account_table.hpp"
-#include "http/naming/naming_routes.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
+#include "nacos/http/naming/naming_routes.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace long_answers_test {

@@ -1,4 +1,4 @@
-#include "http/nacos/nacos_result.hpp"
+#include "http/dialect/nacos_result.hpp"
 
 #include <catch2/catch.hpp>
 

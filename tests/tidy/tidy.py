@@ -23,7 +23,8 @@ IMPURE = re.compile(r'#\s*include\s*[<"](caf|rocksdb|msgpack|spdlog|thread|mutex
 TEST_NAME = re.compile(r'\b(?:TEMPLATE_\w*)?(?:TEST_CASE|SCENARIO)\w*\s*\([^()"{};]*'
                        r'((?:"(?:\\.|[^"\\\n])*"\s*)+)')
 # What a node is told, or a user pastes, and a node connects to: a port of this machine.
-CONNECTED = re.compile(r"(bench|examples|scripts|run|tests/(http|nacos|process))(/|$)")
+CONNECTED = re.compile(r"(bench|examples|scripts|run|tests/(http|process))(/|$)"
+                       r"|tests/nacos/(http/|[^/]*$)")
 # The first of four numbers, of which Python or C++ may put in the later ones.
 ADDRESS = re.compile(r'(?:(?<=%[\dA-F]{2})|(?<![\d.]))(\d{1,3})'
                      r'(?:\.(?:\d{1,3}|\{[^}]+\})){2}\.[\d{"]')

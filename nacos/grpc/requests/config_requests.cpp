@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "http/config/config_requests.hpp"
-#include "http/config/listening_configs.hpp"
+#include "nacos/config/config_requests.hpp"
+#include "nacos/config/listening_configs.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 
 namespace troupe::grpc {

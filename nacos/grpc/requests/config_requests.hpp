@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "http/config/config_centre.hpp"
+#include "nacos/config/config_centre.hpp"
 #include "nacos/grpc/requests/config_watchers.hpp"
 #include "nacos/grpc/requests/request_kinds.hpp"
 

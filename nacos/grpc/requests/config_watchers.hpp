@@ -25,8 +25,8 @@
 #include <utility>
 #include <vector>
 
-#include "http/config/config_listeners.hpp"
-#include "http/config/config_table.hpp"
+#include "nacos/config/config_listeners.hpp"
+#include "nacos/config/config_table.hpp"
 #include "nacos/grpc/requests/session.hpp"
 
 namespace troupe::grpc {

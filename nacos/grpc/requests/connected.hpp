@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "http/connected_clients.hpp"
 #include "nacos/grpc/requests/config_watchers.hpp"
 #include "nacos/grpc/requests/send_off.hpp"
 #include "nacos/grpc/requests/service_subscribers.hpp"
 #include "nacos/grpc/requests/session_table.hpp"
+#include "nacos/naming/connected_clients.hpp"
 #include "nacos/naming/ephemeral_instances.hpp"
 
 namespace troupe::grpc {

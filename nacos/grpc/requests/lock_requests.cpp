@@ -6,8 +6,8 @@
 #include <random>
 #include <utility>
 
-#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/state/locks/locks.hpp"
 
 namespace troupe::grpc {

@@ -13,7 +13,6 @@
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
 #include "http/gate.hpp"
-#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/config_requests.hpp"
 #include "nacos/grpc/requests/connected.hpp"
 #include "nacos/grpc/requests/held_listens.hpp"
@@ -24,6 +23,7 @@
 #include "nacos/grpc/requests/session_table.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/grpc/wire/seldom.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
 
 namespace troupe::grpc {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string_view>
 
-#include "http/config/config_table.hpp"
+#include "nacos/config/config_table.hpp"
 #include "nacos/grpc/requests/name_watchers.hpp"
 #include "nacos/grpc/requests/request_kinds.hpp"
 #include "nacos/naming/catalogue.hpp"

@@ -5,16 +5,16 @@
 #include <optional>
 #include <utility>
 
-#include "http/naming/ephemeral_answers.hpp"
-#include "http/naming/instance_entries.hpp"
-#include "http/naming/instance_ids.hpp"
-#include "http/naming/instance_parameters.hpp"
-#include "http/naming/naming_handler.hpp"
-#include "http/naming/naming_pages.hpp"
-#include "http/naming/naming_writes.hpp"
-#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/service_list.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
+#include "nacos/http/naming/ephemeral_answers.hpp"
+#include "nacos/http/naming/instance_entries.hpp"
+#include "nacos/http/naming/instance_ids.hpp"
+#include "nacos/http/naming/instance_parameters.hpp"
+#include "nacos/http/naming/naming_handler.hpp"
+#include "nacos/http/naming/naming_pages.hpp"
+#include "nacos/http/naming/naming_writes.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/json_text.hpp"
 
 namespace troupe::grpc {

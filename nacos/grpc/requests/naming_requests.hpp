@@ -6,11 +6,11 @@
 #include <functional>
 #include <memory>
 
-#include "http/naming/naming_services.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/server_options.hpp"
 #include "nacos/grpc/requests/request_kinds.hpp"
 #include "nacos/grpc/requests/service_subscribers.hpp"
+#include "nacos/http/naming/naming_services.hpp"
 
 namespace troupe::grpc {
 

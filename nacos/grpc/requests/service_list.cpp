@@ -2,8 +2,8 @@
 
 #include <functional>
 
-#include "http/naming/service_parameters.hpp"
 #include "nacos/grpc/requests/answer_body.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/service_info.hpp"
 
 namespace troupe::grpc {

@@ -1,6 +1,6 @@
 // Services over gRPC: instances that live as long as their connection, lists.
-#include "tests/http/naming_client.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
+#include "tests/nacos/http/naming_client.hpp"
 
 namespace nacos_naming_test {
 

@@ -1,0 +1,249 @@
+// Publishing, reading, removing and searching configurations: nacos-interfaces#configurations.
+// One is read as it was agreed, lists are read locally (nacos-interfaces#local-reads): every node
+// serves them also while there is no leader.
+#include "http/dialect/naming_parameters.hpp"
+#include "nacos/config/config_bodies.hpp"
+#include "nacos/config/config_centre.hpp"
+#include "nacos/config/config_requests.hpp"
+#include "nacos/config/config_task.hpp"
+#include "nacos/transfer/config_transfer.hpp"
+#include "processors/configuration.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+namespace cfg = processors::config;
+
+void publish(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto task = task_of(call->request(), p);
+  if (task == config_task::import) return import_configs(centre, call, p);
+  if (task == config_task::clone) return clone_configs(centre, call, p);
+  const auto d = p.dialect();
+  publish_config(centre, call, p, [call, d](bool published) {
+    call->respond(published ? config_answer(d, true)
+                            : config_refusal(d, 500, nacos_code::resource_conflict,
+                                             std::string(config_digest_differs)));
+  });
+}
+
+void remove_ids(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto ids = read_config_ids(p);
+  if (!ids) return call->respond(ids.error());
+  const cfg::remove_ids c{*ids, config_source_of(call, p), centre.next_stamp()};
+  const auto done = p.dialect() == config_dialect::v1 ? rest_result_ok(true) : result_ok(true);
+  centre.propose(call, p.dialect(), cfg::encode(c),
+                 [call, done](const cfg::write_reply&) { call->respond(done); });
+}
+
+void remove(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  if (task_of(call->request(), p) == config_task::remove_ids) return remove_ids(centre, call, p);
+  const auto d = p.dialect();
+  const bool is_beta = d == config_dialect::v1 && p.is_on("beta");
+  remove_config(centre, call, p, [call, d, is_beta] {
+    call->respond(is_beta ? rest_result_ok(true) : config_answer(d, true));
+  });
+}
+
+using shape = std::function<response(const cfg::get_reply&)>;
+
+/// What stands here may be old, as no leader could be asked.
+response as_it_stands_here(response r) {
+  r.headers.emplace_back("X-Troupe-Consistency", "local");
+  return r;
+}
+
+/// Answers with what `shaped` makes of the configuration.
+void show(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
+          shape shaped) {
+  find_config(centre, call, p,
+              [call, shaped = std::move(shaped)](const cfg::get_reply& found, bool is_agreed) {
+                call->respond(is_agreed ? shaped(found) : as_it_stands_here(shaped(found)));
+              });
+}
+
+/// The same as whoever asks gets it.
+void serve(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
+           response (*shaped)(const read_config&), response (*missing)()) {
+  read_config_of(centre, call, p, [call, shaped, missing](const read_config& read) {
+    auto answer = read.found.item ? shaped(read) : missing();
+    call->respond(read.is_agreed ? std::move(answer) : as_it_stands_here(std::move(answer)));
+  });
+}
+
+/// Clients are told when they read what others do not.
+response with_audience(response r, const cfg::audience& to) {
+  if (to.kind == cfg::audience_kind::beta) r.headers.emplace_back("isBeta", "true");
+  if (to.kind == cfg::audience_kind::tag) {
+    r.headers.emplace_back("Vipserver-Tag", percent_encode(to.who));
+  }
+  return r;
+}
+
+response missing_v1() {
+  return plain_text(404, std::string(config_not_found) + "\n");
+}
+
+response missing_v2() {
+  return result_error(404, nacos_code::resource_not_found, config_not_found);
+}
+
+void search(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto q = read_config_search(p);
+  if (!q) return call->respond(q.error());
+  centre.ask<cfg::search_reply>(
+      call, p.dialect(), consistency::local, cfg::encode(*q), cfg::decode_search_reply,
+      [call, page = q->page](const cfg::search_reply& found) {
+        call->respond(config_answer(config_dialect::v1, config_page(found, page)));
+      });
+}
+
+/// What is released to some addresses; null: nothing.
+void show_beta(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto key = read_config_key(p);
+  if (!key) return call->respond(key.error());
+  const auto d = p.dialect();
+  const auto name = cfg::name_of({cfg::audience_kind::beta, {}});
+  centre.when_agreed(call, d, [centre = centre.shared_from_this(), call, d, name, p] {
+    centre->ask<cfg::release_reply>(
+        call, d, consistency::local, cfg::encode(cfg::get_release{*read_config_key(p), name}),
+        cfg::decode_release_reply, [call, d](const cfg::release_reply& r) {
+          auto shown = r.release ? config_beta(*r.release, r.content) : nlohmann::ordered_json();
+          if (d == config_dialect::v1) return call->respond(rest_result_ok(std::move(shown)));
+          call->respond(r.release ? result_ok(v3_names(std::move(shown)))
+                                  : result_error(404, nacos_code::resource_not_found,
+                                                 "Config is not in beta."));
+        });
+  });
+}
+
+void end_beta(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  end_config_beta(centre, call, p, [call] { call->respond(result_ok(true)); });
+}
+
+void get_v1(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  if (task_of(call->request(), p) == config_task::export_all)
+    return export_configs(centre, call, p);
+  if (p.is("search", "accurate") || p.is("search", "blur")) return search(centre, call, p);
+  if (p.given("search")) {
+    return call->respond(plain_text(
+        400, "search : " + std::string(p.text("search")) + " is neither accurate nor blur"));
+  }
+  if (p.is_on("beta")) return show_beta(centre, call, p);
+  if (p.is("show", "all")) {
+    return show(centre, call, p, [](const cfg::get_reply& found) {
+      if (!found.item) return plain_text(200, "");
+      return config_answer(config_dialect::v1, config_details(*found.item, found.content));
+    });
+  }
+  serve(
+      centre, call, p,
+      [](const read_config& read) {
+        return with_audience(config_content(*read.found.item, read.found.content), read.to);
+      },
+      missing_v1);
+}
+
+void get_v2(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  serve(
+      centre, call, p,
+      [](const read_config& read) {
+        return with_audience(config_result(*read.found.item, read.found.content), read.to);
+      },
+      missing_v2);
+}
+
+/// What clients of Nacos 3 read: an unknown configuration is told with status 200.
+void get_v3(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  serve(
+      centre, call, p,
+      [](const read_config& read) {
+        return result_ok(config_for_client(*read.found.item, read.found.content, read.to));
+      },
+      [] { return result_error(200, nacos_code::resource_not_found, config_not_found); });
+}
+
+/// What administrators of Nacos 3 read.
+void show_v3(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  show(centre, call, p, [](const cfg::get_reply& found) {
+    return found.item ? result_ok(v3_names(config_details(*found.item, found.content)))
+                      : missing_v2();
+  });
+}
+
+void list_v3(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto q = read_config_search(p);
+  if (!q) return call->respond(q.error());
+  centre.ask<cfg::search_reply>(call, p.dialect(), consistency::local, cfg::encode(*q),
+                                cfg::decode_search_reply,
+                                [call, page = q->page](const cfg::search_reply& found) {
+                                  call->respond(result_ok(config_summaries(found, page)));
+                                });
+}
+
+void catalog(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  show(centre, call, p, [](const cfg::get_reply& found) {
+    return rest_result_ok(found.item ? config_catalog(*found.item) : nlohmann::ordered_json());
+  });
+}
+
+void health(config_centre& centre, const exchange_ptr& call, const config_parameters&) {
+  const bool loaded = centre.table().is_loaded();
+  centre.view()->readiness([call, loaded](const std::vector<std::string>& reasons) {
+    std::string why = loaded ? "" : "configurations are being loaded";
+    const std::string group(processors::configuration::group_name);
+    for (const auto& reason : reasons) {
+      if (reason.rfind(group, 0) == 0) why.append(why.empty() ? "" : "; ").append(reason);
+    }
+    call->respond(plain_text(200, why.empty() ? "UP" : "DOWN:" + why));
+  });
+}
+
+void capacity(config_centre&, const exchange_ptr& call, const config_parameters&) {
+  call->respond(plain_text(501, "capacity limits of groups and namespaces are not served"));
+}
+
+}  // namespace
+
+void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
+  const std::string v1 = "/nacos/v1/cs/configs";
+  const std::string v2 = "/nacos/v2/cs/config";
+  const auto add = [&](const char* method, const std::string& path, config_dialect d,
+                       config_handler handle) {
+    routes.add(method, path, config_route(centre, d, handle));
+  };
+  add("POST", v1, config_dialect::v1, publish);
+  add("GET", v1, config_dialect::v1, get_v1);
+  add("DELETE", v1, config_dialect::v1, remove);
+  add("GET", v1 + "/catalog", config_dialect::v1, catalog);
+  add("GET", "/nacos/v1/cs/health", config_dialect::v1, health);
+  for (const auto* method : {"GET", "POST"}) {
+    add(method, "/nacos/v1/cs/capacity", config_dialect::v1, capacity);
+  }
+  for (const auto* method : {"POST", "DELETE"}) {
+    add(method, "/admin/v1/import/config", config_dialect::v1, replay_config_change);
+  }
+  // Its parameters and its answer are those of v1.
+  add("GET", v2 + "/searchDetail", config_dialect::v1, search);
+  add("POST", v2, config_dialect::v2, publish);
+  add("GET", v2, config_dialect::v2, get_v2);
+  add("DELETE", v2, config_dialect::v2, remove);
+  add("GET", "/nacos/v3/client/cs/config", config_dialect::v3, get_v3);
+  const std::string v3 = "/nacos/v3/admin/cs/config";
+  const std::tuple<const char*, const char*, config_handler> administration[] = {
+      {"GET", "", show_v3},
+      {"POST", "", publish},
+      {"DELETE", "", remove},
+      {"DELETE", "/batch", remove},
+      {"GET", "/list", list_v3},
+      {"GET", "/beta", show_beta},
+      {"DELETE", "/beta", end_beta},
+      {"GET", "/export", export_configs},
+      {"POST", "/import", import_configs},
+      {"POST", "/clone", clone_configs}};
+  for (const auto& [method, path, handle] : administration) {
+    add(method, v3 + path, config_dialect::v3, handle);
+  }
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,194 @@
+#include "nacos/http/administration/admin_routes.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "codec/invariant.hpp"
+#include "http/dialect/nacos_result.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/json_body.hpp"
+#include "nacos/http/administration/translated_exchange.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+// ---- answers ------------------------------------------------------------------------------------
+
+bool is_json(const response& r) {
+  return r.content_type.starts_with(json_type);
+}
+
+/// What a RestResult holds; others hold themselves.
+response unwrapped(response r) {
+  if (!r.body.starts_with(R"({"code":)")) return r;
+  auto said = parse_json<json>(r.body);
+  if (!said.contains("data")) return r;
+  if (said["code"] != 200 && said["code"] != 0) {
+    const auto message = said["message"];
+    return {400, message.is_string() ? message.get<std::string>() : r.body, {}, {}};
+  }
+  return json_answer(said["data"]);
+}
+
+/// Whatever earlier versions answer, in a Result.
+response in_result(response r, const parameters&) {
+  if (r.status < 300) r = unwrapped(std::move(r));
+  if (r.status >= 300) {
+    const bool is_result = is_json(r) && r.body.starts_with(R"({"code":)");
+    if (is_result) return r;
+    return result_error(
+        r.status, r.status >= 500 ? nacos_code::server_error : nacos_code::parameter_validate_error,
+        r.body);
+  }
+  if (!is_json(r)) return result_ok(r.body);
+  // Lists may be long: as text, without reading them.
+  r.body = R"({"code":0,"message":"success","data":)" + r.body + '}';
+  return r;
+}
+
+std::uint64_t number_in(const parameters& sent, std::string_view name) {
+  return parse_number(trimmed(sent.find(name).value_or("")), 1, UINT32_MAX).value_or(1);
+}
+
+/// {"count":…, NAME:[…]} as a page.
+response as_page(response r, const parameters& sent, const char* list) {
+  if (r.status >= 300) return in_result(std::move(r), sent);
+  auto found = parse_json<json>(r.body);
+  if (found.contains("data")) found = json(found["data"]);
+  const auto total = found.value("count", std::uint64_t{0});
+  const auto size = number_in(sent, "pageSize");
+  json page = json::object();
+  page["totalCount"] = total;
+  page["pageNumber"] = number_in(sent, "pageNo");
+  page["pagesAvailable"] = (total + size - 1) / size;
+  page["pageItems"] = found.value(list, json::array());
+  return result_ok(std::move(page));
+}
+
+response page_of_services(response r, const parameters& sent) {
+  return as_page(std::move(r), sent, "serviceList");
+}
+
+response page_of_subscribers(response r, const parameters& sent) {
+  return as_page(std::move(r), sent, "subscribers");
+}
+
+/// The hosts of a page alone.
+response hosts(response r, const parameters& sent) {
+  if (r.status >= 300) return in_result(std::move(r), sent);
+  auto found = parse_json<json>(r.body);
+  return result_ok(found["data"].value("instances", json::array()));
+}
+
+response zero_or_one(response r, const parameters& sent) {
+  if (r.status >= 300) return in_result(std::move(r), sent);
+  return result_ok(r.body == "true" ? 1 : 0);
+}
+
+// ---- routes -------------------------------------------------------------------------------------
+
+const translation as_it_is{};
+const translation as_result{{}, {}, {}, in_result};
+const translation all_hosts{{}, {}, {{"pageNo", "1"}, {"pageSize", "10000"}}, hosts};
+const translation services{{{"ignoreEmptyService", "hasIpCount"}},
+                           {{"withInstances", "false"}},
+                           {{"pageNo", "1"}, {"pageSize", "100"}},
+                           page_of_services};
+const translation subscribers{{}, {}, {{"pageNo", "1"}, {"pageSize", "100"}}, page_of_subscribers};
+const translation existence{
+    {{"namespaceId", "customNamespaceId"}}, {{"checkNamespaceIdExist", "true"}}, {}, zero_or_one};
+const translation accurate{{}, {}, {{"search", "accurate"}}, in_result};
+
+struct alias {
+  const char* method;
+  const char* path;  ///< below /nacos/v3
+  const char* of_method;
+  const char* of_path;  ///< below /nacos
+  const translation& how;
+};
+
+const alias aliases[] = {
+    {"POST", "/admin/ns/instance", "POST", "/v2/ns/instance", as_it_is},
+    {"DELETE", "/admin/ns/instance", "DELETE", "/v2/ns/instance", as_it_is},
+    {"PUT", "/admin/ns/instance", "PUT", "/v2/ns/instance", as_it_is},
+    {"GET", "/admin/ns/instance", "GET", "/v2/ns/instance", as_it_is},
+    {"GET", "/admin/ns/instance/list", "GET", "/v2/ns/catalog/instances", all_hosts},
+    {"PUT", "/admin/ns/instance/partial", "PATCH", "/v1/ns/instance", as_result},
+    {"PUT", "/admin/ns/instance/metadata/batch", "PUT", "/v2/ns/instance/metadata/batch", as_it_is},
+    {"DELETE", "/admin/ns/instance/metadata/batch", "DELETE", "/v2/ns/instance/metadata/batch",
+     as_it_is},
+    {"POST", "/admin/ns/service", "POST", "/v2/ns/service", as_it_is},
+    {"PUT", "/admin/ns/service", "PUT", "/v2/ns/service", as_it_is},
+    {"DELETE", "/admin/ns/service", "DELETE", "/v2/ns/service", as_it_is},
+    {"GET", "/admin/ns/service", "GET", "/v2/ns/service", as_it_is},
+    {"GET", "/admin/ns/service/list", "GET", "/v1/ns/catalog/services", services},
+    {"GET", "/admin/ns/service/subscribers", "GET", "/v1/ns/service/subscribers", subscribers},
+    {"GET", "/admin/ns/service/selector/types", "GET", "/v1/ns/service/selector/types", as_result},
+    {"PUT", "/admin/ns/cluster", "PUT", "/v1/ns/cluster", as_result},
+    {"PUT", "/admin/ns/health/instance", "PUT", "/v2/ns/health/instance", as_it_is},
+    {"GET", "/admin/ns/health/checkers", "GET", "/v1/ns/health/checkers", as_result},
+    {"GET", "/admin/ns/client", "GET", "/v2/ns/client", as_it_is},
+    {"GET", "/admin/ns/client/list", "GET", "/v2/ns/client/list", as_it_is},
+    {"GET", "/admin/ns/client/publish/list", "GET", "/v2/ns/client/publish/list", as_it_is},
+    {"GET", "/admin/ns/client/subscribe/list", "GET", "/v2/ns/client/subscribe/list", as_it_is},
+    {"GET", "/admin/ns/client/service/publisher/list", "GET",
+     "/v2/ns/client/service/publisher/list", as_it_is},
+    {"GET", "/admin/ns/client/service/subscriber/list", "GET",
+     "/v2/ns/client/service/subscriber/list", as_it_is},
+    {"GET", "/admin/ns/client/distro", "GET", "/v2/ns/ops/distro/client", as_it_is},
+    {"GET", "/admin/ns/ops/switches", "GET", "/v2/ns/ops/switches", as_it_is},
+    {"PUT", "/admin/ns/ops/switches", "PUT", "/v2/ns/ops/switches", as_it_is},
+    {"GET", "/admin/ns/ops/metrics", "GET", "/v2/ns/ops/metrics", as_it_is},
+    {"PUT", "/admin/ns/ops/log", "PUT", "/v2/ns/ops/log", as_it_is},
+    {"POST", "/admin/cs/ops/localCache", "POST", "/v1/cs/ops/localCache", as_result},
+    {"PUT", "/admin/cs/ops/log", "PUT", "/v1/cs/ops/log", as_result},
+    {"GET", "/admin/core/state", "GET", "/v1/console/server/state", as_result},
+    {"GET", "/admin/core/state/liveness", "GET", "/v2/console/health/liveness", as_it_is},
+    {"GET", "/admin/core/state/readiness", "GET", "/v2/console/health/readiness", as_it_is},
+    {"GET", "/admin/core/cluster/node/self", "GET", "/v2/core/cluster/node/self", as_it_is},
+    {"GET", "/admin/core/cluster/node/list", "GET", "/v2/core/cluster/node/list", as_it_is},
+    {"PUT", "/admin/core/cluster/node/list", "PUT", "/v2/core/cluster/node/list", as_it_is},
+    {"PUT", "/admin/core/cluster/lookup", "PUT", "/v2/core/cluster/lookup", as_it_is},
+    {"POST", "/admin/core/ops/raft", "POST", "/v1/core/ops/raft", as_result},
+    {"GET", "/admin/core/ops/ids", "GET", "/v2/core/ops/ids", as_result},
+    {"PUT", "/admin/core/ops/log", "PUT", "/v2/core/ops/log", as_result},
+    {"GET", "/admin/core/namespace/list", "GET", "/v2/console/namespace/list", as_it_is},
+    {"GET", "/admin/core/namespace/check", "GET", "/v1/console/namespaces", existence},
+    {"GET", "/admin/core/namespace", "GET", "/v2/console/namespace", as_it_is},
+    {"POST", "/admin/core/namespace", "POST", "/v2/console/namespace", as_it_is},
+    {"PUT", "/admin/core/namespace", "PUT", "/v2/console/namespace", as_it_is},
+    {"DELETE", "/admin/core/namespace", "DELETE", "/v2/console/namespace", as_it_is},
+    {"POST", "/auth/user/admin", "POST", "/v1/auth/users/admin", as_result},
+    {"POST", "/auth/user", "POST", "/v1/auth/users", as_result},
+    {"PUT", "/auth/user", "PUT", "/v1/auth/users", as_result},
+    {"DELETE", "/auth/user", "DELETE", "/v1/auth/users", as_result},
+    {"GET", "/auth/user/list", "GET", "/v1/auth/users", accurate},
+    {"GET", "/auth/user/search", "GET", "/v1/auth/users/search", as_result},
+    {"POST", "/auth/role", "POST", "/v1/auth/roles", as_result},
+    {"DELETE", "/auth/role", "DELETE", "/v1/auth/roles", as_result},
+    {"GET", "/auth/role/list", "GET", "/v1/auth/roles", accurate},
+    {"GET", "/auth/role/search", "GET", "/v1/auth/roles/search", as_result},
+    {"POST", "/auth/permission", "POST", "/v1/auth/permissions", as_result},
+    {"DELETE", "/auth/permission", "DELETE", "/v1/auth/permissions", as_result},
+    {"GET", "/auth/permission/list", "GET", "/v1/auth/permissions", accurate},
+    {"GET", "/auth/permission", "GET", "/v1/auth/permissions", as_it_is},
+};
+
+}  // namespace
+
+void add_v3_admin_routes(router& routes) {
+  for (const auto& a : aliases) {
+    const auto there = routes.find(a.of_method, std::string("/nacos") + a.of_path);
+    if (!there) codec::broken_invariant("another name for a route that is not there");
+    routes.add(a.method, std::string("/nacos/v3") + a.path,
+               [there, &how = a.how](const exchange_ptr& call, const std::string& captured) {
+                 there(std::make_shared<translated_exchange>(call, how), captured);
+               });
+  }
+}
+
+}  // namespace troupe::http

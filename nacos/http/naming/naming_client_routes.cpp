@@ -1,0 +1,248 @@
+// Who publishes and who subscribes, client by client. nacos-interfaces#identity.
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <utility>
+
+#include "nacos/http/naming/naming_handler.hpp"
+#include "nacos/http/naming/naming_routes.hpp"
+#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/http/naming/naming_writes.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+/// What is known of a client by its name alone.
+struct client_name {
+  std::string ip;
+  std::string port;
+  bool ephemeral = false;
+  std::optional<connected_client> connected;  ///< one that keeps a connection
+};
+
+/// "ip:port#false"
+std::optional<client_name> parse(std::string_view id) {
+  const auto mark = id.rfind('#');
+  const auto colon = id.rfind(':', mark);
+  if (mark == std::string_view::npos || colon == std::string_view::npos) return std::nullopt;
+  const auto kind = id.substr(mark + 1);
+  if (kind != "true" && kind != "false") return std::nullopt;
+  return client_name{std::string(id.substr(0, colon)),
+                     std::string(id.substr(colon + 1, mark - colon - 1)),
+                     kind == "true",
+                     {}};
+}
+
+constexpr std::string_view ephemeral_mark = "#true";
+
+json service_json(const naming::service_key& key) {
+  return json{
+      {"namespace", key.namespace_id}, {"group", key.service_group}, {"serviceName", key.name}};
+}
+
+class client_api : public std::enable_shared_from_this<client_api> {
+ public:
+  client_api(naming_services services, const server_options& options)
+      : services_(std::move(services)), started_ms_(clock_of(options)()) {}
+
+  void add_to(router& routes);
+
+ private:
+  void list(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void show(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void published(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void subscribed(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void publishers(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+  void subscribers(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
+
+  /// The client that is asked about, when it is connected or publishes or subscribes anything; or
+  /// the refusal.
+  naming_read<client_name> known_client(const naming_parameters& p) const;
+
+  /// By address, "ip:port": which connection published what stands there, in whatever service, or
+  /// in this one.
+  [[nodiscard]] std::map<std::string, std::string> publishers_of(
+      const naming::service_key* service) const;
+
+  naming_services services_;
+  std::uint64_t started_ms_;
+};
+
+void client_api::add_to(router& routes) {
+  const auto add = [add_any = adding_to(routes, shared_from_this(), surveyed_by)](
+                       const std::string& path, auto method) {
+    add_any("GET", "/nacos/v2/ns/client" + path, naming_version::v2, method);
+  };
+  add("/list", &client_api::list);
+  add("", &client_api::show);
+  add("/publish/list", &client_api::published);
+  add("/subscribe/list", &client_api::subscribed);
+  add("/service/publisher/list", &client_api::publishers);
+  add("/service/subscriber/list", &client_api::subscribers);
+}
+
+naming_read<client_name> client_api::known_client(const naming_parameters& p) const {
+  const auto id = p.find("clientId");
+  if (!id) return raft::unexpected(result_missing("clientId"));
+  if (auto c = services_.clients ? services_.clients->find(*id) : std::nullopt) {
+    return client_name{c->ip, std::to_string(c->port), true, std::move(c)};
+  }
+  auto parts = parse(*id);
+  const bool is_known = parts && (!services_.catalogue->published_by(*id).empty() ||
+                                  !subscribed_by(services_, *id).empty());
+  if (!is_known) {
+    return raft::unexpected(result_error(404, nacos_code::resource_not_found,
+                                         "clientId [ " + std::string(*id) + " ] not exist"));
+  }
+  return std::move(*parts);
+}
+
+std::map<std::string, std::string> client_api::publishers_of(
+    const naming::service_key* service) const {
+  std::map<std::string, std::string> out;
+  if (!services_.clients) return out;
+  for (const auto& c : services_.clients->all()) {
+    for (auto& p : services_.clients->published_by(c.id)) {
+      if (!service || p.service == *service) out.emplace(std::move(p.address), c.id);
+    }
+  }
+  return out;
+}
+
+void client_api::list(const exchange_ptr& call, const naming_parameters&, const naming_dialect&) {
+  const auto connected = publishers_of(nullptr);
+  auto ids = services_.catalogue->clients();
+  std::erase_if(ids, [&](const std::string& id) {
+    return id.ends_with(ephemeral_mark) &&
+           connected.contains(id.substr(0, id.size() - ephemeral_mark.size()));
+  });
+  if (services_.subscriptions) {
+    for (auto& id : services_.subscriptions->subscribed_clients()) ids.push_back(std::move(id));
+  }
+  if (services_.clients) {
+    for (auto& c : services_.clients->all()) ids.push_back(std::move(c.id));
+  }
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+  call->respond(result_ok(ids));
+}
+
+void client_api::show(const exchange_ptr& call, const naming_parameters& p, const naming_dialect&) {
+  const auto c = known_client(p);
+  if (!c) return call->respond(c.error());
+  std::uint64_t updated_ms = c->connected ? c->connected->since_ms : started_ms_;
+  for (const auto& key : services_.catalogue->published_by(*p.find("clientId"))) {
+    if (const auto s = services_.catalogue->find(key)) {
+      updated_ms = std::max(updated_ms, s->changed_ms);
+    }
+  }
+  json about{{"clientId", *p.find("clientId")},
+             {"ephemeral", c->ephemeral},
+             {"lastUpdatedTime", updated_ms},
+             {"clientType", c->connected ? "connection" : "ipPort"}};
+  if (c->connected) {
+    about["connectType"] = "GRPC";
+    about["appName"] = c->connected->app;
+    about["version"] = c->connected->version;
+  }
+  about["clientIp"] = c->ip;
+  about["clientPort"] = c->port;
+  call->respond(result_ok(std::move(about)));
+}
+
+void client_api::published(const exchange_ptr& call, const naming_parameters& p,
+                           const naming_dialect&) {
+  const auto c = known_client(p);
+  if (!c) return call->respond(c.error());
+  const auto id = *p.find("clientId");
+  json rows = json::array();
+  const auto add = [&](const naming::service_key& key, std::string_view client) {
+    const auto s = services_.catalogue->find(key);
+    if (!s) return;
+    for (const auto& h : s->hosts) {
+      if (h->client() != client) continue;
+      auto row = service_json(key);
+      row["registeredInstance"] = json{{"ip", h->ip}, {"port", h->port}, {"cluster", h->cluster}};
+      rows.push_back(std::move(row));
+    }
+  };
+  if (c->connected) {
+    for (const auto& each : services_.clients->published_by(id)) {
+      add(each.service, each.address + std::string(ephemeral_mark));
+    }
+  } else {
+    for (const auto& key : services_.catalogue->published_by(id)) add(key, id);
+  }
+  call->respond(result_ok(std::move(rows)));
+}
+
+void client_api::subscribed(const exchange_ptr& call, const naming_parameters& p,
+                            const naming_dialect&) {
+  const auto c = known_client(p);
+  if (!c) return call->respond(c.error());
+  const auto id = *p.find("clientId");
+  json rows = json::array();
+  for (const auto& key : subscribed_by(services_, id)) {
+    for (const auto& who : subscribers_of(services_, key)) {
+      if (who.client() != id) continue;
+      auto row = service_json(key);
+      row["subscriberInfo"] = json{{"app", who.app}, {"agent", who.agent}, {"addr", who.address()}};
+      rows.push_back(std::move(row));
+    }
+  }
+  call->respond(result_ok(std::move(rows)));
+}
+
+/// Rows of one service, of `ip` and `port` alone where those are given.
+template <class Row>
+bool is_wanted(const naming_parameters& p, const Row& ip, std::uint16_t port) {
+  const auto wanted_ip = p.find("ip");
+  const auto wanted_port = p.find("port");
+  return (!wanted_ip || *wanted_ip == ip) && (!wanted_port || *wanted_port == std::to_string(port));
+}
+
+void client_api::publishers(const exchange_ptr& call, const naming_parameters& p,
+                            const naming_dialect& says) {
+  const auto name = service_of(p, says);
+  if (!name) return call->respond(name.error());
+  json rows = json::array();
+  const auto connections = publishers_of(&*name);
+  const auto s = services_.catalogue->find(*name);
+  const auto kind = p.flag("ephemeral");
+  if (s && (!kind || *kind == s->ephemeral)) {
+    for (const auto& h : s->hosts) {
+      if (!is_wanted(p, h->ip, h->port)) continue;
+      const auto connected = connections.find(h->ip + ':' + std::to_string(h->port));
+      const bool is_connected = h->ephemeral && connected != connections.end();
+      rows.push_back(json{{"clientId", is_connected ? connected->second : h->client()},
+                          {"ip", h->ip},
+                          {"port", h->port},
+                          {"cluster", h->cluster}});
+    }
+  }
+  call->respond(result_ok(std::move(rows)));
+}
+
+void client_api::subscribers(const exchange_ptr& call, const naming_parameters& p,
+                             const naming_dialect& says) {
+  const auto name = service_of(p, says);
+  if (!name) return call->respond(name.error());
+  json rows = json::array();
+  for (const auto& who : subscribers_of(services_, *name)) {
+    if (!is_wanted(p, who.ip, who.udp_port)) continue;
+    rows.push_back(json{{"clientId", who.client()}, {"ip", who.ip}, {"port", who.udp_port}});
+  }
+  call->respond(result_ok(std::move(rows)));
+}
+
+}  // namespace
+
+void add_naming_client_routes(router& routes, const naming_services& naming,
+                              const server_options& options) {
+  std::make_shared<client_api>(naming, options)->add_to(routes);
+}
+
+}  // namespace troupe::http

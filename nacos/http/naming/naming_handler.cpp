@@ -1,0 +1,39 @@
+#include "nacos/http/naming/naming_handler.hpp"
+
+#include "http/wire/long_answer.hpp"
+
+namespace troupe::http {
+
+handler read_by(naming_version v, naming_handler handle) {
+  return [says = naming_dialect(v), handle = std::move(handle)](const exchange_ptr& call,
+                                                                const std::string&) {
+    const auto p = naming_parameters::of(call->form());
+    p ? handle(call, *p, says) : call->respond(p.error());
+  };
+}
+
+handler checked_by(naming_version v, naming_handler handle) {
+  return read_by(v,
+                 [handle = std::move(handle)](const exchange_ptr& call, const naming_parameters& p,
+                                              const naming_dialect& says) {
+                   if (auto bad = check_parameters(p)) return call->respond(std::move(*bad));
+                   handle(call, p, says);
+                 });
+}
+
+handler surveyed_by(naming_version v, naming_handler handle) {
+  return checked_by(
+      v, [handle = std::move(handle)](const exchange_ptr& call, const naming_parameters& p,
+                                      const naming_dialect& says) {
+        post_aside(call, [handle, call, p, says] { handle(call, p, says); });
+      });
+}
+
+naming_read<service_name> service_of(const naming_parameters& p, const naming_dialect& says) {
+  if (!p.find("serviceName")) return raft::unexpected(says.missing("serviceName"));
+  auto s = read_service(p);
+  if (!s) return raft::unexpected(says.dressed(s.error(), nacos_code::service_name_error));
+  return s;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,161 @@
+// Configurations into an archive.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "actors/links/memory_budget.hpp"
+#include "http/dialect/naming_parameters.hpp"
+#include "http/wire/date_forms.hpp"
+#include "http/wire/long_answer.hpp"
+#include "nacos/transfer/config_archive.hpp"
+#include "nacos/transfer/config_transfer.hpp"
+#include "processors/wildcard.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+namespace cfg = processors::config;
+
+/// Packing more takes too long for a thread that serves sockets.
+constexpr std::size_t packed_here_bytes_max = 128U << 10U;
+
+bool fits(std::string_view pattern, std::string_view text) {
+  return pattern.empty() || processors::matches_wildcard(pattern, text);
+}
+
+/// Which of a namespace are wanted.
+class export_filter {
+ public:
+  export_filter(const config_parameters& p, const std::vector<std::uint64_t>& ids)
+      : group_(trimmed(p.text(group_parameter(p.dialect())))),
+        data_id_(trimmed(p.text("dataId"))),
+        app_name_(trimmed(p.text("appName"))),
+        ids_(ids.begin(), ids.end()) {}
+
+  [[nodiscard]] bool wants(const cfg::item& i) const {
+    return fits(group_, i.key.config_group) && fits(data_id_, i.key.data_id) &&
+           fits(app_name_, i.app_name) && (ids_.empty() || ids_.count(i.id) > 0);
+  }
+
+ private:
+  std::string_view group_;
+  std::string_view data_id_;
+  std::string_view app_name_;
+  std::set<std::uint64_t> ids_;
+};
+
+/// "nacos_config_export_20231114221320.zip"
+std::string file_name(std::uint64_t now_ms) {
+  auto time = iso_date(now_ms).substr(0, std::string_view("2023-11-14T22:13:20").size());
+  std::erase_if(time, [](char c) { return c < '0' || c > '9'; });
+  return "nacos_config_export_" + time + ".zip";
+}
+
+class config_export : public std::enable_shared_from_this<config_export> {
+ public:
+  config_export(config_centre& centre, exchange_ptr call, config_dialect d, archive_form form,
+                std::vector<std::string> keys)
+      : centre_(centre.shared_from_this()),
+        call_(std::move(call)),
+        dialect_(d),
+        keys_(std::move(keys)),
+        now_ms_(centre.next_stamp().proposer_ms),
+        archive_(form, now_ms_),
+        budget_(centre.memory()),
+        memory_(budget_.get()) {}
+
+  void go_on() {
+    if (next_ == keys_.size()) return aside([this] { finish(); });
+    centre_->get(call_, dialect_, consistency::local, config_names(keys_[next_++]),
+                 [self = shared_from_this()](const cfg::get_reply& found, bool) {
+                   // Gone since it was listed.
+                   if (!found.item) return self->go_on();
+                   self->take(found);
+                 });
+  }
+
+ private:
+  void take(const cfg::get_reply& found) {
+    content_bytes_ += found.content.size();
+    if (found.content.size() <= packed_here_bytes_max) {
+      archive_.add(*found.item, found.content);
+      return added();
+    }
+    // Texts of the answer end with this call.
+    const auto record = std::make_shared<const std::string>(cfg::encode_record(*found.item));
+    aside([this, record, content = std::string(found.content)] {
+      archive_.add(*cfg::decode_item(*record), content);
+      call_->post([self = shared_from_this()] { self->added(); });
+    });
+  }
+
+  void added() {
+    if (content_bytes_ > archive_limits.total_bytes_max) {
+      return call_->respond(config_invalid(
+          dialect_, "there are more than " + std::to_string(archive_limits.total_bytes_max) +
+                        " bytes of contents: export one group after the other"));
+    }
+    if (!memory_.grow_to(archive_.bytes())) {
+      return call_->respond(config_failed(
+          dialect_, {error_code::overloaded, "clients take all the memory that they may", {}}));
+    }
+    go_on();
+  }
+
+  void finish() {
+    response r{200, std::move(archive_).finish(), "application/zip", {}};
+    r.headers.emplace_back("Content-Disposition", "attachment;filename=" + file_name(now_ms_));
+    call_->respond(std::move(r));
+  }
+
+  template <class Work>
+  void aside(Work work) {
+    post_aside(call_, [self = shared_from_this(), work = std::move(work)]() mutable { work(); });
+  }
+
+  const config_centre_ptr centre_;
+  const exchange_ptr call_;
+  const config_dialect dialect_;
+  const std::vector<std::string> keys_;
+  const std::uint64_t now_ms_;
+  std::size_t next_ = 0;
+  std::size_t content_bytes_ = 0;
+  config_archive_writer archive_;
+  const std::shared_ptr<actors::memory_budget> budget_;
+  actors::memory_claim memory_;
+};
+
+}  // namespace
+
+void export_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  std::vector<std::uint64_t> ids;
+  if (p.given("ids")) {
+    const auto listed = read_config_ids(p);
+    if (!listed) return call->respond(listed.error());
+    ids = *listed;
+  }
+  const bool is_older = p.dialect() == config_dialect::v1 && !p.is_on("exportV2");
+  const auto form = is_older ? archive_form::older : archive_form::newer;
+  centre.when_agreed(call, p.dialect(), [centre = centre.shared_from_this(), call, p, ids, form] {
+    centre->ask<cfg::list_reply>(
+        call, p.dialect(), consistency::local, cfg::encode(cfg::list{p.tenant()}),
+        cfg::decode_list_reply, [centre, call, p, ids, form](const cfg::list_reply& found) {
+          const export_filter filter(p, ids);
+          std::vector<std::string> keys;
+          for (const auto& i : found.items) {
+            if (filter.wants(i)) keys.push_back(config_key(i.key));
+          }
+          // One place is for the list of details.
+          if (keys.size() >= archive_limits.files_max) {
+            return call->respond(config_invalid(
+                p.dialect(), "there are " + std::to_string(keys.size()) +
+                                 " configurations: export one group after the other"));
+          }
+          std::make_shared<config_export>(*centre, call, p.dialect(), form, std::move(keys))
+              ->go_on();
+        });
+  });
+}
+
+}  // namespace troupe::http
