@@ -3,7 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "http/access/access_services.hpp"
-#include "http/cluster/change_check.hpp"
+#include "http/admin/change_check.hpp"
 #include "http/cluster/cluster_services.hpp"
 #include "http/cluster/member_routes.hpp"
 #include "http/cluster/server_client.hpp"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "groups/address.hpp"
-#include "http/cluster/change_check.hpp"
+#include "http/admin/change_check.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/text_forms.hpp"
 

@@ -42,7 +42,7 @@ set(fuzz_target_sources
   ${root}/nacos/http/naming/instance_parameters.cpp
   ${root}/nacos/http/naming/service_parameters.cpp
   ${root}/nacos/config/listening_configs.cpp
-  ${root}/http/membership_body.cpp
+  ${root}/http/admin/membership_body.cpp
   ${root}/http/dialect/nacos_result.cpp
   ${root}/nacos/http/naming/naming_dialect.cpp
   ${root}/http/dialect/naming_parameters.cpp

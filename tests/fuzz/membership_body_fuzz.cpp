@@ -1,5 +1,5 @@
 // The JSON that asks over HTTP for other members of a group.
-#include "http/membership_body.hpp"
+#include "http/admin/membership_body.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

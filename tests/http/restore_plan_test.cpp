@@ -1,5 +1,5 @@
 // How groups get the state of a backup, by how they stand.
-#include "http/cluster/restore_plan.hpp"
+#include "http/admin/restore_plan.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
 // troupectl restore: a backup into a new cluster. The node that takes it carries it out by itself
-// once it has all of it (http/cluster/restorer.hpp). docs/backup.md.
+// once it has all of it (http/admin/restorer.hpp). docs/backup.md.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,13 +1,13 @@
-#include "http/cluster/backup_routes.hpp"
+#include "http/admin/backup_routes.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "groups/node.hpp"
-#include "http/cluster/control_routes.hpp"
-#include "http/cluster/offered_copies.hpp"
-#include "http/cluster/rescue_routes.hpp"
-#include "http/cluster/restorer.hpp"
+#include "http/admin/control_routes.hpp"
+#include "http/admin/offered_copies.hpp"
+#include "http/admin/rescue_routes.hpp"
+#include "http/admin/restorer.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"

@@ -1,4 +1,4 @@
-#include "http/membership_body.hpp"
+#include "http/admin/membership_body.hpp"
 
 #include <algorithm>
 #include <array>

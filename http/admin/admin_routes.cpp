@@ -3,8 +3,8 @@
 #include <cstdio>
 
 #include "codec/unnamed_group.hpp"
-#include "http/group_description.hpp"
-#include "http/membership_body.hpp"
+#include "http/admin/group_description.hpp"
+#include "http/admin/membership_body.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"

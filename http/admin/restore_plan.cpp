@@ -1,4 +1,4 @@
-#include "http/cluster/restore_plan.hpp"
+#include "http/admin/restore_plan.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "http/cluster/control_routes.hpp"
+#include "http/admin/control_routes.hpp"
 
 #include <array>
 #include <optional>

@@ -1,9 +1,9 @@
-#include "http/cluster/change_check.hpp"
+#include "http/admin/change_check.hpp"
 
 #include <utility>
 
 #include "codec/group_name.hpp"
-#include "http/membership_body.hpp"
+#include "http/admin/membership_body.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_answer.hpp"
 #include "raft/majority_check.hpp"

@@ -1,4 +1,4 @@
-#include "http/cluster/rescue_routes.hpp"
+#include "http/admin/rescue_routes.hpp"
 
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"

@@ -1,7 +1,7 @@
 // restorer: takes in a backup and puts it in place of what its groups hold, through to the end,
 // whatever is interrupted meanwhile: from the moment at which the whole backup lies on this node's
 // disk, checked, it goes on by itself, also after a restart. Knows nothing of HTTP;
-// http/cluster/restore_plan.hpp says what the steps are.
+// http/admin/restore_plan.hpp says what the steps are.
 //
 // Any thread. One backup at a time. A thread of its own carries the steps out.
 #pragma once
@@ -21,7 +21,7 @@
 
 #include "codec/backup_format.hpp"
 #include "groups/backup/state_copies.hpp"
-#include "http/cluster/restore_plan.hpp"
+#include "http/admin/restore_plan.hpp"
 #include "persistence/open_file.hpp"
 
 namespace troupe::http {

@@ -1,4 +1,4 @@
-#include "http/cluster/restorer.hpp"
+#include "http/admin/restorer.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

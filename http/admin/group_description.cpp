@@ -1,4 +1,4 @@
-#include "http/group_description.hpp"
+#include "http/admin/group_description.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "http/cluster/offered_copies.hpp"
+#include "http/admin/offered_copies.hpp"
 
 #include <atomic>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "http/call_routes.hpp"
+#include "http/admin/call_routes.hpp"
 
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
