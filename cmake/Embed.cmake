@@ -2,7 +2,7 @@
 # target and the include paths that find_package(troupe) gives.
 set(embedded_headers "${PROJECT_BINARY_DIR}/headers")
 file(MAKE_DIRECTORY "${embedded_headers}/troupe" "${PROJECT_BINARY_DIR}/moved_headers")
-foreach(folder IN LISTS troupe_libraries ITEMS nacos apps)
+foreach(folder IN LISTS troupe_libraries ITEMS nacos server)
   file(CREATE_LINK "${PROJECT_SOURCE_DIR}/${folder}" "${embedded_headers}/troupe/${folder}" SYMBOLIC)
 endforeach()
 # What has moved is looked for behind the rest, with and without troupe/ in front.

@@ -1,5 +1,5 @@
 # state/, naming/ and grpc/ are libraries of their own.
-file(GLOB_RECURSE other_sources CONFIGURE_DEPENDS state/*.cpp naming/*.cpp grpc/*.cpp)
+file(GLOB_RECURSE other_sources CONFIGURE_DEPENDS state/*.cpp naming/*.cpp grpc/*.cpp module/*.cpp)
 troupe_unit(services http/naming/* http/server_status)
 troupe_unit(configurations config/* http/namespace_table)
 troupe_unit(operating COLD http/administration/* http/connection_balance http/raft_operations

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "apps/nearest_name.hpp"
+#include "server/nearest_name.hpp"
 
 namespace troupe::apps {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "apps/trouped_options_table.hpp"
+#include "server/options_table.hpp"
 
 namespace troupe::apps {
 namespace {

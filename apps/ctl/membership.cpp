@@ -4,7 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include "apps/trouped_options_values.hpp"
+#include "server/options_values.hpp"
 
 namespace troupe::apps {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "apps/ctl/shown_text.hpp"
-#include "apps/saved_text.hpp"
+#include "server/saved_text.hpp"
 
 namespace troupe::apps {
 namespace {

@@ -2,7 +2,7 @@
 // docs/configuration.md.
 #include <iostream>
 
-#include "apps/trouped_options_table.hpp"
+#include "server/options_table.hpp"
 
 namespace {
 

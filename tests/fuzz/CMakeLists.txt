@@ -57,13 +57,13 @@ set(fuzz_target_sources
   ${root}/http/wire/text_forms.cpp
   ${root}/nacos/grpc/wire/message_framing.cpp
   ${root}/nacos/grpc/wire/payload.cpp
-  ${root}/apps/nearest_name.cpp
-  ${root}/apps/saved_text.cpp
-  ${root}/apps/trouped_options.cpp
-  ${root}/apps/trouped_options_file.cpp
-  ${root}/apps/trouped_options_sources.cpp
-  ${root}/apps/trouped_options_table.cpp
-  ${root}/apps/trouped_options_values.cpp)
+  ${root}/server/nearest_name.cpp
+  ${root}/server/saved_text.cpp
+  ${root}/server/options.cpp
+  ${root}/server/options_file.cpp
+  ${root}/server/options_sources.cpp
+  ${root}/server/options_table.cpp
+  ${root}/server/options_values.cpp)
 add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
 target_link_libraries(fuzz_targets PUBLIC troupe::codec msgpackc-cxx CLI11::CLI11

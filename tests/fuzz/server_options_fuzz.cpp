@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "apps/trouped_options.hpp"
+#include "server/options.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;

@@ -20,8 +20,8 @@
 #include <utility>
 
 #include "actors/apply_command.hpp"
-#include "apps/server.hpp"
 #include "groups/actor_processor.hpp"
+#include "server/server.hpp"
 
 namespace {
 

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "apps/server.hpp"
 #include "processors/string_list.hpp"
+#include "server/server.hpp"
 
 namespace {
 

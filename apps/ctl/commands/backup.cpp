@@ -7,7 +7,7 @@
 #include "apps/ctl/backup/saving.hpp"
 #include "apps/ctl/backup/series.hpp"
 #include "apps/ctl/terminal.hpp"
-#include "apps/trouped_options_values.hpp"
+#include "server/options_values.hpp"
 
 namespace troupe::apps {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "actors/tls/authority.hpp"
 #include "apps/ctl/commands.hpp"
-#include "apps/trouped_options_values.hpp"
 #include "codec/address.hpp"
+#include "server/options_values.hpp"
 
 namespace troupe::apps {
 namespace {

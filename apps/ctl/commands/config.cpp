@@ -7,8 +7,8 @@
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
-#include "apps/saved_text.hpp"
 #include "codec/bounded_json.hpp"
+#include "server/saved_text.hpp"
 
 namespace troupe::apps {
 namespace {

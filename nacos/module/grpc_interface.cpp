@@ -1,0 +1,107 @@
+#include "nacos/module/grpc_interface.hpp"
+
+#include <chrono>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "actors/logging.hpp"
+#include "codec/address.hpp"
+#include "server/descriptors.hpp"
+
+namespace troupe::apps {
+
+namespace {
+
+constexpr std::chrono::milliseconds tick{100};
+
+constexpr std::chrono::milliseconds looked_for{20};
+
+/// Where those nodes serve HTTP that answer this one and take clients.
+std::vector<std::string> ready_for_clients(const naming::shared_instances& nodes,
+                                           const http::server_directory& servers) {
+  std::vector<std::string> all;
+  for (const auto node : nodes.ready_nodes()) {
+    if (auto s = servers.find(node)) all.push_back(std::move(s->address));
+  }
+  return all;
+}
+
+grpc::nacos_options clients_of(const trouped_options& o,
+                               const std::shared_ptr<const naming::shared_instances>& nodes,
+                               std::shared_ptr<const http::server_directory> servers) {
+  grpc::nacos_options n;
+  n.agreed_ms = [nodes] { return nodes->time_ms(); };
+  n.elsewhere = [nodes, servers = std::move(servers)] {
+    return ready_for_clients(*nodes, *servers);
+  };
+  n.node = o.node_id;
+  n.agreed_wait = std::chrono::milliseconds(o.election_timeout_ms);
+  return n;
+}
+
+grpc::server_options port_of(const trouped_options& o) {
+  grpc::server_options s;
+  const auto at = codec::split_address(o.grpc).value();
+  s.spare_descriptors = spare_descriptors(o);
+  s.address = at.host;
+  s.port = static_cast<std::uint16_t>(std::stoul(at.port));
+  s.node = o.node_id;
+  return s;
+}
+
+}  // namespace
+
+grpc_interface::grpc_interface(const std::shared_ptr<node>& on, const http::server_parts& parts,
+                               std::shared_ptr<actors::memory_budget> client_memory,
+                               trouped_options options)
+    : on_(on),
+      options_(std::move(options)),
+      clients_(std::make_shared<grpc::nacos_clients>(
+          on->io(), on, parts, clients_of(options_, parts.naming.shared, parts.cluster.servers))) {
+  if (options_.grpc.empty()) return;
+  auto s = port_of(options_);
+  s.tls = parts.cluster.tls;
+  s.queues = parts.queues;
+  s.client_memory = std::move(client_memory);
+  server_ = std::make_unique<grpc::server>(on->io(), std::move(s), clients_);
+}
+
+raft::expected<void, error> grpc_interface::start() {
+  const auto started =
+      server_ ? server_->start()
+              : raft::unexpected(
+                    error{error_code::invalid_argument, "--http has no port 1000 above it", {}});
+  if (started) {
+    ticks_ = std::make_unique<naming::periodic>(on_->io(), tick, [c = clients_] { c->tick(); });
+    return {};
+  }
+  if (options_.grpc_is_set) return raft::unexpected(started.error());
+  server_.reset();
+  actors::log_warning("clients of Nacos 2 and later are not served: {}; --grpc sets another port",
+                      started.error().message);
+  return {};
+}
+
+void grpc_interface::leave() {
+  if (server_) server_->close_port();
+  clients_->leave();
+}
+
+void grpc_interface::await_leave(std::chrono::milliseconds patience) const {
+  const auto end = std::chrono::steady_clock::now() + patience;
+  while (!clients_->have_left() && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(looked_for);
+  }
+}
+
+void grpc_interface::stop() {
+  ticks_.reset();
+  if (server_) server_->stop();
+}
+
+std::string grpc_interface::where() const {
+  return server_ ? "gRPC at " + options_.grpc : "no gRPC";
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,90 @@
+#include "nacos/module/instance_sharing.hpp"
+
+#include <random>
+
+#include "actors/system_clock.hpp"
+#include "groups/node_internals.hpp"
+#include "nacos/naming/copies/copies_codec.hpp"
+
+namespace troupe::apps {
+
+namespace {
+
+constexpr std::chrono::milliseconds share_tick{50};
+constexpr std::chrono::milliseconds save_tick{1'000};
+/// Answers come within a second.
+constexpr std::chrono::milliseconds share_patience{4'000};
+
+std::uint64_t steady_now_ms() {
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+}
+
+std::uint64_t any_number() {
+  std::random_device chance;
+  constexpr unsigned half = 32;
+  return (std::uint64_t{chance()} << half) | chance();
+}
+
+}  // namespace
+
+std::shared_ptr<naming::shared_instances> shared_instances_of(
+    const std::shared_ptr<node>& on, const std::shared_ptr<naming::catalogue>& shown,
+    raft::node_id self, std::chrono::milliseconds grace) {
+  const auto others = on->inside().others;
+  naming::shared_instances_options o;
+  o.copies.self = {self, any_number()};
+  o.copies.grace_ms = static_cast<std::uint64_t>(grace.count());
+  o.wall_ms = system_now_ms;
+  o.steady_ms = steady_now_ms;
+  o.others = [others] {
+    std::vector<raft::node_id> all;
+    for (const auto& other : others->others()) all.push_back(other.node);
+    return all;
+  };
+  o.ask = [others](raft::node_id to, raft::bytes question, completion done) {
+    others->ask(to, naming::copies_part, std::move(question), share_patience, std::move(done));
+  };
+  auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
+  // Weakly: it holds the catalogue.
+  shown->stamp_by([weak = std::weak_ptr(shared)] {
+    const auto with = weak.lock();
+    return with ? with->time_ms() : 0;
+  });
+  return shared;
+}
+
+instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
+                                   const http::naming_services& naming)
+    : on_(on),
+      file_(on->inside().options.data_directory, naming.shared),
+      disk_(std::make_unique<naming::blocking_work>(1, 1)) {
+  const auto shared = naming.shared;
+  shared->on_visit([own = std::weak_ptr(naming.ephemeral)](const naming::visit& v) {
+    if (const auto to = own.lock()) {
+      to->visited_elsewhere(v.name.service, v.name.address, v.deregisters);
+    }
+  });
+  on->inside().others->serve(
+      std::string(naming::copies_part),
+      [weak = std::weak_ptr(shared)](const raft::bytes& question, completion done) {
+        if (const auto to = weak.lock()) {
+          to->answer(question, std::move(done));
+        }
+      });
+  ticks_ = std::make_unique<naming::periodic>(on->io(), share_tick, [shared] { shared->tick(); });
+  saves_ = std::make_unique<naming::periodic>(on->io(), save_tick, [this] {
+    // Refused while the last one is under way.
+    static_cast<void>(disk_->post([this] { file_.keep(steady_now_ms()); }));
+  });
+}
+
+instance_sharing::~instance_sharing() {
+  on_->inside().others->serve(std::string(naming::copies_part), nullptr);
+  saves_.reset();
+  disk_.reset();
+  file_.finish();
+}
+
+}  // namespace troupe::apps

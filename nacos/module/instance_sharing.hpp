@@ -1,0 +1,37 @@
+// instance_sharing: puts the ephemeral instances of all nodes onto the links between them.
+// Knows nothing of requests of clients.
+#pragma once
+
+#include <chrono>
+#include <memory>
+
+#include "actors/blocking_work.hpp"
+#include "groups/node.hpp"
+#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/naming/copies/copies_file.hpp"
+#include "nacos/naming/periodic.hpp"
+
+namespace troupe::apps {
+
+/// Shown in that catalogue.
+std::shared_ptr<naming::shared_instances> shared_instances_of(
+    const std::shared_ptr<node>& on, const std::shared_ptr<naming::catalogue>& shown,
+    raft::node_id self, std::chrono::milliseconds grace);
+
+/// Asks the other nodes, answers them, and saves the instances, until it is destroyed.
+class instance_sharing {
+ public:
+  instance_sharing(const std::shared_ptr<node>& on, const http::naming_services& naming);
+  ~instance_sharing();
+  instance_sharing(const instance_sharing&) = delete;
+  instance_sharing& operator=(const instance_sharing&) = delete;
+
+ private:
+  const std::shared_ptr<node> on_;
+  std::unique_ptr<naming::periodic> ticks_;
+  naming::copies_file file_;
+  std::unique_ptr<naming::blocking_work> disk_;  ///< the thread that uses the file
+  std::unique_ptr<naming::periodic> saves_;
+};
+
+}  // namespace troupe::apps

@@ -1,0 +1,28 @@
+# troupe_app_part(NAME SOURCES files... DEPENDS targets...): what a program's main stands on, as a
+# library so that tests can reach it.
+function(troupe_app_part name)
+  cmake_parse_arguments(arg "" "" "SOURCES;DEPENDS" ${ARGN})
+  add_library(${name} STATIC ${arg_SOURCES})
+  troupe_compile_together(${name} ${arg_SOURCES})
+  target_link_libraries(${name} PUBLIC ${arg_DEPENDS})
+  target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+  target_compile_definitions(${name} PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+  target_compile_options(${name} PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
+endfunction()
+
+troupe_app_part(troupe_typed_text SOURCES nearest_name.cpp saved_text.cpp DEPENDS troupe::raft)
+
+file(GLOB options_sources CONFIGURE_DEPENDS options*.cpp)
+troupe_unit(options COLD options*)
+troupe_app_part(trouped_options
+  SOURCES ${options_sources}
+  DEPENDS troupe_typed_text troupe::raft CLI11::CLI11)
+
+file(GLOB server_sources CONFIGURE_DEPENDS *.cpp ../nacos/module/*.cpp)
+list(FILTER server_sources EXCLUDE REGEX "/(options|nearest_name|saved_text)[^/]*$")
+troupe_app_part(troupe_server
+  SOURCES ${server_sources}
+  DEPENDS trouped_options troupe::grpc spdlog::spdlog OpenSSL::Crypto)
+troupe_use_precompiled(actors troupe_server)
+set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
+add_library(troupe::server ALIAS troupe_server)

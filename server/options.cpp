@@ -1,0 +1,174 @@
+#include "server/options.hpp"
+
+#include <map>
+#include <optional>
+
+#include "codec/address.hpp"
+#include "server/options_sources.hpp"
+#include "server/options_table.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using givens = std::map<std::string, given, std::less<>>;
+
+/// `--name is "text": reason`, without the text where it is a secret.
+early_exit refuse(const given& value, const std::string& reason, bool is_secret = false) {
+  const auto text = is_secret ? std::string() : " is \"" + value.text + '"';
+  return bad_setting(value.where + text + ": " + reason);
+}
+
+/// A variable that was to set it and is misspelt is the likely reason.
+early_exit refuse_missing(const setting& s, const given_settings& all) {
+  auto reason = "--" + std::string(s.name) + " is not set: " + s.help;
+  for (const auto& variable : all.strange_variables) {
+    if (variable.ends_with(" " + variable_of(s.name) + "?")) reason += "; " + variable;
+  }
+  return bad_setting(reason);
+}
+
+std::optional<early_exit> assign_all(trouped_options& options, const given_settings& all) {
+  for (const auto& s : all_settings()) {
+    const auto at = all.found.find(s.name);
+    const bool is_set = at != all.found.end();
+    if (!is_set && s.fallback == nullptr) return refuse_missing(s, all);
+    if (!is_set && *s.fallback == '\0') continue;
+    const auto value = is_set ? at->second : given{s.fallback, "default"};
+    const auto assigned = s.assign(s, options, value.text);
+    if (!assigned.has_value()) return refuse(value, assigned.error(), s.more.is_secret);
+  }
+  return std::nullopt;
+}
+
+/// A setting as it is named in a complaint, even where it has its default.
+given named(const givens& found, const std::string& name, const std::string& value) {
+  const auto at = found.find(name);
+  return at == found.end() ? given{value, "--" + name} : at->second;
+}
+
+const member_address* find_member(const trouped_options& options) {
+  for (const auto& member : options.members) {
+    if (member.id == options.node_id) return &member;
+  }
+  return nullptr;
+}
+
+/// A wildcard says nothing of where a node is; the address that its peers know does.
+std::string reached_at(const std::string& http, const member_address& own) {
+  if (!is_wildcard(http)) return http;
+  return codec::join_address(codec::split_address(own.address)->host,
+                             codec::split_address(http)->port);
+}
+
+/// Clients know the port of HTTP alone, and add to it.
+std::string above(const std::string& http) {
+  constexpr unsigned long offset = 1'000;
+  const auto at = codec::split_address(http);
+  const auto own = std::stoul(at->port);
+  const auto port = own == 0 ? 0 : own + offset;
+  return port > UINT16_MAX ? std::string() : codec::join_address(at->host, std::to_string(port));
+}
+
+/// What is missing before strangers may reach a port; empty: nothing.
+std::string missing_protection(const trouped_options& options, std::string_view door) {
+  if (options.tls.certificate.empty()) return "TLS";
+  if (options.tls.mode != actors::tls_mode::all) return "--tls-mode all";
+  if (!options.auth) return "--auth";
+  return door == "listen" && !options.auth_clients ? "--auth-clients" : "";
+}
+
+std::optional<early_exit> check_tls(const actors::tls_settings& tls, const givens& found) {
+  const auto first = found.lower_bound("tls-");
+  if (first == found.end() || !first->first.starts_with("tls-")) return std::nullopt;
+  const std::pair<std::string, const std::string&> files[] = {
+      {"--tls-certificate", tls.certificate},
+      {"--tls-key", tls.key},
+      {"--tls-authority", tls.authority}};
+  for (const auto& [flag, path] : files) {
+    if (!path.empty()) continue;
+    return bad_setting(flag + " is not set, and " + first->second.where +
+                       " needs it; \"troupectl certificates\" makes the files");
+  }
+  return std::nullopt;
+}
+
+std::optional<early_exit> check_exposure(const trouped_options& options, const givens& found) {
+  const std::pair<const char*, const std::string&> doors[] = {
+      {"listen", options.listen}, {"http", options.http}, {"grpc", options.grpc}};
+  for (const auto& [name, address] : doors) {
+    if (address.empty() || is_loopback(address) || options.insecure_listen) continue;
+    const auto missing = missing_protection(options, name);
+    if (missing.empty()) continue;
+    return refuse(named(found, name, address),
+                  "without " + missing +
+                      " a node listens on loopback only; use 127.0.0.1 or [::1], or add "
+                      "--insecure-listen where the network itself is trusted");
+  }
+  return std::nullopt;
+}
+
+std::optional<early_exit> check_auth(const trouped_options& options) {
+  if (!options.auth && options.auth_clients) {
+    return bad_setting(
+        "--auth-clients is set, and --auth is not: without it there are no users to be");
+  }
+  if (!options.auth) return std::nullopt;
+  const std::map<std::string, const std::string&> needed{
+      {"auth-token-key", options.auth_token_key},
+      {"auth-identity-key", options.auth_identity_key},
+      {"auth-identity-value", options.auth_identity_value}};
+  for (const auto& s : all_settings()) {
+    const auto at = needed.find(s.name);
+    if (at == needed.end() || !at->second.empty()) continue;
+    return bad_setting("--" + at->first + " is not set, and --auth needs it: " + s.help +
+                       "; keep secrets in the environment (" + variable_of(at->first) +
+                       ") or in the file");
+  }
+  return std::nullopt;
+}
+
+/// What no setting can tell alone.
+std::optional<early_exit> check_together(trouped_options& options, const givens& found) {
+  const auto* own = find_member(options);
+  if (own == nullptr) {
+    return refuse(
+        named(found, "members", ""),
+        "must hold this node, " + to_string(options.node_id) + "; add it or correct --node-id");
+  }
+  if (options.listen.empty()) options.listen = own->address;
+  if (options.http_advertise.empty()) options.http_advertise = reached_at(options.http, *own);
+  options.grpc_is_set = !options.grpc.empty();
+  if (!options.grpc_is_set) options.grpc = above(options.http);
+  if (options.listen == options.http) {
+    return refuse(named(found, "http", options.http),
+                  "is where peers are listened for; give HTTP a port of its own");
+  }
+  if (options.heartbeat_ms * 2 >= options.election_timeout_ms) {
+    return refuse(named(found, "heartbeat-ms", std::to_string(options.heartbeat_ms)),
+                  "must be less than half of --election-timeout-ms, which is " +
+                      std::to_string(options.election_timeout_ms));
+  }
+  if (auto failed = check_auth(options)) return failed;
+  if (auto failed = check_tls(options.tls, found)) return failed;
+  options.tls.host = codec::split_address(own->address)->host;
+  // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
+  if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
+    options.tls.http_host = codec::split_address(options.http_advertise)->host;
+  }
+  return check_exposure(options, found);
+}
+
+}  // namespace
+
+raft::expected<trouped_options, early_exit> parse(int argc, const char* const* argv) {
+  const auto all = read_given_settings(argc, argv);
+  if (!all) return raft::unexpected<early_exit>(all.error());
+  trouped_options options;
+  options.strange_variables = all->strange_variables;
+  auto failed = assign_all(options, *all);
+  if (!failed) failed = check_together(options, all->found);
+  if (failed) return raft::unexpected<early_exit>(*failed);
+  return options;
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,268 @@
+#include "server/options_sources.hpp"
+
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "server/nearest_name.hpp"
+#include "server/options_file.hpp"
+#include "server/options_table.hpp"
+
+namespace troupe::apps {
+namespace {
+
+constexpr std::size_t file_bytes_max = 1U << 20U;
+
+raft::unexpected<early_exit> refuse_setting(const std::string& reason) {
+  return raft::unexpected<early_exit>(bad_setting(reason));
+}
+
+std::vector<std::string> setting_names() {
+  std::vector<std::string> names;
+  for (const auto& s : all_settings()) names.emplace_back(s.name);
+  return names;
+}
+
+const setting* find_setting(std::string_view name) {
+  for (const auto& s : all_settings()) {
+    if (s.name == name) return &s;
+  }
+  return nullptr;
+}
+
+/// "log-level" for LOG_LEVEL, --log-level and TROUPE_LOG_LEVEL.
+std::string usual_spelling(std::string_view name) {
+  std::string usual;
+  for (const char c : name) {
+    usual += c == '_' ? '-' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  }
+  for (const std::string_view before : {"--", "troupe-"}) {
+    if (usual.starts_with(before)) usual.erase(0, before.size());
+  }
+  return usual;
+}
+
+/// "; did you mean X?", or where to look.
+std::string hint(const std::string& name, std::string_view before) {
+  const auto nearest = nearest_name(usual_spelling(name), setting_names());
+  if (nearest.empty()) return "; see trouped --help";
+  return "; did you mean " + std::string(before) + nearest + "?";
+}
+
+// ---- flags -------------------------------------------------------------------------------------
+
+void add_option(CLI::App& app, const setting& s, std::string& text) {
+  const auto flag = "--" + std::string(s.name);
+  auto* option = *s.value_name == '\0' ? app.add_flag(flag, text, help_of(s))
+                                       : app.add_option(flag, text, help_of(s));
+  // A wrapper script appends to fixed arguments: the last one wins.
+  option->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
+      ->option_text(s.value_name)
+      ->group(s.section);
+}
+
+void describe(CLI::App& app) {
+  app.name("trouped");
+  app.description("A node of a Troupe cluster: many Raft groups, served over HTTP.");
+  app.set_version_flag("--version", std::string("trouped ") + TROUPE_VERSION);
+  app.footer(
+      "Each setting may also stand in the environment (--log-level as TROUPE_LOG_LEVEL) or in the\n"
+      "file, one a line (log-level = \"info\"). A flag goes before the environment, that before "
+      "the\n"
+      "file. SIGTERM and SIGINT hand leadership over and stop the node; SIGHUP does, too, unless "
+      "there\n"
+      "is a --log-file: that is opened again.\n"
+      "Exit codes: 0 stopped as asked, 2 bad setting, 3 the machine refuses (port in use, data\n"
+      "directory locked or not writable, wrong format version), 4 it can no longer keep its "
+      "promises\n"
+      "(a failed sync, or it holds data and the others know it with other data).");
+  app.get_formatter()->column_width(38);
+  app.allow_extras();
+}
+
+/// --NODE_ID=1 as --node-id=1. What names no setting stays as it was typed.
+std::string usual_flag(const std::string& argument) {
+  if (!argument.starts_with("--")) return argument;
+  const auto end = std::min(argument.find('='), argument.size());
+  const auto name = usual_spelling(std::string_view(argument).substr(2, end - 2));
+  if (name != "config" && find_setting(name) == nullptr) return argument;
+  return "--" + name + argument.substr(end);
+}
+
+/// CLI11 knows the flags only: it would let the file go before the environment.
+raft::expected<given_settings, early_exit> read_flags(int argc, const char* const* argv) {
+  CLI::App app;
+  describe(app);
+  std::map<std::string, std::string> texts;
+  for (const auto& s : all_settings()) add_option(app, s, texts[s.name]);
+  app.add_option("--config", texts["config"], "file with settings")->option_text("FILE");
+  std::vector<std::string> arguments;
+  for (int i = argc - 1; i > 0; --i) arguments.push_back(usual_flag(argv[i]));
+  try {
+    app.parse(std::move(arguments));  // from the last one to the first
+  } catch (const CLI::CallForHelp&) {
+    return raft::unexpected<early_exit>({app.help(), 0});
+  } catch (const CLI::CallForVersion& asked) {
+    return raft::unexpected<early_exit>({std::string(asked.what()) + "\n", 0});
+  } catch (const CLI::Error& failed) {
+    return refuse_setting(std::string(failed.what()) + "; see trouped --help");
+  }
+  if (const auto rest = app.remaining(); !rest.empty()) {
+    const auto name = rest.front().substr(0, rest.front().find('='));
+    return refuse_setting(name + ": there is no such flag" + hint(name, "--"));
+  }
+  given_settings flags;
+  for (const auto& [name, text] : texts) {
+    const auto flag = "--" + name;
+    if (app.count(flag) > 0) flags.found[name] = {text, flag};
+  }
+  return flags;
+}
+
+// ---- environment -------------------------------------------------------------------------------
+
+/// Files of variables may end their lines as on Windows, and some readers keep the quotes.
+std::string variable_text(std::string text, bool is_secret) {
+  while (text.ends_with('\r') || text.ends_with('\n')) text.pop_back();
+  const bool is_quoted =
+      text.size() > 1 && (text.front() == '"' || text.front() == '\'') && text.back() == text[0];
+  return is_quoted && !is_secret ? text.substr(1, text.size() - 2) : text;
+}
+
+void add_environment(given_settings& all, const std::string& name) {
+  const auto variable = variable_of(name);
+  const char* text = std::getenv(variable.c_str());
+  if (text == nullptr || *text == '\0') return;
+  const auto* const known = find_setting(name);
+  const bool is_secret = known != nullptr && known->more.is_secret;
+  all.found.try_emplace(name, given{variable_text(text, is_secret), variable});
+}
+
+/// Kubernetes tells each container where services are: one called troupe gives TROUPE_PORT.
+bool is_of_kubernetes(std::string_view name, std::string_view text) {
+  return name.find("_SERVICE_") != std::string_view::npos ||
+         name.find("_PORT_") != std::string_view::npos ||
+         text.find("://") != std::string_view::npos;
+}
+
+std::vector<std::string> strange_variables() {
+  constexpr std::string_view prefix = "TROUPE_";
+  // Of troupectl and of the project's own tests.
+  constexpr std::array others{"TROUPE_CONFIG", "TROUPE_ENDPOINTS", "TROUPE_TOKEN",
+                              "TROUPE_PASSWORD", "TROUPE_BUILD"};
+  std::vector<std::string> strange;
+  for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
+    const std::string_view entry = *at;
+    const auto name = entry.substr(0, entry.find('='));
+    std::string capitals(name.substr(0, prefix.size()));
+    std::transform(capitals.begin(), capitals.end(), capitals.begin(),
+                   [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+    if (capitals != prefix || std::find(others.begin(), others.end(), name) != others.end()) {
+      continue;
+    }
+    const auto usual = usual_spelling(name);
+    if (find_setting(usual) != nullptr && variable_of(usual) == name) continue;
+    const auto meant = nearest_name(usual, setting_names());
+    if (meant.empty() && is_of_kubernetes(name, entry.substr(name.size()))) continue;
+    auto text = std::string(name) + " is no setting and has no effect";
+    if (!meant.empty()) text += "; did you mean " + variable_of(meant) + "?";
+    strange.push_back(std::move(text));
+  }
+  return strange;
+}
+
+// ---- file --------------------------------------------------------------------------------------
+
+raft::expected<std::string, std::string> bytes_of(const std::string& path) {
+  std::error_code ignored;
+  if (std::filesystem::is_directory(path, ignored)) {
+    return raft::unexpected<std::string>("is a directory; name the file in it");
+  }
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes;
+  std::array<char, 4'096> part{};
+  while (file && bytes.size() <= file_bytes_max) {
+    file.read(part.data(), part.size());
+    bytes.append(part.data(), static_cast<std::size_t>(file.gcount()));
+  }
+  if (!file.is_open() || file.bad()) {
+    return raft::unexpected<std::string>("cannot be read; name a readable file");
+  }
+  if (bytes.size() <= file_bytes_max) return bytes;
+  return raft::unexpected<std::string>("has more than 1 MiB; name a file with settings");
+}
+
+raft::expected<given_settings, early_exit> read_file(const given& config) {
+  const auto refuse_file = [&config](const std::string& reason) {
+    return refuse_setting(config.where + " is \"" + config.text + "\": " + reason);
+  };
+  const auto bytes = bytes_of(config.text);
+  if (!bytes) return refuse_file(bytes.error());
+  const auto lines = read_lines(*bytes);
+  if (!lines) {
+    return refuse_setting(config.text + ":" + std::to_string(lines.error().line) + ": " +
+                          lines.error().reason);
+  }
+  given_settings all;
+  std::string section;
+  std::string previous;
+  for (const auto& line : *lines) {
+    if (line.name.starts_with('[')) {
+      section = line.name.substr(1, line.name.find(']') - 1) + ".";
+      if (section == "default.") section.clear();
+      continue;
+    }
+    const auto where =
+        section + line.name + " in " + config.text + ":" + std::to_string(line.number);
+    const auto name = usual_spelling(line.name);
+    if (!section.empty()) {
+      return refuse_setting(where + ": there is no such setting; write it above all [sections]");
+    }
+    if (find_setting(name) == nullptr) {
+      return refuse_setting(where + ": there is no such setting" + hint(name, ""));
+    }
+    const auto [before, is_first] = all.found.try_emplace(name, given{line.text, where});
+    if (!is_first) {
+      // A list may go on in the next line, under the same name.
+      if (name != "members" || previous != name) {
+        return refuse_setting(where + ": stands there twice; keep one");
+      }
+      before->second.text += "," + line.text;
+    }
+    previous = name;
+  }
+  return all;
+}
+
+}  // namespace
+
+early_exit bad_setting(const std::string& reason) {
+  std::string line = "trouped: ";
+  for (const char c : reason) {
+    const bool prints = static_cast<unsigned char>(c) >= ' ' && c != '\x7F';
+    line += prints ? c : '?';
+  }
+  return {line + "\n", exit_bad_setting};
+}
+
+raft::expected<given_settings, early_exit> read_given_settings(int argc, const char* const* argv) {
+  auto all = read_flags(argc, argv);
+  if (!all) return all;
+  for (const auto& s : all_settings()) add_environment(*all, s.name);
+  add_environment(*all, "config");
+  all->strange_variables = strange_variables();
+  const auto config = all->found.find("config");
+  if (config == all->found.end()) return all;
+  auto from_file = read_file(config->second);
+  if (!from_file) return from_file;
+  all->found.merge(from_file->found);
+  return all;
+}
+
+}  // namespace troupe::apps

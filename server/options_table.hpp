@@ -1,0 +1,46 @@
+// options_table: which settings a server has: name, default, limits and meaning of each,
+// and how its text becomes a value. The help and docs/configuration.md are made from it. Knows
+// nothing of flags, of the environment and of files.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "raft/expected.hpp"
+#include "server/options.hpp"
+#include "server/options_values.hpp"
+
+namespace troupe::apps {
+
+/// What most settings do without.
+struct setting_details {
+  std::uint64_t least = 0;  ///< of a number
+  std::uint64_t most = 0;   ///< of a number; 0: it is none
+  unit counted_in = unit::none;
+  const char* otherwise = "";  ///< what holds when it is not set and has no `fallback`
+  bool is_secret = false;      ///< no complaint repeats it
+};
+
+struct setting {
+  const char* section;     ///< where help and page show it
+  const char* name;        ///< the flag, the key in the file, and (in capitals) the variable
+  const char* value_name;  ///< empty: a switch
+  const char* fallback;    ///< null: required; empty: none
+  const char* help;
+  /// The error is a reason that completes the sentence `--name is "text": …`.
+  raft::expected<void, std::string> (*assign)(const setting& self, trouped_options& options,
+                                              const std::string& text);
+  setting_details more{};
+};
+
+/// Those of one section stand together.
+std::span<const setting> all_settings();
+
+/// "what it is (1 to 256; default 5)"
+std::string help_of(const setting& s);
+
+/// TROUPE_LOG_LEVEL for log-level.
+std::string variable_of(const std::string& name);
+
+}  // namespace troupe::apps

@@ -1,0 +1,288 @@
+#include "server/options_values.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <charconv>
+#include <optional>
+#include <span>
+
+#include "codec/address.hpp"
+
+namespace troupe::apps {
+namespace {
+
+constexpr std::uint64_t port_max = 65535;
+
+raft::unexpected<std::string> because(std::string reason) {
+  return raft::unexpected<std::string>(std::move(reason));
+}
+
+std::optional<std::uint64_t> digits(std::string_view text) {
+  std::uint64_t value = 0;
+  const auto end = text.data() + text.size();
+  const auto [stopped, failed] = std::from_chars(text.data(), end, value);
+  if (failed != std::errc{} || stopped != end) return std::nullopt;
+  return value;
+}
+
+constexpr std::string_view blanks_of_values = " \t\r\n";
+
+std::string_view trim(std::string_view text) {
+  const auto first = text.find_first_not_of(blanks_of_values);
+  if (first == std::string_view::npos) return {};
+  return text.substr(first, text.find_last_not_of(blanks_of_values) - first + 1);
+}
+
+std::string small_letters(std::string_view text) {
+  std::string small(trim(text));
+  std::transform(small.begin(), small.end(), small.begin(),
+                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return small;
+}
+
+struct named_size {
+  std::string_view name;
+  std::uint64_t size;
+};
+
+/// In milliseconds.
+constexpr std::array times{named_size{"ms", 1},        named_size{"s", 1'000},
+                           named_size{"sec", 1'000},   named_size{"m", 60'000},
+                           named_size{"min", 60'000},  named_size{"h", 3'600'000},
+                           named_size{"d", 86'400'000}};
+
+/// In KiB. What people call a megabyte of memory or disk is 1024 kilobytes.
+constexpr std::array sizes{
+    named_size{"k", 1},         named_size{"kb", 1},         named_size{"kib", 1},
+    named_size{"m", 1U << 10U}, named_size{"mb", 1U << 10U}, named_size{"mib", 1U << 10U},
+    named_size{"g", 1U << 20U}, named_size{"gb", 1U << 20U}, named_size{"gib", 1U << 20U},
+    named_size{"t", 1U << 30U}, named_size{"tb", 1U << 30U}, named_size{"tib", 1U << 30U}};
+
+bool is_time(unit in) {
+  return in == unit::milliseconds || in == unit::seconds || in == unit::days;
+}
+
+std::optional<std::uint64_t> size_of(std::string_view name, std::span<const named_size> known) {
+  for (const auto& each : known) {
+    if (each.name == name) return each.size;
+  }
+  return std::nullopt;
+}
+
+std::string_view usual_name(unit in) {
+  switch (in) {
+    case unit::milliseconds:
+      return "ms";
+    case unit::seconds:
+      return "s";
+    case unit::days:
+      return "d";
+    case unit::mib:
+    case unit::mib_per_second:
+      return "mib";
+    case unit::none:
+      break;
+  }
+  return "";
+}
+
+/// "1.5s" in thousandths of `in`; none when it is no quantity, or more than counts.
+std::optional<std::uint64_t> thousandths(std::string_view text, unit in) {
+  constexpr std::uint64_t whole_max = 1'000'000'000'000;
+  const auto end = std::min(text.find_first_not_of("0123456789"), text.size());
+  const auto whole = digits(text.substr(0, end));
+  if (!whole || *whole > whole_max) return std::nullopt;
+  text.remove_prefix(end);
+  std::uint64_t number = *whole * 1'000;
+  if (text.starts_with('.')) {
+    text.remove_prefix(1);
+    const auto after = std::min(text.find_first_not_of("0123456789"), text.size());
+    if (after == 0 || after > 3) return std::nullopt;
+    std::string part(text.substr(0, after));
+    part.resize(3, '0');
+    number += *digits(part);
+    text.remove_prefix(after);
+  }
+  const auto known = is_time(in) ? std::span<const named_size>(times) : sizes;
+  const auto given = size_of(trim(text), known);
+  const auto counted = size_of(usual_name(in), known);
+  if (!given || !counted || number > UINT64_MAX / *given) return std::nullopt;
+  number *= *given;
+  if (number % *counted != 0) return std::nullopt;
+  return number / *counted;
+}
+
+bool is_name_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
+         c == '_' || c == '-';
+}
+
+bool is_host(std::string_view host) {
+  return std::all_of(host.begin(), host.end(), is_name_character) || codec::is_ipv6(host);
+}
+
+std::vector<std::string_view> split(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  for (std::size_t begin = 0; begin <= text.size();) {
+    const auto end = std::min(text.find(separator, begin), text.size());
+    parts.push_back(trim(text.substr(begin, end - begin)));
+    begin = end + 1;
+  }
+  return parts;
+}
+
+/// Blanks part members as commas do, but for those around an equals sign.
+std::vector<std::string_view> split_members(std::string_view text) {
+  std::vector<std::string_view> members;
+  for (auto rest : split(text, ',')) {
+    for (std::size_t at = 1; at < rest.size(); ++at) {
+      const bool begins = rest[at] != '=' && blanks_of_values.find(rest[at]) == rest.npos &&
+                          blanks_of_values.find(rest[at - 1]) != rest.npos;
+      const auto before = trim(rest.substr(0, at));
+      if (!begins || before.ends_with('=')) continue;
+      members.push_back(before);
+      rest.remove_prefix(at);
+      at = 0;
+    }
+    members.push_back(rest);
+  }
+  return members;
+}
+
+parsed<member_address> parse_member(std::string_view element) {
+  const auto refuse = [element](const std::string& reason) {
+    return because("element \"" + std::string(element) + "\" " + reason);
+  };
+  const auto equals = element.find('=');
+  if (equals == std::string_view::npos) return refuse("must have the form id=host:port");
+  const auto id = parse_number(trim(element.substr(0, equals)), 1, node_id_max);
+  if (!id) return refuse("has a bad id: " + id.error());
+  const auto address = parse_address(trim(element.substr(equals + 1)));
+  if (!address) return refuse("has a bad address: " + address.error());
+  return member_address{raft::node_id{*id}, *address};
+}
+
+/// The reason why `added` cannot stand beside `members`.
+std::optional<std::string> clash(const std::vector<member_address>& members,
+                                 const member_address& added) {
+  for (const auto& member : members) {
+    if (member.id == added.id) {
+      return "id " + to_string(added.id) + " stands twice; give each member an id of its own";
+    }
+    if (member.address == added.address) {
+      return "address " + added.address + " stands twice, for " + to_string(member.id) + " and " +
+             to_string(added.id) + "; give each member an address of its own";
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+parsed<std::uint64_t> parse_number(std::string_view text, std::uint64_t least, std::uint64_t most) {
+  // TOML parts thousands so: 20_000.
+  std::string plain(trim(text));
+  std::erase(plain, '_');
+  const auto value = digits(plain);
+  if (value && *value >= least && *value <= most) return *value;
+  return because("must be a whole number from " + std::to_string(least) + " to " +
+                 std::to_string(most));
+}
+
+parsed<std::uint64_t> parse_quantity(std::string_view text, unit in, std::uint64_t least,
+                                     std::uint64_t most) {
+  auto plain = parse_number(text, least, most);
+  if (plain || in == unit::none) return plain;
+  auto named = small_letters(text);
+  if (in == unit::mib_per_second && named.ends_with("/s")) named.resize(named.size() - 2);
+  const auto value = thousandths(named, in);
+  if (value && *value % 1'000 == 0 && *value / 1'000 >= least && *value / 1'000 <= most) {
+    return *value / 1'000;
+  }
+  const std::string_view what = in == unit::milliseconds ? "milliseconds"
+                                : in == unit::seconds    ? "seconds"
+                                : in == unit::days       ? "days"
+                                                         : "MiB";
+  return because(plain.error() + ", in " + std::string(what) + " or with a unit, as in " +
+                 (is_time(in) ? in == unit::days ? "30d" : "5s" : "64MiB"));
+}
+
+parsed<bool> parse_switch(std::string_view text) {
+  const auto word = small_letters(text);
+  for (const auto* yes : {"true", "1", "yes", "on"}) {
+    if (word == yes) return true;
+  }
+  for (const auto* no : {"false", "0", "no", "off"}) {
+    if (word == no) return false;
+  }
+  return because("must be true or false");
+}
+
+parsed<std::size_t> parse_choice(std::string_view text, std::initializer_list<const char*> names) {
+  const auto* found = std::find(names.begin(), names.end(), small_letters(text));
+  if (found != names.end()) return static_cast<std::size_t>(found - names.begin());
+  std::string all;
+  for (const auto* name : names) all += (all.empty() ? "" : ", ") + std::string(name);
+  return because("must be one of " + all);
+}
+
+parsed<std::string> parse_address(std::string_view text) {
+  text = trim(text);
+  const auto at = codec::split_address(text);
+  // Without brackets the last part of an IPv6 address could be a port that somebody forgot.
+  const bool is_clear = at && codec::join_address(at->host, at->port) == text;
+  if (is_clear && is_host(at->host) && parse_number(at->port, 1, port_max)) {
+    return std::string(text);
+  }
+  return because(
+      "must be host:port, with a port from 1 to 65535, as in 127.0.0.1:7101 or [::1]:7101");
+}
+
+parsed<std::string> parse_header_name(std::string_view text) {
+  text = trim(text);
+  const bool good = !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
+    return is_name_character(c) ||
+           std::string_view("!#$%&'*+^`|~").find(c) != std::string_view::npos;
+  });
+  if (good) return std::string(text);
+  return because("must be the name of a header: letters, digits and -_.!#$%&'*+^`|~");
+}
+
+parsed<std::string> parse_cluster_name(std::string_view text) {
+  text = trim(text);
+  const bool good = !text.empty() && text.size() <= cluster_name_bytes_max &&
+                    std::all_of(text.begin(), text.end(), is_name_character);
+  if (good) return std::string(text);
+  return because("must be 1 to " + std::to_string(cluster_name_bytes_max) +
+                 " letters, digits, '.', '_' or '-'");
+}
+
+parsed<std::vector<member_address>> parse_members(std::string_view text) {
+  std::vector<member_address> members;
+  for (const auto element : split_members(text)) {
+    const auto member = parse_member(element);
+    if (!member) return because(member.error());
+    if (const auto reason = clash(members, *member)) return because(*reason);
+    members.push_back(*member);
+  }
+  std::sort(members.begin(), members.end(),
+            [](const auto& left, const auto& right) { return left.id < right.id; });
+  return members;
+}
+
+bool is_wildcard(std::string_view address) {
+  const auto at = codec::split_address(address);
+  return at && (at->host == "0.0.0.0" || at->host == "::");
+}
+
+bool is_loopback(std::string_view address) {
+  const auto at = codec::split_address(address);
+  if (!at) return false;
+  const auto& host = at->host;
+  if (host == "localhost" || host == "::1") return true;
+  // RFC 5735: all of 127.0.0.0/8. A name that merely begins so may resolve to anything.
+  return host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos;
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,91 @@
+#include "server/tls.hpp"
+
+#include <array>
+#include <chrono>
+#include <condition_variable>
+#include <ctime>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "actors/contained.hpp"
+#include "actors/logging.hpp"
+#include "actors/tls/context.hpp"
+
+namespace troupe::apps {
+namespace {
+
+std::string with_flag(const actors::tls_file_failure& failed) {
+  return "--" + failed.setting + ": " + failed.message;
+}
+
+/// Compares what the files hold: times and notifications miss a link that is turned to another
+/// directory, which is how Kubernetes replaces a secret.
+class certificate_watch {
+ public:
+  explicit certificate_watch(std::shared_ptr<actors::tls_context> tls) : tls_(std::move(tls)) {
+    tell_of_loading();
+  }
+
+  void operator()(const std::stop_token& stop) {
+    std::mutex guard;
+    std::unique_lock lock(guard);
+    std::condition_variable_any stopped;
+    while (!stopped.wait_for(lock, stop, interval, [&stop] { return stop.stop_requested(); })) {
+      actors::contained("reloading the certificate", [this] { reload(); });
+      warn_of_expiry();
+    }
+  }
+
+ private:
+  static constexpr std::chrono::seconds interval{1};
+  static constexpr std::time_t day_s = 86'400;
+  static constexpr std::time_t warns_before_s = 14 * day_s;
+
+  void reload() {
+    const auto changed = tls_->reload();
+    if (changed.has_value() && *changed) tell_of_loading();
+    const auto why = changed.has_value() ? std::string() : with_flag(changed.error());
+    in_a_row_ = why == std::exchange(failure_, why) ? in_a_row_ + 1 : 1;
+    // The first look may have come between the key and the certificate.
+    if (!why.empty() && in_a_row_ == 2) {
+      actors::log_warning("TLS: the previous certificate stays in use: {}", why);
+    }
+  }
+
+  void tell_of_loading() const {
+    actors::log_info("TLS: loaded {}, valid until {}", tls_->settings().certificate, expiry());
+  }
+
+  void warn_of_expiry() {
+    const auto now_s = std::time(nullptr);
+    if (tls_->expires_at_s() - now_s > warns_before_s || now_s - warned_at_s_ < day_s) return;
+    warned_at_s_ = now_s;
+    actors::log_warning("TLS: renew {}: new connections fail after {}",
+                        tls_->settings().certificate, expiry());
+  }
+
+  [[nodiscard]] std::string expiry() const {
+    const std::time_t at = tls_->expires_at_s();
+    std::tm time{};
+    std::array<char, 32> text{};
+    std::strftime(text.data(), text.size(), "%F %T UTC", gmtime_r(&at, &time));
+    return text.data();
+  }
+
+  std::shared_ptr<actors::tls_context> tls_;
+  std::string failure_;  ///< of the last look
+  std::uint64_t in_a_row_ = 0;
+  std::time_t warned_at_s_ = 0;
+};
+
+}  // namespace
+
+raft::expected<trouped_tls, std::string> start_tls(const actors::tls_settings& settings) {
+  if (settings.certificate.empty()) return trouped_tls{};
+  const auto loaded = actors::tls_context::load(settings);
+  if (!loaded) return raft::unexpected(with_flag(loaded.error()));
+  return trouped_tls{*loaded, std::jthread(certificate_watch(*loaded))};
+}
+
+}  // namespace troupe::apps
