@@ -28,14 +28,3 @@ endforeach()
 
 add_executable(trouped trouped_main.cpp)
 target_link_libraries(trouped PRIVATE troupe::server troupe_allocator)
-
-if(TROUPE_BENCH)
-  add_executable(troupe-bench troupe_bench_main.cpp)
-  target_link_libraries(troupe-bench PRIVATE troupe_bench CLI11::CLI11 troupe_allocator)
-  add_executable(troupe-bench-writers troupe_bench_writers_main.cpp)
-  target_link_libraries(troupe-bench-writers PRIVATE troupe_bench CLI11::CLI11
-                        nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
-  add_executable(troupe-bench-node troupe_bench_node_main.cpp)
-  target_link_libraries(troupe-bench-node PRIVATE troupe_bench CLI11::CLI11
-                        nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
-endif()

@@ -1,5 +1,20 @@
 # What troupe-bench's main stands on. The load on etcd is built by compare_etcd itself: the build of
 # this project needs nothing of it.
 find_package(nlohmann_json 3.11 REQUIRED)
+file(GLOB programs CONFIGURE_DEPENDS programs/*.cpp)
 troupe_folder(bench DEPENDS troupe::processors
-              PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json)
+              PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
+              WITHOUT ${programs})
+
+if(TROUPE_APPS)
+  add_executable(troupe-bench programs/troupe_bench.cpp)
+  target_link_libraries(troupe-bench PRIVATE troupe_bench CLI11::CLI11 troupe_allocator)
+  add_executable(troupe-bench-writers programs/troupe_bench_writers.cpp)
+  target_link_libraries(troupe-bench-writers PRIVATE troupe_bench CLI11::CLI11
+                        nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
+  add_executable(troupe-bench-node programs/troupe_bench_node.cpp)
+  target_link_libraries(troupe-bench-node PRIVATE troupe_bench CLI11::CLI11
+                        nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
+  set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node PROPERTIES
+                        RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
+endif()

@@ -44,7 +44,7 @@ def build_etcd_load(root, output):
 
 
 def build_troupe(root, preset):
-    """The server and every program that loads or watches it: apps/troupe_bench_main.cpp, …"""
+    """The server and every program that loads or watches it: bench/programs/troupe_bench.cpp, …"""
     mains = (root / "apps").glob("troupe_bench*_main.cpp")
     loads = sorted(main.name.removesuffix("_main.cpp").replace("_", "-") for main in mains)
     shell(root, f"build {preset} trouped {' '.join(loads)}")
