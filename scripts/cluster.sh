@@ -76,7 +76,7 @@ check_running() {
 }
 
 show_end_of() {
-  printf 'node %s ended; its log, %s, ends with:\n' "$1" "$(node_log "$1")" >&2
+  printf 'node %s exited; the last lines of %s:\n' "$1" "$(node_log "$1")" >&2
   tail -n 20 "$(node_log "$1")" >&2
 }
 
@@ -112,7 +112,7 @@ die_not_ready() {
   for id in $NODES; do
     say "node $id: $(curl -sS --max-time 5 "$(url "$id")/health/ready" 2>&1)" >&2
   done
-  die "not ready within $READY_SECONDS s; the logs are $NODE_DIR/node-*.log"
+  die "the nodes are not ready after $READY_SECONDS s; see $NODE_DIR/node-*.log"
 }
 
 stop_node() {

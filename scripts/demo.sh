@@ -60,14 +60,12 @@ show_instances() {
   local id count=$1
   shift
   for id in "$@"; do
-    wait_until 10 has_instances "$id" "$count" || die "node $id does not show all $count"
-    say "node $id shows $(instances_of "$id")"
+    wait_until 10 has_instances "$id" "$count" || die "node $id does not list all $count instances"
+    say "node $id lists $(instances_of "$id")"
   done
 }
 
-says_leader() {
-  python3 -c 'import json,sys; sys.exit(json.load(sys.stdin)["role"] != "leader")' 2>/dev/null
-}
+says_leader() { grep -q '"role":"leader"'; }
 
 # The node that says of itself that it leads the group; empty when there is none.
 leader() {
@@ -83,16 +81,17 @@ has_leader() { [ -n "$(leader)" ]; }
 accepts_instance() { post_instance "$1" "$2" >/dev/null; }
 
 kill_leader() {
-  local old=$1 begin
+  local old=$1 begin gap
   begin=$(now_ms)
   kill -9 "${NODE_PID[$old]}"
   wait "${NODE_PID[$old]}" 2>/dev/null
   unset "NODE_PID[$old]"
-  say "node $old is gone"
+  # The node holds the write until there is a leader, so no polling interval adds to the gap.
+  wait_until 10 accepts_instance "$2" 4 || die "no write succeeded within 10 s"
+  gap=$(($(now_ms) - begin))
+  say "registered $(instance_address 4) through node $2, $gap ms after the kill"
   wait_until 10 has_leader || die "no new leader within 10 s"
-  say "node $(leader) leads now, $(($(now_ms) - begin)) ms after the kill"
-  wait_until 10 accepts_instance "$2" 4 || die "no write within 10 s"
-  say "registered $(instance_address 4) through node $2, $(($(now_ms) - begin)) ms after the kill"
+  say "node $(leader) is the new leader"
 }
 
 survivors_of() {
@@ -111,12 +110,12 @@ demo() {
   start_nodes
   wait_all_ready
   demo_walk
-  step "done: nothing was lost"
+  step "done: no write was lost"
 }
 
 demo_walk() {
   local old survivors
-  step "register an instance through each node, see all through each"
+  step "register an instance through each node, then list them on each"
   local id
   for id in $NODES; do register_instance "$id" "$id"; done
   show_instances 3 $NODES
@@ -127,10 +126,10 @@ demo_walk() {
   kill_leader "$old" ${survivors##* }
   show_instances 4 $survivors
 
-  step "start node $old again: it catches up"
+  step "restart node $old and wait until it has caught up"
   start_node "$old"
   wait_all_ready
   show_instances 4 "$old"
-  step "the cluster as troupectl sees it"
+  step "troupectl status"
   "$TROUPECTL" --endpoints "$(endpoints)" status
 }
