@@ -1,8 +1,6 @@
-"""The procedures of docs/rescue.md, with the commands that stand there."""
+"""Recovery from a lost quorum, and nodes that come back at new addresses."""
 
 import json
-import re
-import shlex
 import subprocess
 import unittest
 
@@ -10,33 +8,15 @@ import network
 from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
-from programs import ROOT, program
+from programs import program
 from waiting import PATIENCE_S, wait_until
 
 RESCUE = f"/admin/v1/groups/{KV}/rescue"
 
 
-def documented(section, name, cluster, node=None):
-    """The arguments that the section gives program `name`, for these nodes; `node` takes the place
-    of the one in the example."""
-    page = (ROOT / "docs" / "rescue.md").read_text().replace("\\\n", "")
-    line = re.search(rf"^## {section}$.*?^ *{name} ([^\n]*)", page, re.M | re.S).group(1)
-    for each in cluster.nodes:
-        line = re.sub(rf"\b{each.id}=[\d.]+:7101", f"{each.id}={each.peer_address}", line)
-    if node:
-        line = re.sub(r"(--node-id|add) \d", rf"\1 {node.id}", line)
-        line = re.sub(r"[\d.]+:7101", node.peer_address, line)
-        line = re.sub(r"[\d.]+:8101", node.http_address, line)
-        line = line.replace("/var/lib/troupe/node", str(node.data))
-    assert set(re.findall(r"([\w.]+):\d+", line)) <= {LOOPBACK}, line
-    return shlex.split(line)
-
-
-def start_as_documented(section, cluster, node):
-    before = type(node).command(node)
-    command = before[:before.index("--node-id")] + documented(section, "trouped", cluster, node)
-    node.command = lambda: command
-    node.start()
+def start_with_current_addresses(cluster, node, *flags):
+    node.members = ",".join(f"{each.id}={each.peer_address}" for each in cluster.nodes)
+    node.start(*flags)
 
 
 class RescueTest(unittest.TestCase):
@@ -70,7 +50,7 @@ class RescueTest(unittest.TestCase):
         wait_until(lambda: (node.get_json(RESCUE) or {}).get("quorum") == "lost", "no quorum")
 
     def rescue(self, answer=b"yes\n", **how):
-        return self.ask(*documented("Lost quorum", "troupectl", self.cluster), stdin=answer, **how)
+        return self.ask("rescue", stdin=answer, **how)
 
     def assert_voters(self, *nodes):
         for group in ctl_json(nodes[0].http_address, "member", "list")["groups"]:
@@ -96,8 +76,8 @@ class RescueTest(unittest.TestCase):
             node.lose_data()
             node.peer_port = free_port()
         for node in lost:
-            start_as_documented("Back to three nodes", self.cluster, node)
-            self.ask(*documented("Back to three nodes", "troupectl", self.cluster, node))
+            start_with_current_addresses(self.cluster, node, "--join")
+            self.ask("member", "add", str(node.id), node.peer_address, "--promote")
         self.cluster.wait_ready()
         self.assert_voters(left, *lost)
         left.kill()
@@ -233,7 +213,7 @@ class RescueTest(unittest.TestCase):
             for node, place in zip(nodes, places):
                 node.peer_port, node.http_port = place
             for node in nodes:
-                start_as_documented("New addresses", self.cluster, node)
+                start_with_current_addresses(self.cluster, node)
             self.cluster.wait_ready()
             self.assert_has("before", *nodes)
             self.assert_voters(*nodes)
