@@ -9,7 +9,7 @@
 
 #include "http/access/guard.hpp"
 #include "http/wire/router.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

@@ -1,8 +1,8 @@
 // Liveness and readiness, docs/http/state.md.
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
-#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/catalogue.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

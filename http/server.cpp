@@ -19,8 +19,8 @@
 #include "http/wire/open_port.hpp"
 #include "http/wire/session.hpp"
 #include "nacos/config/config_polls.hpp"
-#include "nacos/config/config_routes.hpp"
 #include "nacos/http/administration/admin_routes.hpp"
+#include "nacos/http/config/config_routes.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
 #include "persistence/descriptor_share.hpp"
 

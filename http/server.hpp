@@ -25,7 +25,7 @@
 #include "http/cluster/cluster_services.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "raft/expected.hpp"
 
 namespace boost::asio {

@@ -1,7 +1,7 @@
 # state/, naming/ and grpc/ are libraries of their own.
 file(GLOB_RECURSE other_sources CONFIGURE_DEPENDS state/*.cpp naming/*.cpp grpc/*.cpp module/*.cpp)
-troupe_unit(services http/naming/* http/server_status)
-troupe_unit(configurations config/* http/namespace_table)
+troupe_unit(services operations/* http/naming/* http/server_status)
+troupe_unit(configurations config/* http/config/* http/namespace_table)
 troupe_unit(operating COLD http/administration/* http/connection_balance http/raft_operations
             http/*_routes http/naming/naming_catalog_routes transfer/*)
 troupe_folder(nacos DEPENDS troupe::http troupe::naming

@@ -1,8 +1,8 @@
 #include "http/access/access_rules.hpp"
 
-#include "nacos/config/config_parameters.hpp"
-#include "nacos/config/config_task.hpp"
-#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/config/config_parameters.hpp"
+#include "nacos/http/config/config_task.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/state/configuration/namespace_messages.hpp"
 

@@ -9,7 +9,7 @@
 #include "actors/queue_table.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
-#include "nacos/config/config_task.hpp"
+#include "nacos/http/config/config_task.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {

@@ -15,10 +15,10 @@
 #include "http/wire/on_strand.hpp"
 #include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
-#include "nacos/config/config_dialect.hpp"
-#include "nacos/config/config_parameters.hpp"
 #include "nacos/config/config_polls.hpp"
 #include "nacos/config/config_table.hpp"
+#include "nacos/http/config/config_dialect.hpp"
+#include "nacos/http/config/config_parameters.hpp"
 #include "nacos/naming/connected_clients.hpp"
 
 namespace troupe::http {

@@ -7,7 +7,7 @@
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "nacos/config/config_table.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "processors/configuration.hpp"
 

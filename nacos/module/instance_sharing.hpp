@@ -7,9 +7,9 @@
 
 #include "actors/blocking_work.hpp"
 #include "groups/node.hpp"
-#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/copies/copies_file.hpp"
 #include "nacos/naming/periodic.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::apps {
 

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "groups/node.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::apps {
 

@@ -9,10 +9,10 @@
 #include <string>
 
 #include "groups/node.hpp"
-#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/health_checker.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "nacos/naming/push/push.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::apps {
 

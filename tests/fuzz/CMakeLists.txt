@@ -41,7 +41,7 @@ set(fuzz_target_sources
   ${root}/nacos/config/config_table.cpp
   ${root}/nacos/http/naming/instance_parameters.cpp
   ${root}/nacos/http/naming/service_parameters.cpp
-  ${root}/nacos/config/listening_configs.cpp
+  ${root}/nacos/http/config/listening_configs.cpp
   ${root}/http/admin/membership_body.cpp
   ${root}/http/dialect/nacos_result.cpp
   ${root}/nacos/http/naming/naming_dialect.cpp

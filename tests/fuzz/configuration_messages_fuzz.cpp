@@ -2,7 +2,7 @@
 // say what they believe to stand.
 #include <algorithm>
 
-#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "nacos/config/config_requests.hpp"
-#include "nacos/config/listening_configs.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 
 namespace troupe::grpc {
 

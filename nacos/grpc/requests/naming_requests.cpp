@@ -9,13 +9,13 @@
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/http/naming/ephemeral_answers.hpp"
 #include "nacos/http/naming/instance_entries.hpp"
-#include "nacos/http/naming/instance_ids.hpp"
 #include "nacos/http/naming/instance_parameters.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_pages.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/json_text.hpp"
+#include "nacos/operations/instance_ids.hpp"
+#include "nacos/operations/naming_writes.hpp"
 
 namespace troupe::grpc {
 

@@ -10,7 +10,7 @@
 #include "http/wire/server_options.hpp"
 #include "nacos/grpc/requests/request_kinds.hpp"
 #include "nacos/grpc/requests/service_subscribers.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::grpc {
 

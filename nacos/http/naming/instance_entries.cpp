@@ -1,6 +1,6 @@
 #include "nacos/http/naming/instance_entries.hpp"
 
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

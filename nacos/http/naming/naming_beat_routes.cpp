@@ -2,12 +2,12 @@
 #include <utility>
 
 #include "nacos/http/naming/ephemeral_answers.hpp"
-#include "nacos/http/naming/instance_ids.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
 #include "nacos/naming/beat_times.hpp"
+#include "nacos/operations/instance_ids.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_writes.hpp"
 
 namespace troupe::http {
 

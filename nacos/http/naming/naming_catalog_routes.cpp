@@ -8,9 +8,9 @@
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_pages.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/http/naming/naming_settings_parameters.hpp"
 #include "nacos/naming/service_info.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

@@ -6,8 +6,8 @@
 
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_writes.hpp"
 
 namespace troupe::http {
 

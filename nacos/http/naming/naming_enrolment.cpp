@@ -4,7 +4,7 @@
 
 #include "nacos/http/naming/ephemeral_answers.hpp"
 #include "nacos/http/naming/instance_entries.hpp"
-#include "nacos/http/naming/instance_ids.hpp"
+#include "nacos/operations/instance_ids.hpp"
 #include "nacos/state/persistent_instances.hpp"
 
 namespace troupe::http {

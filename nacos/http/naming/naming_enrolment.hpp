@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "nacos/http/naming/instance_parameters.hpp"
-#include "nacos/http/naming/naming_services.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_writes.hpp"
 
 namespace troupe::http {
 

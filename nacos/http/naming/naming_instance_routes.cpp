@@ -11,8 +11,8 @@
 #include "nacos/http/naming/naming_enrolment.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
 #include "nacos/naming/service_info.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

@@ -9,9 +9,9 @@
 #include "http/wire/long_answer.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
 #include "nacos/http/naming/switches_json.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_writes.hpp"
 #include "nacos/state/naming/naming_switch_messages.hpp"
 #include "nacos/state/naming_switches.hpp"
 

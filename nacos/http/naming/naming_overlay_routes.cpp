@@ -9,9 +9,9 @@
 #include "nacos/http/naming/naming_enrolment.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
-#include "nacos/http/naming/naming_writes.hpp"
 #include "nacos/naming/push/push_agent.hpp"
+#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_writes.hpp"
 #include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/naming/naming_overlay_messages.hpp"
 

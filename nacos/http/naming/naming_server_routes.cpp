@@ -8,7 +8,7 @@
 #include "http/wire/long_answer.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "nacos/state/persistent_instances.hpp"
 
 namespace troupe::http {

@@ -9,7 +9,7 @@
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 

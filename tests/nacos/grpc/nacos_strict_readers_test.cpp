@@ -1,6 +1,6 @@
 // What clients drop a message for that lacks it, or has it otherwise: for each request that they
 // send, and each push that they get.
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
 namespace nacos_strict_readers_test {

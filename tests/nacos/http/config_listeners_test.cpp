@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 #include "processors/md5.hpp"
 
 namespace troupe::http::config_listeners_test {

@@ -1,4 +1,4 @@
-#include "nacos/config/config_parameters.hpp"
+#include "nacos/http/config/config_parameters.hpp"
 
 #include <algorithm>
 

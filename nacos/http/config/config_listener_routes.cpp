@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_bodies.hpp"
 #include "nacos/config/config_centre.hpp"
 #include "nacos/config/config_tenant.hpp"
-#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/config/config_bodies.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 
 namespace troupe::http {
 

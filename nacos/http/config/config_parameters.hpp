@@ -13,7 +13,7 @@
 #include "actors/result.hpp"
 #include "http/dialect/boolean_words.hpp"
 #include "http/wire/text_forms.hpp"
-#include "nacos/config/config_dialect.hpp"
+#include "nacos/http/config/config_dialect.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 #include "raft/expected.hpp"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_bodies.hpp"
 #include "nacos/config/config_centre.hpp"
+#include "nacos/http/config/config_bodies.hpp"
 
 namespace troupe::http {
 

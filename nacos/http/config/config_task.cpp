@@ -1,4 +1,4 @@
-#include "nacos/config/config_task.hpp"
+#include "nacos/http/config/config_task.hpp"
 
 namespace troupe::http {
 

@@ -1,4 +1,4 @@
-#include "nacos/config/listening_configs.hpp"
+#include "nacos/http/config/listening_configs.hpp"
 
 #include <array>
 

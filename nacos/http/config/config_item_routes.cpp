@@ -2,10 +2,10 @@
 // One is read as it was agreed, lists are read locally (nacos-interfaces#local-reads): every node
 // serves them also while there is no leader.
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_bodies.hpp"
 #include "nacos/config/config_centre.hpp"
 #include "nacos/config/config_requests.hpp"
-#include "nacos/config/config_task.hpp"
+#include "nacos/http/config/config_bodies.hpp"
+#include "nacos/http/config/config_task.hpp"
 #include "nacos/transfer/config_transfer.hpp"
 #include "processors/configuration.hpp"
 

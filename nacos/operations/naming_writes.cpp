@@ -1,4 +1,4 @@
-#include "nacos/http/naming/naming_writes.hpp"
+#include "nacos/operations/naming_writes.hpp"
 
 #include <random>
 #include <utility>

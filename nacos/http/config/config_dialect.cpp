@@ -1,4 +1,4 @@
-#include "nacos/config/config_dialect.hpp"
+#include "nacos/http/config/config_dialect.hpp"
 
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"

@@ -1,4 +1,4 @@
-#include "nacos/http/naming/naming_services.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "nacos/config/config_bodies.hpp"
+#include "nacos/http/config/config_bodies.hpp"
 
 #include <algorithm>
 #include <utility>

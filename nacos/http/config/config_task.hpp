@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "nacos/config/config_parameters.hpp"
+#include "nacos/http/config/config_parameters.hpp"
 
 namespace troupe::http {
 

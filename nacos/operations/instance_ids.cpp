@@ -1,4 +1,4 @@
-#include "nacos/http/naming/instance_ids.hpp"
+#include "nacos/operations/instance_ids.hpp"
 
 namespace troupe::http {
 
