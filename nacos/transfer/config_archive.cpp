@@ -13,14 +13,14 @@ namespace {
 constexpr std::string_view newer_list = ".metadata.yml";
 constexpr std::string_view older_list = ".meta.yml";
 
-/// "G.app~yaml.app": how the older list names the application of G/app.yaml.
+/// The older list's key for the application of G/app.yaml: "G.app~yaml.app".
 std::string older_name(std::string_view group, std::string_view data_id) {
   std::string id(data_id);
   if (const auto dot = id.rfind('.'); dot != std::string::npos) id[dot] = '~';
   return std::string(group).append(".").append(id).append(".app");
 }
 
-/// Its type, where nobody says it; empty: unknown.
+/// Infers the type from the file extension. Empty if unknown.
 std::string_view type_by_name(std::string_view data_id) {
   const auto end = data_id.substr(std::min(data_id.rfind('.'), data_id.size() - 1) + 1);
   if (equal_ignoring_case(end, "yml")) return "yaml";
@@ -31,7 +31,7 @@ std::string_view type_by_name(std::string_view data_id) {
   return equal_ignoring_case(end, "txt") ? "text" : std::string_view();
 }
 
-/// What systems put beside the files of a folder.
+/// Files that operating systems add to folders.
 bool is_by_system(std::string_view name) {
   return name.starts_with("__MACOSX/") || name.ends_with("/.DS_Store") ||
          name.ends_with("/Thumbs.db") || name == ".DS_Store" || name == "Thumbs.db";
@@ -53,7 +53,7 @@ class archive_files {
     for (const auto& f : zip.files()) {
       if (!is_by_system(f.name)) files_.push_back(&f);
     }
-    // Who unpacked an archive may have packed the folder that it was in.
+    // Someone who unpacked an archive may have repacked its enclosing folder.
     for (const auto list : {newer_list, older_list}) {
       for (const auto* f : files_) {
         const auto folder = std::string_view(f->name).substr(0, f->name.rfind('/') + 1);
@@ -64,7 +64,7 @@ class archive_files {
     }
   }
 
-  /// Of details; null: there is none.
+  /// The metadata file, or null if there is none.
   [[nodiscard]] const zip_reader::file* list() const { return list_; }
   [[nodiscard]] bool is_newer() const {
     return list_ != nullptr && list_->name.ends_with(newer_list);
@@ -89,7 +89,7 @@ class archive_files {
   std::string_view folder_;
 };
 
-/// `key=value` lines, whatever ends them.
+/// Parses `key=value` lines with any line ending.
 described read_older_list(std::string_view text) {
   described found;
   while (!text.empty()) {

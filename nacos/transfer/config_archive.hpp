@@ -1,6 +1,6 @@
-// config_archive: configurations as the files of an archive, GROUP/DATAID, with a list of what else
-// is known of them, as consoles of Nacos export and import them: .metadata.yml, or in the older
-// form .meta.yml. Knows nothing of requests and of who keeps configurations.
+// config_archive: the archive layout that Nacos consoles export and import: one file GROUP/DATAID
+// per configuration, and a metadata file, .metadata.yml or the older .meta.yml. Independent of
+// requests and of where configurations are stored.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,11 @@
 
 namespace troupe::http {
 
-/// As parameters have them: with commas between them.
+/// The tags separated by commas, as in request parameters.
 std::string tag_list(const processors::config::item& i);
 
 enum class archive_form : std::uint8_t {
-  older,  ///< tells nothing but the names of applications
+  older,  ///< contains only application names
   newer,
 };
 
@@ -38,18 +38,18 @@ class config_archive_writer {
   std::vector<described> details_;
 };
 
-/// What an archive has of one configuration. `details` has the names of a publication's parameters.
+/// One configuration in an archive. The keys of `details` are the publish parameter names.
 struct archived_config {
   described details;
-  const zip_reader::file* file = nullptr;  ///< in the archive's reader
+  const zip_reader::file* file = nullptr;  ///< owned by the archive's reader
 };
 
 struct archived_configs {
   std::vector<archived_config> found;
-  std::vector<std::string> unrecognized;  ///< files that are no configurations, and why
+  std::vector<std::string> unrecognized;  ///< files that are not configurations, with the reason
 };
 
-/// The error is a text for whoever made the archive.
+/// The error is a message for the user.
 raft::expected<archived_configs, std::string> read_config_archive(const zip_reader& files);
 
 }  // namespace troupe::http

@@ -1,12 +1,12 @@
-// Configurations from wherever they are into a namespace.
+// Clones configurations from any namespace into one namespace.
 #include <map>
 #include <optional>
 #include <utility>
 
 #include "http/wire/json_body.hpp"
+#include "nacos/transfer/batch_publisher.hpp"
 #include "nacos/transfer/config_archive.hpp"
 #include "nacos/transfer/config_transfer.hpp"
-#include "nacos/transfer/many_publications.hpp"
 
 namespace troupe::http {
 
@@ -16,7 +16,7 @@ namespace cfg = processors::config;
 
 constexpr unsigned nothing_selected = 100'006;
 
-/// Names that copies get, where they are to have others.
+/// The group and data id of a clone, if they differ from the original's.
 struct new_names {
   std::string group;
   std::string data_id;
@@ -28,7 +28,7 @@ std::string text_at(const nlohmann::json& object, const char* name) {
   return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
-/// A number, or a text of digits: ids are texts in answers.
+/// Accepts a number or a string of digits, because responses return ids as strings.
 std::optional<std::uint64_t> id_at(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);
   if (found == object.end()) return std::nullopt;
@@ -36,7 +36,7 @@ std::optional<std::uint64_t> id_at(const nlohmann::json& object, const char* nam
   return parse_number(text, 1, INT64_MAX);
 }
 
-/// `[{"cfgId":1,"dataId":"…","group":"…"}]`, and the names that version 3 has for them.
+/// Parses `[{"cfgId":1,"dataId":"…","group":"…"}]`, also with the field names of Nacos 3.
 std::optional<wanted_copies> read_copies(std::string_view body) {
   const auto list = parse_json(body);
   if (!list.is_array()) return std::nullopt;
@@ -79,15 +79,16 @@ form_ptr copied_publication(const cfg::get_reply& original, const copied& one,
   return form;
 }
 
-many_publications::source source_of(config_centre& centre, const exchange_ptr& call,
-                                    const config_parameters& p, std::vector<copied> copies) {
-  many_publications::source from;
+batch_publisher::source source_of(config_centre& centre, const exchange_ptr& call,
+                                  const config_parameters& p, std::vector<copied> copies) {
+  batch_publisher::source from;
   for (const auto& one : copies) from.names.emplace_back(one.as.group, one.as.data_id);
   from.make = [centre = centre.shared_from_this(), call, p, copies = std::move(copies)](
                   std::size_t n, const auto& got) {
     centre->get(call, p.dialect(), consistency::local, config_names(copies[n].key),
                 [one = copies[n], p, got](const cfg::get_reply& found, bool) {
-                  if (!found.item) return got(raft::unexpected<std::string>("it is gone"));
+                  if (!found.item)
+                    return got(raft::unexpected<std::string>("the configuration no longer exists"));
                   got(copied_publication(found, one, p.tenant(), p.text("src_user")));
                 });
   };
@@ -101,9 +102,9 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
   if (!policy) return call->respond(policy.error());
   const auto wanted = read_copies(call->request().body);
   if (!wanted || wanted->size() > cfg::ids_max) {
-    return call->respond(
-        config_invalid(p.dialect(), "body: is no list of at most " + std::to_string(cfg::ids_max) +
-                                        R"( objects like {"cfgId":1,"dataId":"a","group":"g"})"));
+    return call->respond(config_invalid(
+        p.dialect(), "body: must be a list of at most " + std::to_string(cfg::ids_max) +
+                         R"( objects like {"cfgId":1,"dataId":"a","group":"g"})"));
   }
   cfg::list_ids q;
   for (const auto& [id, names] : *wanted) q.ids.push_back(id);
@@ -124,8 +125,8 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
                 return call->respond(transfer_refused(p.dialect(), nothing_selected,
                                                       "none of these configurations exists"));
               }
-              std::make_shared<many_publications>(*centre, call, p.dialect(), policy,
-                                                  source_of(*centre, call, p, std::move(copies)))
+              std::make_shared<batch_publisher>(*centre, call, p.dialect(), policy,
+                                                source_of(*centre, call, p, std::move(copies)))
                   ->go_on();
             });
       });

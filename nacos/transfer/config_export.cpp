@@ -1,4 +1,4 @@
-// Configurations into an archive.
+// Exports configurations into an archive.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -17,14 +17,14 @@ namespace {
 
 namespace cfg = processors::config;
 
-/// Packing more takes too long for a thread that serves sockets.
+/// Larger contents are compressed in the background, to keep socket threads responsive.
 constexpr std::size_t packed_here_bytes_max = 128U << 10U;
 
 bool fits(std::string_view pattern, std::string_view text) {
   return pattern.empty() || processors::matches_wildcard(pattern, text);
 }
 
-/// Which of a namespace are wanted.
+/// Selects the configurations of a namespace to export.
 class export_filter {
  public:
   export_filter(const config_parameters& p, const std::vector<std::uint64_t>& ids)
@@ -69,7 +69,7 @@ class config_export : public std::enable_shared_from_this<config_export> {
     if (next_ == keys_.size()) return aside([this] { finish(); });
     centre_->get(call_, dialect_, consistency::local, config_names(keys_[next_++]),
                  [self = shared_from_this()](const cfg::get_reply& found, bool) {
-                   // Gone since it was listed.
+                   // Deleted since it was listed.
                    if (!found.item) return self->go_on();
                    self->take(found);
                  });
@@ -82,7 +82,7 @@ class config_export : public std::enable_shared_from_this<config_export> {
       archive_.add(*found.item, found.content);
       return added();
     }
-    // Texts of the answer end with this call.
+    // The reply's strings are valid only during this call.
     const auto record = std::make_shared<const std::string>(cfg::encode_record(*found.item));
     aside([this, record, content = std::string(found.content)] {
       archive_.add(*cfg::decode_item(*record), content);
@@ -93,12 +93,12 @@ class config_export : public std::enable_shared_from_this<config_export> {
   void added() {
     if (content_bytes_ > archive_limits.total_bytes_max) {
       return call_->respond(config_invalid(
-          dialect_, "there are more than " + std::to_string(archive_limits.total_bytes_max) +
-                        " bytes of contents: export one group after the other"));
+          dialect_, "the contents exceed " + std::to_string(archive_limits.total_bytes_max) +
+                        " bytes; export one group at a time"));
     }
     if (!memory_.grow_to(archive_.bytes())) {
       return call_->respond(config_failed(
-          dialect_, {error_code::overloaded, "clients take all the memory that they may", {}}));
+          dialect_, {error_code::overloaded, "the client memory budget is exhausted", {}}));
     }
     go_on();
   }
@@ -146,11 +146,11 @@ void export_configs(config_centre& centre, const exchange_ptr& call, const confi
           for (const auto& i : found.items) {
             if (filter.wants(i)) keys.push_back(config_key(i.key));
           }
-          // One place is for the list of details.
+          // One entry is reserved for the metadata file.
           if (keys.size() >= archive_limits.files_max) {
             return call->respond(config_invalid(
-                p.dialect(), "there are " + std::to_string(keys.size()) +
-                                 " configurations: export one group after the other"));
+                p.dialect(), "an archive cannot hold " + std::to_string(keys.size()) +
+                                 " configurations; export one group at a time"));
           }
           std::make_shared<config_export>(*centre, call, p.dialect(), form, std::move(keys))
               ->go_on();

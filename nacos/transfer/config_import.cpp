@@ -1,27 +1,27 @@
-// Configurations out of an archive.
+// Imports configurations from an archive.
 #include <array>
 #include <utility>
 
 #include "http/wire/long_answer.hpp"
+#include "nacos/transfer/batch_publisher.hpp"
 #include "nacos/transfer/config_archive.hpp"
 #include "nacos/transfer/config_transfer.hpp"
-#include "nacos/transfer/many_publications.hpp"
 
 namespace troupe::http {
 
 namespace {
 
-// As consoles of Nacos know them.
+// Error codes that Nacos consoles recognize.
 constexpr unsigned metadata_illegal = 100'002;
 constexpr unsigned nothing_found = 100'005;
 
-/// Unpacking more takes too long for a thread that serves sockets.
+/// Larger files are unpacked in the background, to keep socket threads responsive.
 constexpr std::size_t unpacked_here_bytes_max = 256U << 10U;
 
-/// Which details of an archive become parameters of a publication.
+/// The metadata fields that become publish parameters.
 constexpr std::array imported{"dataId", "group", "type", "appName", "desc", "config_tags"};
 
-/// What an archive is read from, as long as anybody reads it.
+/// An open archive and the request that owns its bytes.
 struct opened_archive {
   config_parameters sent;
   exchange_ptr call;
@@ -53,8 +53,8 @@ raft::expected<form_ptr, std::string> archived_publication(const opened_archive&
   return form_ptr(std::move(form));
 }
 
-many_publications::source source_from(const archive_ptr& archive) {
-  many_publications::source from;
+batch_publisher::source source_from(const archive_ptr& archive) {
+  batch_publisher::source from;
   from.unrecognized = archive->holds.unrecognized;
   for (const auto& one : archive->holds.found) {
     from.names.emplace_back(one.details.at("group"), one.details.at("dataId"));
@@ -83,10 +83,10 @@ void import_configs(config_centre& centre, const exchange_ptr& call, const confi
   if (!holds) return call->respond(transfer_refused(d, metadata_illegal, "file: " + holds.error()));
   if (holds->found.empty()) {
     return call->respond(transfer_refused(
-        d, nothing_found, "file: holds no configurations, which are named GROUP/DATAID"));
+        d, nothing_found, "file: contains no configurations; name the files GROUP/DATAID"));
   }
   archive->holds = std::move(*holds);
-  std::make_shared<many_publications>(centre, call, d, *policy, source_from(archive))->go_on();
+  std::make_shared<batch_publisher>(centre, call, d, *policy, source_from(archive))->go_on();
 }
 
 }  // namespace troupe::http

@@ -1,5 +1,5 @@
-// Changes that happened on another server, with their time and author: what troupectl import
-// writes. They are ordinary entries of the log, whose stamps lie in the past.
+// Replays changes from another server with their original time and author, for troupectl import.
+// They are ordinary log entries with timestamps in the past.
 #include <algorithm>
 
 #include "nacos/config/config_centre.hpp"
@@ -26,11 +26,12 @@ config_read<std::string> replayed_entry(const request& r, const config_parameter
   auto what = read_publication(r, p);
   if (!what) return raft::unexpected(what.error());
   const auto md5 = processors::md5_hex(what->content);
-  // Nacos with an encryption plugin serves the clear text beside the digest of the encrypted one.
+  // Nacos with an encryption plugin returns the plaintext with the digest of the ciphertext.
   if (!what->encrypted_key.empty() && p.text("md5") != md5) {
     return raft::unexpected(config_invalid(
         p.dialect(),
-        "it is encrypted, and was served in clear; publish it with a client that encrypts"));
+        "the configuration is encrypted but was exported as plaintext; publish it with a client "
+        "that encrypts"));
   }
   what->md5 = md5;
   if (what->type.empty()) what->type = cfg::type_default;

@@ -28,9 +28,9 @@ std::string deflated(std::string_view plain) {
   z_stream z{};
   const auto begun = deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, zip::raw_window_bits,
                                   memory_level_default, Z_DEFAULT_STRATEGY);
-  if (begun != Z_OK) codec::broken_invariant("zlib refuses its own defaults");
+  if (begun != Z_OK) codec::broken_invariant("zlib rejected its default parameters");
   std::string out(deflateBound(&z, plain.size()), '\0');
-  // zlib does not write to it, but its interface is older than const.
+  // zlib does not modify the input, but its interface is not const.
   z.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(plain.data()));
   z.avail_in = static_cast<uInt>(plain.size());
   z.next_out = reinterpret_cast<Bytef*>(out.data());
@@ -38,7 +38,7 @@ std::string deflated(std::string_view plain) {
   const auto ended = deflate(&z, Z_FINISH);
   out.resize(z.total_out);
   deflateEnd(&z);
-  if (ended != Z_STREAM_END) codec::broken_invariant("deflateBound() is enough for all of it");
+  if (ended != Z_STREAM_END) codec::broken_invariant("deflate output exceeded deflateBound()");
   return out;
 }
 
@@ -63,11 +63,11 @@ zip_writer::zip_writer(std::uint64_t time_ms) {
 }
 
 void zip_writer::add(std::string_view name, std::string_view content) {
-  if (count_ == files_max) codec::broken_invariant("more files than an archive can hold");
+  if (count_ == files_max) codec::broken_invariant("too many files for a ZIP archive");
   const auto packed = deflated(content);
   const bool is_smaller = packed.size() < content.size();
   const std::string_view data = is_smaller ? std::string_view(packed) : content;
-  // The same fields stand before the file and in the directory.
+  // The file header and the directory entry share these fields.
   std::string about;
   append_16(about, zip::version_needed);
   append_16(about, zip::flag_utf8_name);
@@ -81,7 +81,7 @@ void zip_writer::add(std::string_view name, std::string_view content) {
   append_16(about, 0);  // no extra field
 
   append_32(directory_, zip::directory_signature);
-  append_16(directory_, zip::version_needed);  // of who wrote it
+  append_16(directory_, zip::version_needed);  // version made by
   directory_.append(about);
   append_16(directory_, 0);  // no comment
   append_16(directory_, 0);  // on the first disk

@@ -1,4 +1,7 @@
-// zip_writer: files into a ZIP archive in memory. Knows nothing of what they are.
+// zip_writer: builds a ZIP archive in memory. Independent of what the files contain.
+//
+// It does not use libzip, which compresses only when the archive is closed and would therefore hold
+// all contents at once. This writer compresses each file as it is added and knows its current size.
 #pragma once
 
 #include <cstddef>
@@ -12,13 +15,13 @@ class zip_writer {
  public:
   static constexpr std::size_t files_max = 0xffff;
 
-  /// `time_ms`: since the epoch; the time that all files bear.
+  /// `time_ms`: the modification time of all files, since the epoch.
   explicit zip_writer(std::uint64_t time_ms);
 
   /// A name with '/' between folders, in UTF-8. At most files_max, and 4 GiB in all.
   void add(std::string_view name, std::string_view content);
   [[nodiscard]] std::size_t bytes() const { return files_.size() + directory_.size(); }
-  /// The whole archive; nothing can be added any more.
+  /// Returns the finished archive.
   std::string finish() &&;
 
  private:

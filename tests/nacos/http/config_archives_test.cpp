@@ -1,5 +1,5 @@
-// Many configurations at a time: exported, imported and cloned as consoles and scripts of Nacos ask
-// for it. nacos-interfaces#archives.
+// Export, import and cloning of configurations, as Nacos consoles and scripts request them.
+// nacos-interfaces#archives.
 #include <nlohmann/json.hpp>
 
 #include "nacos/transfer/config_transfer.hpp"
@@ -63,7 +63,7 @@ std::string content(const running_server& s, const std::string& query) {
 
 }  // namespace
 
-TEST_CASE("what one server exported another one imports, with all its details", "[config]") {
+TEST_CASE("an export imports into another server with all its metadata", "[config]") {
   const running_server from;
   publish(from,
           "dataId=a.yaml&group=g&content=a:%201&type=yaml&appName=shop&desc=it's%20a&"
@@ -94,7 +94,7 @@ TEST_CASE("what one server exported another one imports, with all its details", 
   CHECK(content(to, "dataId=b&group=h&tenant=test") == "\xe4\xb8\xad\r\n");
 }
 
-TEST_CASE("an export has what fits the pattern and the ids, in the older form, too", "[config]") {
+TEST_CASE("an export selects by pattern and by ids, also in the older format", "[config]") {
   const running_server s;
   publish(s, "dataId=a.yaml&group=g&content=1&appName=shop");
   publish(s, "dataId=ab&group=g&content=2");
@@ -114,7 +114,7 @@ TEST_CASE("an export has what fits the pattern and the ids, in the older form, t
   CHECK(s.get(v1 + "?export=true&ids=x").status == 400);
 }
 
-TEST_CASE("an archive of older consoles, or made by hand, is imported", "[config]") {
+TEST_CASE("archives from older consoles and hand-made archives are imported", "[config]") {
   const running_server s;
   const auto archive = archive_of({{"backup/g/a.json", "{}"},
                                    {"backup/g/b", "1"},
@@ -133,7 +133,7 @@ TEST_CASE("an archive of older consoles, or made by hand, is imported", "[config
   CHECK(s.get(v1 + "?dataId=c.yml&group=g").header("Config-Type") == "yaml");
 }
 
-TEST_CASE("the policy says what becomes of configurations that exist", "[config]") {
+TEST_CASE("the policy decides what happens to existing configurations", "[config]") {
   const running_server s;
   publish(s, "dataId=b&group=g&content=old&type=json");
   const auto archive = archive_of({{"g/a", "new"}, {"g/b", "new"}, {"g/c", "new"}});
@@ -154,8 +154,7 @@ TEST_CASE("the policy says what becomes of configurations that exist", "[config]
   CHECK(upload(s, v1 + "?import=true&policy=ASK", archive).status == 400);
 }
 
-TEST_CASE("what cannot be a configuration is told by its name, and the rest is imported",
-          "[config]") {
+TEST_CASE("invalid files are reported by name, and the rest is imported", "[config]") {
   const running_server s;
   std::vector<std::pair<std::string, std::string>> files{
       {"g/blank", " "}, {"g/no utf", "\xff"}, {"g/latin", "\xe9t\xe9"}};
@@ -171,7 +170,7 @@ TEST_CASE("what cannot be a configuration is told by its name, and the rest is i
   CHECK(none.at("data").at("succCount") == 0);
 }
 
-TEST_CASE("a failure of the group ends an import and says how far it came", "[config]") {
+TEST_CASE("a group failure ends an import and reports its progress", "[config]") {
   const running_server s;
   s.cluster->fail_with(error{error_code::no_leader, "", {}});
   const auto r = upload(s, v1 + "?import=true", archive_of({{"g/a", "1"}, {"g/b", "1"}}));
@@ -179,7 +178,7 @@ TEST_CASE("a failure of the group ends an import and says how far it came", "[co
   CHECK(r.body.find("0 configurations were written") != std::string::npos);
 }
 
-TEST_CASE("configurations are cloned into a namespace, under other names where some are given",
+TEST_CASE("configurations are cloned into a namespace, with new names if any are given",
           "[config]") {
   const running_server s;
   publish(s, "dataId=a&group=g&content=1&type=yaml&desc=first&config_tags=x");
@@ -205,7 +204,7 @@ TEST_CASE("configurations are cloned into a namespace, under other names where s
   CHECK(content(s, "dataId=z&group=g&tenant=new") == "1");
 }
 
-TEST_CASE_METHOD(secured_server, "an import needs the whole namespace, an export what it names",
+TEST_CASE_METHOD(secured_server, "import needs namespace-wide access, export only its selection",
                  "[config][access]") {
   add_user("ann", "developer", "dev:*:*", "rw");
   add_user("ben", "one", "dev:g:config/*", "rw");

@@ -1,4 +1,4 @@
-#include "nacos/transfer/many_publications.hpp"
+#include "nacos/transfer/batch_publisher.hpp"
 
 #include <utility>
 
@@ -10,16 +10,16 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr std::size_t under_way_max = 16;
-/// No digest: what exists never has it, and what does not is created.
+constexpr std::size_t in_flight_max = 16;
+/// An expected digest that never matches, so only a new configuration is published.
 constexpr std::string_view only_new = "none";
 
 }  // namespace
 
-/// One of them as if it had been asked for by itself: what publishes one does the work.
-class many_publications::one_call final : public exchange {
+/// Presents one configuration as a request of its own to the ordinary publish handler.
+class batch_publisher::one_call final : public exchange {
  public:
-  one_call(std::shared_ptr<many_publications> of, std::size_t n, form_ptr form)
+  one_call(std::shared_ptr<batch_publisher> of, std::size_t n, form_ptr form)
       : of_(std::move(of)), n_(n), form_(std::move(form)) {
     set_user(of_->call_->user());
     request_.method = "POST";
@@ -31,13 +31,13 @@ class many_publications::one_call final : public exchange {
   [[nodiscard]] form_ptr form() const override { return form_; }
   [[nodiscard]] groups::write_trace* trace() override { return of_->call_->trace(); }
   void post(std::function<void()> work) override { of_->call_->post(std::move(work)); }
-  /// Only refusals and failures are answered so.
+  /// Called only for rejections and failures.
   void respond(response why) override {
     post([of = of_, n = n_, why = std::move(why)] { of->refused(n, why); });
   }
 
  private:
-  const std::shared_ptr<many_publications> of_;
+  const std::shared_ptr<batch_publisher> of_;
   const std::size_t n_;
   const form_ptr form_;
   http::request request_;
@@ -52,24 +52,24 @@ config_read<same_config> read_same_config(const config_parameters& p) {
     if (equal_ignoring_case(trimmed(said), word)) return policy;
   }
   return raft::unexpected(config_invalid(
-      p.dialect(), "policy : " + std::string(said) + " is none of ABORT, SKIP, OVERWRITE"));
+      p.dialect(), "policy : " + std::string(said) + " must be ABORT, SKIP or OVERWRITE"));
 }
 
-void many_publications::go_on() {
-  // Who wants to end at the first that exists must not have begun the next.
-  const auto at_once = policy_ == same_config::abort ? 1 : under_way_max;
-  while (!has_ended_ && next_ < from_.names.size() && under_way_ < at_once) {
-    ++under_way_;
+void batch_publisher::go_on() {
+  // To abort at the first existing configuration, the next one must not have started.
+  const auto at_once = policy_ == same_config::abort ? 1 : in_flight_max;
+  while (!has_ended_ && next_ < from_.names.size() && in_flight_ < at_once) {
+    ++in_flight_;
     const auto n = next_++;
     from_.make(n, [self = shared_from_this(), n](const auto& form) {
       form ? self->publish(n, *form)
            : self->refused(n, config_invalid(config_dialect::v1, form.error()));
     });
   }
-  if (under_way_ == 0) finish();
+  if (in_flight_ == 0) finish();
 }
 
-void many_publications::publish(std::size_t n, const form_ptr& form) {
+void batch_publisher::publish(std::size_t n, const form_ptr& form) {
   const auto call = std::make_shared<one_call>(shared_from_this(), n, form);
   const config_parameters p(form, config_dialect::v1);
   if (const auto bad = check_config_parameters(p)) return refused(n, *bad);
@@ -77,12 +77,12 @@ void many_publications::publish(std::size_t n, const form_ptr& form) {
                  [self = shared_from_this(), n](bool is_new) { self->published(n, is_new); });
 }
 
-json many_publications::named(std::size_t n) const {
+json batch_publisher::named(std::size_t n) const {
   const auto& [group, data_id] = from_.names[n];
   return json{{"dataId", data_id}, {"group", group}};
 }
 
-void many_publications::published(std::size_t n, bool is_new) {
+void batch_publisher::published(std::size_t n, bool is_new) {
   if (is_new) {
     ++written_;
   } else if (policy_ == same_config::abort) {
@@ -95,12 +95,12 @@ void many_publications::published(std::size_t n, bool is_new) {
   done();
 }
 
-void many_publications::refused(std::size_t n, const response& why) {
+void batch_publisher::refused(std::size_t n, const response& why) {
   if (why.status >= 500) {
     has_ended_ = true;
-    return call_->respond(config_refusal(
-        dialect_, why.status, nacos_code::server_error,
-        why.body + " " + std::to_string(written_) + " configurations were written before that."));
+    return call_->respond(config_refusal(dialect_, why.status, nacos_code::server_error,
+                                         why.body + " " + std::to_string(written_) +
+                                             " configurations were written before the failure."));
   }
   auto one = named(n);
   one["reason"] = why.body;
@@ -108,13 +108,13 @@ void many_publications::refused(std::size_t n, const response& why) {
   done();
 }
 
-/// Not from within the answer: there may be many.
-void many_publications::done() {
-  --under_way_;
+/// Continues through post(), so that a large batch does not grow the stack.
+void batch_publisher::done() {
+  --in_flight_;
   call_->post([self = shared_from_this()] { self->go_on(); });
 }
 
-void many_publications::finish() {
+void batch_publisher::finish() {
   json data{{"succCount", written_}, {"skipCount", skipped_.size()}};
   if (!skipped_.empty()) data["skipData"] = std::move(skipped_);
   if (!failed_.empty()) data["failData"] = std::move(failed_);

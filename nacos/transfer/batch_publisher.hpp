@@ -1,7 +1,7 @@
-// many_publications: configurations published one by one on behalf of one request, and what became
-// of each. Knows nothing of where they come from.
+// batch_publisher: publishes many configurations for one request and collects the results.
+// Independent of where they come from.
 //
-// On the strand of the request's connection. Of the same request at most 16 are under way.
+// Runs on the strand of the request's connection, with at most 16 publications in flight.
 #pragma once
 
 #include <cstddef>
@@ -16,34 +16,34 @@
 
 namespace troupe::http {
 
-/// What to do with a configuration that exists.
+/// What to do when a configuration already exists.
 enum class same_config : std::uint8_t { abort, skip, overwrite };
 
-/// The parameter `policy`, in any case; abort without one.
+/// Parses the parameter `policy`, ignoring case. The default is abort.
 config_read<same_config> read_same_config(const config_parameters& p);
 
-class many_publications : public std::enable_shared_from_this<many_publications> {
+class batch_publisher : public std::enable_shared_from_this<batch_publisher> {
  public:
   struct source {
-    /// Of each, what names it in the answer.
+    /// Identifies each configuration in the response.
     std::vector<std::pair<std::string, std::string>> names;  ///< group and data id
-    /// Makes the n-th, in a publication's parameters, or says why there is none; `got` is called
+    /// Produces the publish parameters of the n-th configuration, or an error. `got` is called
     /// once, on the strand.
     std::function<void(std::size_t n,
                        std::function<void(raft::expected<form_ptr, std::string>)> got)>
         make;
-    std::vector<std::string> unrecognized;  ///< told as they are
+    std::vector<std::string> unrecognized;  ///< reported unchanged
   };
 
-  many_publications(config_centre& centre, exchange_ptr call, config_dialect d, same_config policy,
-                    source from)
+  batch_publisher(config_centre& centre, exchange_ptr call, config_dialect d, same_config policy,
+                  source from)
       : centre_(centre.shared_from_this()),
         call_(std::move(call)),
         dialect_(d),
         policy_(policy),
         from_(std::move(from)) {}
 
-  /// Answers once all is done. A failure of the group ends it.
+  /// Responds when all are done. A failure of the Raft group ends the batch.
   void go_on();
 
  private:
@@ -62,14 +62,14 @@ class many_publications : public std::enable_shared_from_this<many_publications>
   const same_config policy_;
   const source from_;
   std::size_t next_ = 0;
-  std::size_t under_way_ = 0;
+  std::size_t in_flight_ = 0;
   std::size_t written_ = 0;
   bool has_ended_ = false;
   nlohmann::ordered_json skipped_ = nlohmann::ordered_json::array();
   nlohmann::ordered_json failed_ = nlohmann::ordered_json::array();
 };
 
-/// Of what was wrong with the request as a whole: a code of Nacos's consoles, and why.
+/// Rejects the whole request, with an error code that Nacos consoles recognize.
 response transfer_refused(config_dialect d, unsigned code, const std::string& why);
 
 }  // namespace troupe::http
