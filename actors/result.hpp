@@ -1,5 +1,4 @@
-// result: how a request to a group ended, and the promise to say so exactly once. Knows nothing of
-// CAF.
+// result: the promise to say exactly once how a request to a group ended. Knows nothing of CAF.
 #pragma once
 
 #include <chrono>
@@ -12,27 +11,7 @@
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
-
-namespace troupe {
-
-/// A command that was applied, or a query that was answered.
-struct response {
-  raft::bytes data;       ///< what the processor answered
-  raft::log_index index;  ///< of the applied entry; none for queries
-  raft::term term;        ///< of the applied entry; none for queries
-};
-
-using result = raft::expected<response, error>;
-
-/// Called exactly once, from any thread, and must not block. What it throws is logged.
-using completion = std::function<void(result)>;
-
-enum class consistency : std::uint8_t {
-  linearizable,  ///< sees every write acknowledged before the query was made
-  local,         ///< this node's own view, possibly old; needs no leader
-};
-
-}  // namespace troupe
+#include "troupe/group.hpp"
 
 namespace troupe::actors {
 

@@ -15,6 +15,7 @@ endforeach()
 install(TARGETS troupe_nacos_state EXPORT troupeTargets)
 install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
         FILES_MATCHING PATTERN "*.hpp")
+install(DIRECTORY troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 include(MovedHeaders)
 troupe_install_moved_headers("${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
                              ${CMAKE_INSTALL_INCLUDEDIR}/troupe)

@@ -11,8 +11,8 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
-#include <troupe/groups/group_actor_handle.hpp>
-#include <troupe/groups/node.hpp>
+#include <troupe/caf.hpp>
+#include <troupe/node.hpp>
 
 #include "words.hpp"
 

@@ -1,13 +1,12 @@
-// words: a processor that is an actor, and counts words. It could as well talk to other actors:
-// apply_batch may be answered later, as it is here while the store asks writers to wait.
+// words: a processor that is a CAF actor and counts words. An actor may reply to apply_batch later,
+// for example after calling another actor. This one does so while the store is stalled.
 #pragma once
 
 #include <chrono>
 #include <iostream>
 #include <optional>
 #include <sstream>
-#include <troupe/actors/apply_command.hpp>
-#include <troupe/groups/actor_processor.hpp>
+#include <troupe/caf.hpp>
 
 namespace word_count {
 
@@ -30,7 +29,7 @@ struct words_state {
 
 using self_pointer = words_actor::stateful_pointer<words_state>;
 
-/// Counts each word of the line; the answer is how often its last word was seen by now.
+/// Counts each word of the line; the reply is the new count of its last word.
 inline troupe::reply count_words(const troupe::command& line, persistence::state_batch& batch) {
   std::istringstream words{std::string(line.data.view())};
   std::string seen = "0";
@@ -44,7 +43,7 @@ inline troupe::reply count_words(const troupe::command& line, persistence::state
 inline void commit(self_pointer self, words_state::unfinished job) {
   job.done.status = job.write->commit(job.change);
   if (job.done.status.code() == persistence::status_code::stalled) {
-    // The store is behind and wrote nothing: only this actor waits, no thread does.
+    // The store is stalled and wrote nothing. Retry later without blocking the thread.
     self->state.stalled = std::move(job);
     self->delayed_send(words_actor(self), 5ms, actors::flush{});
     return;

@@ -3,7 +3,7 @@
 
 #include <charconv>
 #include <string>
-#include <troupe/groups/processor.hpp>
+#include <troupe/processor.hpp>
 
 class counter : public troupe::processor {
  public:
@@ -11,7 +11,7 @@ class counter : public troupe::processor {
   std::string group() const override { return "counter"; }
 
   // Runs on every node for every committed command, in the same order.
-  troupe::reply apply(const troupe::command& c, troupe::persistence::state_batch& batch) override {
+  troupe::reply apply(const troupe::command& c, troupe::state_batch& batch) override {
     const std::string_view text = c.data.view();
     long amount = 0;
     const auto [end, failed] = std::from_chars(text.begin(), text.end(), amount);
@@ -24,8 +24,7 @@ class counter : public troupe::processor {
   }
 
   // Reads what is committed; runs beside apply.
-  troupe::reply query(std::string_view,
-                      const troupe::persistence::state_view& view) const override {
+  troupe::reply query(std::string_view, const troupe::state_view& view) const override {
     return troupe::reply::ok(view.get("sum").value_or("0"));
   }
 };

@@ -14,9 +14,9 @@
 #include <iostream>
 #include <map>
 #include <memory>
-#include <troupe/groups/client.hpp>
-#include <troupe/groups/node.hpp>
-#include <troupe/groups/session.hpp>
+#include <troupe/client.hpp>
+#include <troupe/node.hpp>
+#include <troupe/session.hpp>
 #include <vector>
 
 #include "counter.hpp"
@@ -85,7 +85,7 @@ bool count_as_client(const std::string& address) {
   troupe::query_options own_view;
   own_view.consistency = troupe::consistency::local;
   own_view.timeout = std::chrono::seconds(1);
-  return show("the sum as one node knows it", group.query("", own_view).get()) && added;
+  return show("the sum, read locally", group.query("", own_view).get()) && added;
 }
 
 // Others lead before this node is gone, so that nobody waits for an election.

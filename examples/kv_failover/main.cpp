@@ -14,8 +14,8 @@
 #include <iostream>
 #include <memory>
 #include <thread>
-#include <troupe/groups/client.hpp>
-#include <troupe/processors/key_value.hpp>
+#include <troupe/builtin.hpp>
+#include <troupe/client.hpp>
 #include <vector>
 
 #include "node_process.hpp"
@@ -178,20 +178,20 @@ int run(int writes, const std::string& data) {
   const auto client = connect(addresses);
   writer w(client->group("kv"));
 
-  if (!w.write_until(writes / 2)) return fail("no writes");
+  if (!w.write_until(writes / 2)) return fail("the first writes were not acknowledged");
   std::cout << w.acknowledged() << " writes acknowledged\n";
 
   const int leader = find_leader(nodes);
-  if (leader < 0) return fail("no leader");
+  if (leader < 0) return fail("no node became the leader");
   nodes[static_cast<std::size_t>(leader)]->kill();
   std::cout << "killed node " << leader + 1 << ", the leader\n";
   w.begin_measuring();
-  if (!w.write_until(writes)) return fail("no writes after the leader was killed");
+  if (!w.write_until(writes)) return fail("writes failed after the leader was killed");
   std::cout << w.acknowledged() << " writes acknowledged; the longest wait was "
             << w.longest().count() << " ms\n";
 
   nodes[static_cast<std::size_t>(leader)] = start_node(leader);
-  if (!w.write_until(writes + 100)) return fail("no writes after the restart");
+  if (!w.write_until(writes + 100)) return fail("writes failed after the restart");
   std::cout << "started node " << leader + 1 << " again, " << w.acknowledged()
             << " writes acknowledged\n";
   return verify(addresses, w.acknowledged());

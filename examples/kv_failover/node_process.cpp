@@ -11,8 +11,8 @@
 #include <filesystem>
 #include <sstream>
 #include <stdexcept>
-#include <troupe/groups/node.hpp>
-#include <troupe/processors/key_value.hpp>
+#include <troupe/builtin.hpp>
+#include <troupe/node.hpp>
 
 namespace {
 
@@ -58,10 +58,10 @@ int run_node(troupe::raft::node_id id, const std::string& members, const std::st
 node_process::node_process(troupe::raft::node_id id, const std::string& members,
                            const std::string& data) {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
+  if (pipe2(ends, O_CLOEXEC) != 0) throw std::runtime_error("cannot create a pipe");
   const auto name = to_string(id);
   pid_ = fork();
-  if (pid_ < 0) throw std::runtime_error("no process");
+  if (pid_ < 0) throw std::runtime_error("cannot fork");
   if (pid_ == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (ends[1] == report_descriptor) {

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <troupe/raft/types.hpp>
+#include <troupe/node.hpp>
 
 /// What the program does when it was started as a node: runs until its parent ends or kills it.
 /// Says "T" on descriptor 3 for each term T in which it begins to lead.

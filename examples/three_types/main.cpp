@@ -11,10 +11,8 @@
 #include <iostream>
 #include <map>
 #include <memory>
-#include <troupe/groups/node.hpp>
-#include <troupe/processors/key_value.hpp>
-#include <troupe/processors/persistent_instances.hpp>
-#include <troupe/processors/string_list.hpp>
+#include <troupe/builtin.hpp>
+#include <troupe/node.hpp>
 #include <vector>
 
 namespace kv = troupe::processors::kv;
@@ -137,6 +135,6 @@ int main() {
   const bool well = use_key_value(nodes) && use_strings(nodes) && use_instances(nodes);
   nodes.clear();
   std::filesystem::remove_all(data);
-  std::cout << (well ? "every node gave the same answers\n" : "the nodes disagree\n");
+  std::cout << (well ? "all nodes returned the same results\n" : "the nodes disagree\n");
   return well ? 0 : 1;
 }

@@ -1,0 +1,5 @@
+cmake_minimum_required(VERSION 3.25)
+project(tags LANGUAGES CXX)
+find_package(troupe 0.1 REQUIRED)
+add_executable(tags_test tags_test.cpp)
+target_link_libraries(tags_test PRIVATE troupe::troupe)

@@ -1,0 +1,56 @@
+// client: access to a cluster's groups from a process that is not a node. It finds leaders,
+// pipelines and batches requests, and retries only those that were not applied. Independent of
+// processors.
+//
+// A client logs to spdlog's default logger only if the program has installed a named one.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/tls/context.hpp"
+#include "raft/expected.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+
+struct client_options {
+  std::vector<std::string> endpoints;  ///< peer addresses as host:port; one live node is enough
+  std::string cluster;                 ///< the expected cluster name; empty: any
+  std::size_t threads = 1;             ///< for I/O and completions; 0: half of the cores
+  std::string user;                    ///< an administrator, if nodes run with --auth-clients
+  std::string password;                ///< the user's password; without a user, an access token
+  /// Null: no TLS. Otherwise the value of actors::tls_context::load({.authority = "ca.pem"}), where
+  /// an empty authority trusts the system's CAs.
+  actors::tls_ptr tls{};
+};
+
+/// Thread-safe.
+class client {
+ public:
+  /// Returns at once and connects in the background; requests wait for a connection until their
+  /// timeout. Fails with invalid_argument if there is no endpoint or one is not host:port. If the
+  /// nodes reject the credentials, requests fail with no_leader, and the message gives the reason.
+  static raft::expected<std::unique_ptr<client>, error> connect(client_options options);
+  /// Completes every request in flight, possibly with outcome_unknown.
+  ~client();
+  client(const client&) = delete;
+  client& operator=(const client&) = delete;
+
+  /// A handle to the group. If the group does not exist, its requests fail with unknown_group.
+  [[nodiscard]] troupe::group group(const std::string& name);
+  /// Transfers the group's leadership to `peer`: a node ID in decimal, or a peer address.
+  void transfer(const std::string& group, const std::string& peer, completion done);
+
+  /// Internal.
+  class internals;
+  [[nodiscard]] internals& inside() { return *internals_; }
+
+ private:
+  explicit client(std::shared_ptr<internals> parts);
+  std::shared_ptr<internals> internals_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,62 @@
+// error: the ways a request to a group can fail. The codes are the same in C++, on the wire and in
+// HTTP. Independent of how they are transported.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+/// The values are part of the wire format: never renumber them.
+enum class error_code : std::uint16_t {
+  ok = 0,
+  // The request was not applied, so it is safe to retry.
+  no_leader = 1,       ///< the group currently has no leader
+  not_leader = 2,      ///< the node is not the leader; error::leader has the leader's address
+  overloaded = 3,      ///< a queue or byte limit was reached
+  term_mismatch = 4,   ///< the leader's term is not propose_options::expected_term
+  shutting_down = 5,   ///< the node or client is stopping
+  unreachable = 6,     ///< the node that had to handle the request could not be reached
+  read_timed_out = 7,  ///< a query did not complete in time
+  disk_full = 8,       ///< the leader's disk is full; it rejects writes but serves reads
+  // The request may have been applied: retry only if it is idempotent, or use a session.
+  outcome_unknown = 32,  ///< the request timed out, or the node that held it failed
+  // Retrying the same request at once does not help.
+  unknown_group = 64,     ///< no group has this name
+  unknown_peer = 65,      ///< the node is not a member of the group
+  unparsable_peer = 66,   ///< the text is neither a node ID nor a peer address
+  invalid_argument = 67,  ///< the request is malformed; the message names the field and its limit
+  too_large = 68,         ///< the request exceeds a byte limit, which the message names
+  refused = 69,           ///< the processor rejected the request or threw an exception
+  storage_failed = 70,    ///< the node cannot read or write its disk
+  duplicate_group = 71,   ///< a processor with this group name is already registered
+  wiped_node = 72,        ///< a node returned with its old ID but without its data
+  change_pending = 73,    ///< another membership change is not committed yet; try again later
+  not_caught_up = 74,     ///< the learner is too far behind to become a voter
+  session_expired = 75,   ///< the session is unknown or has expired
+};
+
+/// The code as it appears in JSON and logs, such as "not_leader". Empty for an unknown value.
+std::string_view name_of(error_code code);
+
+/// True if the request was not applied and a later attempt may succeed.
+constexpr bool is_retriable(error_code code) {
+  return code >= error_code::no_leader && code <= error_code::disk_full &&
+         code != error_code::term_mismatch;
+}
+
+/// True if the node is out of capacity. An immediate retry would add to the load, so Troupe does
+/// not retry these errors itself: the caller should back off.
+constexpr bool is_full(error_code code) {
+  return code == error_code::overloaded || code == error_code::disk_full;
+}
+
+/// A function that returns an `error` reports success as error_code::ok.
+struct error {
+  error_code code = error_code::ok;
+  std::string message;  ///< for people; programs should test `code`
+  std::string leader;   ///< the leader's peer address as host:port, if known
+};
+
+}  // namespace troupe

@@ -1,0 +1,109 @@
+// group: a handle for sending commands and queries to a Raft group, wherever its leader is. Get one
+// from node::group() or client::group(). Independent of CAF; caf.hpp offers it as a typed actor.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "raft/bytes.hpp"
+#include "raft/expected.hpp"
+#include "raft/types.hpp"
+#include "troupe/error.hpp"
+
+namespace troupe {
+
+namespace groups {
+class write_trace;
+using trace_ptr = std::shared_ptr<write_trace>;
+}  // namespace groups
+
+/// The outcome of a successful command or query.
+struct response {
+  raft::bytes data;       ///< the processor's reply::data; read it with view()
+  raft::log_index index;  ///< the command's position in the log; none for a query
+  raft::term term;        ///< the term of that entry; none for a query
+};
+
+/// Test it like a pointer, then read `r->data.view()` or `r.error()`.
+using result = raft::expected<response, error>;
+
+/// Called exactly once, from any thread. It must not block. An exception is logged and ignored.
+using completion = std::function<void(result)>;
+
+enum class consistency : std::uint8_t {
+  linearizable,  ///< sees every write acknowledged before the query was sent; needs a leader
+  local,         ///< sees what one node has applied, which may be stale; needs no leader
+};
+
+struct propose_options {
+  /// After this time the result is outcome_unknown, unless the command is known not to be applied.
+  std::chrono::milliseconds timeout{10'000};
+  /// If set, the command fails with term_mismatch unless the leader is in this term.
+  std::optional<raft::term> expected_term;
+  /// Internal: the command starts with a session header.
+  bool in_session = false;
+  /// Internal: records the stages of the write; a client ignores it. The caller keeps it alive in a
+  /// trace_ptr until the result arrives, so that these options remain a literal type.
+  groups::write_trace* trace = nullptr;
+};
+
+struct query_options {
+  std::chrono::milliseconds timeout{5'000};
+  troupe::consistency consistency = troupe::consistency::linearizable;
+};
+
+/// Carries a group's requests, inside a node or from a client. Implement it only to fake a group in
+/// a test.
+class group_backend {
+ public:
+  group_backend() = default;
+  group_backend(const group_backend&) = delete;
+  group_backend& operator=(const group_backend&) = delete;
+  virtual ~group_backend() = default;
+
+  virtual void propose(const std::string& group, raft::bytes command,
+                       const propose_options& options, completion done) = 0;
+  virtual void query(const std::string& group, raft::bytes request, const query_options& options,
+                     completion done) = 0;
+};
+
+/// Cheap to copy and thread-safe. A command, a query and a reply may each have up to 16 MiB.
+class group {
+ public:
+  group(std::string name, std::shared_ptr<group_backend> backend)
+      : name_(std::move(name)), backend_(std::move(backend)) {}
+
+  [[nodiscard]] const std::string& name() const { return name_; }
+  /// Identifies the node or client that carries the requests.
+  [[nodiscard]] const group_backend* backend() const { return backend_.get(); }
+
+  /// Replicates `command` and passes it to processor::apply(). On success the command is durable on
+  /// a majority. After an error that is_retriable() it was not applied. After outcome_unknown it
+  /// may have been: retry only an idempotent command, or use a session (session.hpp).
+  void propose(raft::bytes command, const propose_options& options, completion done) const {
+    backend_->propose(name_, std::move(command), options, std::move(done));
+  }
+  /// The same with a future. Do not wait for it in a processor, a completion or an I/O thread.
+  [[nodiscard]] std::future<result> propose(std::string command,
+                                            const propose_options& options = {}) const;
+
+  /// Passes `request` to processor::query(). A query changes nothing, so a retry is always safe.
+  void query(raft::bytes request, const query_options& options, completion done) const {
+    backend_->query(name_, std::move(request), options, std::move(done));
+  }
+  /// The same with a future. Do not wait for it in a processor, a completion or an I/O thread.
+  [[nodiscard]] std::future<result> query(std::string request,
+                                          const query_options& options = {}) const;
+
+ private:
+  std::string name_;
+  std::shared_ptr<group_backend> backend_;
+};
+
+}  // namespace troupe

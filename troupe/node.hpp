@@ -1,0 +1,182 @@
+// node: one cluster member inside your own program: its storage, its Raft groups, and the port for
+// peers and clients. Independent of HTTP; server.hpp adds flags, HTTP, metrics and the console.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actors/tls/context.hpp"
+#include "codec/credentials.hpp"
+#include "groups/cluster_view.hpp"
+#include "raft/expected.hpp"
+#include "raft/types.hpp"
+#include "troupe/group.hpp"
+#include "troupe/processor.hpp"
+
+namespace boost::asio {
+class io_context;
+}
+
+namespace troupe::actors {
+class memory_budget;
+}
+
+namespace troupe {
+
+/// `id`, `members` and `data_directory` are required. Most fields match a flag of trouped; see
+/// docs/reference/settings.md. Programs may initialize them by position: add new ones at the end.
+struct node_options {
+  raft::node_id id;                ///< this node: a key of `members`, not 0
+  std::string cluster = "troupe";  ///< the cluster name; nodes with another name are rejected
+  /// The peer address (host:port) of every node, including this one.
+  std::map<raft::node_id, std::string> members;
+  /// Join an existing cluster: groups start without voters and wait for this node to be added.
+  bool join = false;
+  std::string listen;          ///< host:port to bind; empty: this node's address in `members`
+  std::string data_directory;  ///< only one node may use it
+  std::chrono::milliseconds election_timeout{1000};
+  std::chrono::milliseconds heartbeat{100};
+  /// 1 to 4. Each step below 4 delays this node's candidacy by one more election timeout.
+  std::uint8_t election_priority = 4;
+  /// A group that is idle for this long stops its heartbeats until it has work; 0: never. The
+  /// connections between nodes still detect failures on behalf of all groups.
+  std::chrono::milliseconds quiesce_after{500};
+  /// If one log write takes longer, the node transfers leadership where it can; 0: never.
+  std::chrono::milliseconds disk_stall_max{1000};
+  /// The leader serves reads without a heartbeat round while its lease lasts. Requires clock rates
+  /// that differ by less than 12.5%. Use the same value on every node.
+  bool lease_reads = false;
+  std::size_t threads = 0;             ///< I/O threads, which also run actors; 0: half of the cores
+  std::size_t query_threads = 2;       ///< for queries where processor::query_may_scan() is true
+  std::uint32_t requests_max = 65536;  ///< in flight per group; more fail with overloaded
+  /// A group's log is compacted to `log_entries_kept` entries when it exceeds either limit. A
+  /// follower that needs older entries receives a snapshot, at the given rate at most.
+  std::uint64_t log_entries_max = 200'000;
+  std::uint64_t log_bytes_max = 256U << 20U;
+  std::uint64_t log_entries_kept = 10'000;
+  std::uint64_t snapshot_bytes_per_second = 64U << 20U;
+  /// Called when the node cannot continue safely, for example after a failed sync. The default logs
+  /// the reason and exits with code 4.
+  std::function<void(const std::string& why)> on_fatal;
+  /// A new cluster normally waits for all its nodes, in case one of them has data. Set this to
+  /// bootstrap although some are permanently lost.
+  bool begin_incomplete = false;
+  /// The highest feature level that groups may activate. Keep it at the current level to allow a
+  /// rollback; see docs/how-to/upgrade.md.
+  codec::group_level level_max = codec::newest_group_level;
+  /// Native client connections; more are rejected. Peers have separate slots.
+  std::size_t clients_max = 4096;
+  /// Authenticates a native client; empty: all are accepted. The credentials have a `user` and a
+  /// `secret`, which is an access token if `user` is empty. Must not block. Call `done` once, from
+  /// any thread, with error_code::ok to accept the client.
+  std::function<void(const codec::credentials& given, const std::string& address,
+                     std::function<void(error)> done)>
+      check_client;
+  /// Limits the memory for clients' requests and unread responses; further requests fail with
+  /// overloaded. Null: 25% of the machine's or container's memory.
+  std::shared_ptr<actors::memory_budget> client_memory;
+  /// For peers and native clients; null: no TLS. Otherwise the value of actors::tls_context::load()
+  /// for the PEM files {.authority, .certificate, .key}; see docs/how-to/tls.md.
+  actors::tls_ptr tls{};
+  /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
+  /// to date. Otherwise it is treated as moved. troupe::server sets this.
+  bool refuses_old_copies = false;
+};
+
+/// Why node::open() failed.
+struct start_failure {
+  std::string setting;  ///< the option at fault, spelled like its flag
+  std::string message;  ///< the value, the problem and the fix
+};
+
+/// Open it, add() the same processors on every node, then send requests through group(). Each
+/// `done` is called once, from any thread, and must not block.
+class node : public cluster_view {
+ public:
+  /// Opens the data directory, binds the peer port and starts the threads. Blocks on the disk, but
+  /// does not wait for other nodes.
+  static raft::expected<std::unique_ptr<node>, start_failure> open(node_options options);
+  /// Calls stop().
+  ~node() override;
+
+  /// Starts the processor's group on this node; see docs/internals/founding.md for when a new group
+  /// begins to serve. Readiness ignores a group that is not `needed`, which suits one that nodes of
+  /// the previous release lack. Errors: duplicate_group, invalid_argument.
+  error add(std::shared_ptr<processor> p, bool needed = true);
+  /// Declares that all processors are added, so stored groups without one are reported as
+  /// unregistered. Without this call, that happens 10 s after the last add(). Groups may still be
+  /// added later. Blocks on the disk.
+  void finish_adding();
+  /// Erases an unregistered group's log and state on every node. Nothing was changed after refused
+  /// (a node registers the group or does not respond), unknown_group or invalid_argument. After
+  /// outcome_unknown, call it again.
+  void remove_group(const std::string& group, std::function<void(error)> done);
+  /// Declares the processor versions that this program supports; the default is 1 to 1. Call it
+  /// before add(). The highest version that all members support becomes active, and apply() reads
+  /// it from command::version. Error: invalid_argument.
+  error versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest);
+
+  /// A handle to the group. Any node accepts any request and forwards it to the leader if needed.
+  [[nodiscard]] troupe::group group(const std::string& name) override;
+
+  // Administration. The parameter types are declared in groups/cluster_view.hpp.
+
+  /// Reports the members and, for each group, its role, leader, indexes and problems.
+  void status(std::function<void(node_status)> done) override;
+  /// Transfers the group's leadership to `peer`: a node ID in decimal, or a peer address. Errors:
+  /// unknown_group, unparsable_peer, unknown_peer, not_leader, no_leader, read_timed_out.
+  void transfer(const std::string& group, const std::string& peer,
+                std::function<void(error)> done) override;
+  /// Changes the group's members and calls `done` once the change is committed. Nothing was changed
+  /// after unknown_group, invalid_argument, change_pending, not_caught_up, not_leader, no_leader or
+  /// overloaded. The only other error is outcome_unknown.
+  void change_members(const std::string& group, codec::membership_request wanted,
+                      std::function<void(error)> done) override;
+  /// Flushes this replica's state to disk and compacts its log. Errors: unknown_group, no_leader
+  /// (the group is loading), overloaded, outcome_unknown.
+  void snapshot(const std::string& group, std::function<void(error)> done) override;
+  /// Hashes this replica's whole state; replicas at the same index have the same hash. Errors:
+  /// unknown_group, storage_failed, shutting_down, read_timed_out.
+  void content(const std::string& group, std::function<void(content_result)> done) override;
+  /// Reports one reason per group that is not ready. A group is ready when it knows its leader and
+  /// has applied everything that was committed when it started.
+  void readiness(std::function<void(std::vector<std::string>)> done) override;
+
+  /// False if this node was removed from the group or is not added yet, so its local state is
+  /// stale. Thread-safe.
+  [[nodiscard]] bool takes_part_in(const std::string& group) const;
+
+  /// The I/O threads' context, which runs until stop(). Handlers posted to it must not block.
+  /// Include <boost/asio/io_context.hpp> to use it.
+  [[nodiscard]] boost::asio::io_context& io();
+  /// The port bound for peers and native clients.
+  [[nodiscard]] std::uint16_t port() const;
+
+  // For a graceful shutdown, call these three in order. All of them block.
+
+  /// Transfers leadership of every group to other nodes, waiting up to `timeout`. The node
+  /// continues to serve by forwarding.
+  void hand_over_leadership(std::chrono::milliseconds timeout = std::chrono::milliseconds{2000});
+  /// Rejects new requests from peers and clients, which then try another node, and waits up to
+  /// `timeout` for those in flight.
+  void finish_requests(std::chrono::milliseconds timeout);
+  /// Stops the node and completes every request in flight, possibly with outcome_unknown. Waits for
+  /// processors to return. Idempotent.
+  void stop();
+
+  /// Internal.
+  class internals;
+  [[nodiscard]] internals& inside() { return *internals_; }
+
+ private:
+  explicit node(std::shared_ptr<internals> parts);
+  std::shared_ptr<internals> internals_;
+};
+
+}  // namespace troupe

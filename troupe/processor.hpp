@@ -1,0 +1,199 @@
+// processor: everything needed to write a replicated state machine: commands, replies, the group's
+// key-value state, and hooks. Independent of Raft messages, disks and the network.
+//
+// Value types from troupe::raft that appear here and in the other public headers:
+//   term, log_index, node_id   distinct 64-bit numbers: construct with term(7), read with value(),
+//                              print with to_string(). Zero means none: is_none().
+//   bytes                      an immutable buffer that is cheap to copy: construct from a
+//                              std::string, read with view().
+//   expected<T, E>             a T or an E, like std::expected; return raft::unexpected(e) to fail.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "persistence/status.hpp"
+#include "raft/bytes.hpp"
+#include "raft/expected.hpp"
+#include "raft/types.hpp"
+#include "troupe/error.hpp"
+
+namespace troupe::persistence {
+
+/// Receives one key and its value; returns false to end the scan. Both views are valid only during
+/// the call.
+using key_visitor = std::function<bool(std::string_view key, std::string_view value)>;
+
+/// Read access to a group's state: a sorted map that no other group shares. Keys and values are
+/// arbitrary bytes. Valid only during the call that receives it.
+///
+/// A processor need not handle disk errors. A failed read looks like a missing key, and the node
+/// then discards the result of the call.
+class state_view {
+ public:
+  state_view() = default;
+  state_view(const state_view&) = delete;
+  state_view& operator=(const state_view&) = delete;
+  virtual ~state_view() = default;
+
+  /// The key's value, or nullopt if the key does not exist.
+  [[nodiscard]] virtual std::optional<std::string> get(std::string_view key) const = 0;
+  /// Visits, in byte order, the keys that start with `prefix` and are not less than `from`. `from`
+  /// is a whole key, prefix included; leave it empty to start at the first match.
+  virtual void scan(std::string_view prefix, std::string_view from,
+                    const key_visitor& visit) const = 0;
+  /// The first read error of this object. Only code that creates its own views must check it.
+  [[nodiscard]] virtual status read_status() const { return {}; }
+};
+
+/// Read and write access for apply(). Reads see the batch's own writes; queries see them only after
+/// the whole batch is committed. A scan's visitor may call put() and erase().
+class state_batch : public state_view {
+ public:
+  /// Creates or replaces a key.
+  virtual void put(std::string_view key, std::string_view value) = 0;
+  /// Deletes a key; does nothing if it does not exist.
+  virtual void erase(std::string_view key) = 0;
+};
+
+}  // namespace troupe::persistence
+
+namespace troupe {
+
+using persistence::state_batch;
+using persistence::state_view;
+
+/// A committed command. It is identical on every node.
+struct command {
+  raft::log_index index;      ///< position in the group's log; rises, but not always by one
+  raft::term term;            ///< the term in which the leader appended it
+  raft::bytes data;           ///< the bytes passed to group::propose(), at most 16 MiB
+  bool in_session = false;    ///< `data` starts with a session header; false in processor::apply()
+  std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
+};
+
+/// The result of apply() or query(). Create it with ok() or refused().
+struct reply {
+  bool success = true;
+  std::string data;                       ///< on success, becomes response::data; at most 16 MiB
+  std::string error;                      ///< on failure, becomes error::message
+  error_code code = error_code::refused;  ///< on failure, becomes error::code
+  raft::log_index index;                  ///< set by Troupe when a session replays an earlier reply
+  raft::term term;                        ///< likewise
+
+  static reply ok(std::string data = {}) {
+    reply r;
+    r.data = std::move(data);
+    return r;
+  }
+  /// Rejects the request with error_code::refused. In apply(), this undoes the command's writes.
+  static reply refused(std::string why) {
+    reply r;
+    r.success = false;
+    r.error = std::move(why);
+    return r;
+  }
+};
+
+/// The local replica's role. It differs between nodes, so apply() must not depend on it.
+struct member_state {
+  std::string group;
+  raft::node_id node;  ///< this node
+  raft::term term;     ///< none until the first leader is known
+  bool is_leader = false;
+  std::string leader_address = "unknown";  ///< the leader's peer address as host:port
+};
+
+/// Derive from this class and pass an instance to server::add() or node::add() on every node. Each
+/// processor gets its own Raft group.
+///
+/// Keep data in the batch, not in the object: only the batch survives a restart and reaches new
+/// nodes. apply() and the hooks never overlap, but successive calls may use different threads. They
+/// must never wait for a proposal or query.
+class processor {
+ public:
+  processor() = default;
+  processor(const processor&) = delete;
+  processor& operator=(const processor&) = delete;
+  virtual ~processor() = default;
+
+  /// The group's name: a letter, then letters, digits, '_' or '-'; at most 64 bytes.
+  [[nodiscard]] virtual std::string group() const = 0;
+
+  /// Applies one committed command. Runs on every node in log order, and again when a node replays
+  /// its log after a crash. It must be deterministic: the proposer puts any time, ID or random
+  /// number into the command.
+  ///
+  /// An exception counts as reply::refused(), except for std::bad_alloc and a std::system_error for
+  /// lack of memory or file descriptors. After those, the node retries the command until it
+  /// succeeds, so limit what a command may allocate.
+  virtual reply apply(const command& entry, state_batch& batch) = 0;
+
+  /// Serves a query from committed state, on the one node that received it. May run concurrently
+  /// with apply(), hooks and other queries. An exception counts as reply::refused().
+  [[nodiscard]] virtual reply query(std::string_view request, const state_view& view) const = 0;
+
+  /// Return true if this query may visit many keys. It then runs on one of the node's query threads
+  /// and does not delay apply().
+  [[nodiscard]] virtual bool query_may_scan(std::string_view request) const {
+    static_cast<void>(request);
+    return false;
+  }
+
+  /// Return true if apply() or query() may block, for example on another service. The processor
+  /// then gets its own thread. Otherwise, blocking delays other processors by a few milliseconds.
+  [[nodiscard]] virtual bool may_block() const { return false; }
+
+  /// Return true to let followers learn of a commit with the next entries, or after 20% of a
+  /// heartbeat interval. A single writer then causes fewer messages, and local reads on followers
+  /// are that much older. Linearizable reads are not affected.
+  [[nodiscard]] virtual bool followers_may_lag() const { return false; }
+
+  // Hooks. An exception from a hook is logged and otherwise ignored.
+
+  /// Rebuild anything that the object caches from `view`. Called before the first apply(), and
+  /// again after a replica restart, a snapshot installation or a batch that was not committed.
+  virtual void loaded(const state_view& view) { static_cast<void>(view); }
+  /// The commands applied since the last call are now in the state. Called before their replies are
+  /// sent; one call may cover many commands.
+  virtual void committed() {}
+  /// This node became the leader and has applied every acknowledged command.
+  virtual void leader_started(raft::term term) { static_cast<void>(term); }
+  /// This node is no longer the leader.
+  virtual void leader_stopped() {}
+  /// The role, the leader or the term changed. Called before leader_started() and leader_stopped().
+  virtual void member_changed(const member_state& state) { static_cast<void>(state); }
+  /// Never called. Use node_options::on_fatal to learn that the node has failed.
+  virtual void failed(const error& why) { static_cast<void>(why); }
+};
+
+/// An additional base class for a processor whose loaded() visits many keys. loaded() then runs on
+/// a background thread, and all other calls wait for it. If the replica stops meanwhile, scan()
+/// throws: let that exception pass, and the next loaded() starts over.
+struct loads_aside {};
+
+/// An additional base class for a processor that always returns quickly. It then runs on the I/O
+/// threads, which saves two thread switches per batch. If it sleeps or hangs, the node stalls.
+struct never_blocks {};
+
+/// Pass this to server::add() to let administrators call a group from troupectl, the console and
+/// HTTP. An empty function passes the bytes through unchanged, which suits a text protocol. The
+/// functions run concurrently on the I/O threads and must not block.
+struct text_form {
+  /// The bytes for the processor, or an error message for the user.
+  using typed = raft::expected<std::string, std::string>;
+
+  std::string help{};  ///< describes the accepted input
+  /// A query, as typed, whose result the console shows as the group's state.
+  std::optional<std::string> state_query{};
+  std::function<typed(std::string_view text)> read_command{};
+  std::function<typed(std::string_view text)> read_query{};
+  std::function<std::string(std::string_view answer)> show_command_answer{};
+  std::function<std::string(std::string_view answer)> show_query_answer{};
+};
+
+}  // namespace troupe

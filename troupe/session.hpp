@@ -1,0 +1,52 @@
+// session: commands that take effect only once, however often they are sent (Thesis §6.3). The
+// group keeps a session's replies in its replicated state until the client acknowledges them, so
+// they survive failover, restarts and snapshots. Independent of what the commands mean.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <memory>
+#include <string>
+
+#include "raft/expected.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+
+struct session_options {
+  /// The session expires after being unused for this long: 10 s to 24 h.
+  std::chrono::milliseconds time_to_live{3'600'000};
+  std::chrono::milliseconds timeout{10'000};  ///< for open()
+};
+
+/// Cheap to copy and thread-safe. The processor needs no support for sessions.
+class session {
+ public:
+  using opened = raft::expected<session, error>;
+
+  /// Registers a session with the group. `done` is called once, from any thread, and must not
+  /// block. It is safe to retry after any error.
+  static void open(group where, const session_options& options, std::function<void(opened)> done);
+  [[nodiscard]] static std::future<opened> open(group where, const session_options& options = {});
+
+  /// Like group::propose(), but retries until the command has a result, the timeout passes, or the
+  /// node or client stops. The command is applied at most once. Errors:
+  ///   overloaded        64 commands of this session are already in flight
+  ///   session_expired   the command was not applied; open a new session
+  ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
+  void propose(raft::bytes command, const propose_options& options, completion done) const;
+  [[nodiscard]] std::future<result> propose(std::string command,
+                                            const propose_options& options = {}) const;
+
+  /// The session's ID, which is unique within its group.
+  [[nodiscard]] std::uint64_t id() const;
+
+ private:
+  class internals;
+  explicit session(std::shared_ptr<internals> parts);
+  std::shared_ptr<internals> internals_;
+};
+
+}  // namespace troupe
