@@ -132,9 +132,11 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references_test.py)
   add_test(NAME "docs: what the pages refer to exists"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references.py)
-  add_test(NAME "docs: operators are told what to do about every error code"
+  add_test(NAME "docs: every error code is documented"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/error_codes.py)
-  add_test(NAME "docs: the C++ of the manual stands in an example"
+  add_test(NAME "docs: the manual uses standard terms"
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/vocabulary.py)
+  add_test(NAME "docs: the C++ of the manual is in an example"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets.py)
   if(TROUPE_APPS)
     add_executable(print_settings docs/print_settings.cpp)

@@ -1,7 +1,8 @@
-"""page: docs/benchmarks.md from a run of all benchmarks, and from what profile.md says."""
+"""page: docs/internals/benchmarks.md from a run of all benchmarks and from profile.md."""
 
 import pathlib
 import statistics
+import textwrap
 
 from . import targets
 
@@ -9,15 +10,14 @@ MET = {True: "yes", False: "**no**", None: ""}
 PROFILE = pathlib.Path(__file__).resolve().parent / "profile.md"
 OPENING = """# Benchmarks
 
-`bench/all` measures and writes this page; [CONTRIBUTING.md](../CONTRIBUTING.md) lists its parts.
-`bench/all --render` writes it again from [benchmarks.json](benchmarks.json), which holds every
-round, and from `bench/report/profile.md`, which holds what was measured by hand.
+`bench/all` measures and writes this page. `bench/all --render` rewrites it from
+[benchmarks.json](benchmarks.json), which holds every round, and `bench/report/profile.md`.
 
-{conditions}
+Unless a section names another commit: {conditions}
 
-Nodes and load share one machine, so the ratios say more than the absolute figures: both sides of a
-ratio are measured in the same round. Figures are medians; the range in brackets is the lowest and
-the highest round. Every write is durable on a majority of nodes before it is answered.
+Nodes and load share one machine, so ratios, whose two sides come from the same round, say more than
+absolute figures. Figures are medians, with the lowest and highest round in brackets. Every write is
+durable on a majority before it is acknowledged.
 """
 LOADS = {"writes": "writes", "pipelined": "writes, 64 in flight per caller",
          "pipelined_many_groups": "the same, over 100 groups",
@@ -67,6 +67,17 @@ def of_comparison(title, report):
          "errors"), rows)
 
 
+def of_superseded(name, result):
+    """A comparison whose rates a later measurement replaces, until it is run again."""
+    report = result["report"]
+    keys = dict.fromkeys((run["clients"], run["target"]) for run in report["runs"])
+    rows = [(clients, target,
+             middle(targets.ratio_to_etcd(clients, target, targets.rate)(report), "{:.2f}"))
+            for clients, target in sorted(keys) if target != "etcd"]
+    return (f"## {name.capitalize()}\n\n{textwrap.fill(result['superseded'], 100)}\n\n"
+            + table(("clients", "target", "throughput, ratio to etcd"), rows))
+
+
 def of_inprocess(report):
     rows = []
     for load, runs in report["loads"].items():
@@ -82,7 +93,7 @@ def of_inprocess(report):
 
 def of_failover(report):
     names = {"killed": "leader killed", "etcd_killed": "etcd's leader killed",
-             "cut_off": "leader cut off from the network"}
+             "cut_off": "leader partitioned"}
     rows = []
     for kind, name in names.items():
         found = report.get(kind)
@@ -98,10 +109,10 @@ def of_groups(report):
     rows = [(f"{idle['groups']:,} idle groups: CPU of the busiest node, of one core",
              f"{max(node['cpu_percent'] for node in idle['nodes'].values()):.2f} %"),
             ("memory per group on the node that uses most", f"{report['kib_a_group']:.1f} KiB")]
-    for kind in ("idle", "start"):
-        if report.get(kind):
-            rows.append((f"{report[kind]['groups']:,} groups: start until all are ready",
-                         f"{report[kind]['start_seconds']:.1f} s"))
+    if start := report.get("start"):
+        commit = f", at commit {start['commit']}" if "commit" in start else ""
+        rows.append((f"{start['groups']:,} new groups: start until all are ready",
+                     f"{start['start_seconds']:.1f} s{commit}"))
     return "## Many groups\n\n" + table(("what", "measured"), rows)
 
 
@@ -122,11 +133,11 @@ def of_restart(report):
 
 def of_memory(report):
     rows = [(target, f"{one['resident_mib']:.0f}", f"{one['resident_mib_peak']:.0f}",
-             f"{one['growth']:.2f}", f"{one['written_per_payload_byte']:.2f}",
-             f"{one['per_second']:,.0f}") for target, one in report["targets"].items()]
+             f"{one['growth']:.2f}", f"{one['written_per_payload_byte']:.2f}")
+            for target, one in report["targets"].items()]
     return (f"## Memory and disk, {report['conditions']['seconds']:g} s of 256 writers\n\n"
             + table(("target", "MiB at the end", "peak", "growth after the first third",
-                     "bytes written per byte of keys and values", "writes/s"), rows))
+                     "bytes written per byte of keys and values"), rows))
 
 
 def sections():
@@ -134,7 +145,7 @@ def sections():
         return lambda report: of_comparison(title, report)
 
     return {"writes": compared("Writes"), "reads": compared("Linearizable reads"),
-            "mixed": compared("Nine reads to one write"), "inprocess": of_inprocess,
+            "mixed": compared("90% reads, 10% writes"), "inprocess": of_inprocess,
             "failover": of_failover, "idle_groups": of_groups,
             "group_failover": of_group_failover, "restart": of_restart,
             "memory": of_memory}
@@ -145,7 +156,7 @@ def conditions(run):
     if report is None:
         return f"{run['date']}: nothing could be measured."
     machine, versions = report["machine"], run["versions"]
-    quick = " A quick run: few rounds, short ones." if run["quick"] else ""
+    quick = " A quick run, with few and short rounds." if run["quick"] else ""
     kernel = ".".join(machine["kernel"].split(".")[:2])
     etcd = versions["etcd"].replace("etcd Version:", "etcd").strip()
     return (f"{run['date']}, commit {versions['troupe']} ({versions['preset']} preset), compared "
@@ -167,9 +178,11 @@ def of(run, plots):
     for name, result in run["results"].items():
         if "error" in result:
             parts.append(f"## {name}\n\nFailed: {result['error']}")
+        elif "superseded" in result:
+            parts.append(of_superseded(name, result))
         elif name in known:
             parts.append(known[name](result["report"]))
-        parts += [f"![{shows}](images/{file})" for file, shows in plots
+        parts += [f"![{shows}](../images/{file})" for file, shows in plots
                   if file.removeprefix("bench-").removesuffix(".svg").split("-")[0] == name]
         parts.append(f"`{result['command']}`{kept_from(result, run)}")
     parts.append(PROFILE.read_text(encoding="utf-8"))

@@ -61,8 +61,8 @@ def memory(path, report):
 
 
 def gaps(path, report):
-    kinds = (("killed", "leader killed", "#1f6fb2"), ("etcd_killed", "etcd's killed", "#7a7a7a"),
-             ("cut_off", "leader cut off", "#c8641b"))
+    kinds = (("killed", "leader killed", "#1f6fb2"), ("etcd_killed", "etcd leader killed", "#7a7a7a"),
+             ("cut_off", "leader partitioned", "#c8641b"))
     series = [(name, colour, [(number, one["longest_gap_ms"] / 1e3) for number, one
                               in enumerate(report[kind]["rounds"], 1)])
               for kind, name, colour in kinds if report.get(kind, {}).get("rounds")]
@@ -73,7 +73,8 @@ def gaps(path, report):
 def all_of(results, directory):
     """Draws what there is; (name of the file, what it shows) of each."""
     directory.mkdir(parents=True, exist_ok=True)
-    reports = {name: result["report"] for name, result in results.items() if "report" in result}
+    reports = {name: result["report"] for name, result in results.items()
+               if "report" in result and "superseded" not in result}
     drawn = []
 
     def add(name, shows, plot, *what):
@@ -82,8 +83,8 @@ def all_of(results, directory):
 
     for name in COMPARED:
         if name in reports:
-            add(name, f"{name}: operations a second by clients", compared,
-                f"{name.capitalize()}: throughput", "operations a second", reports[name],
+            add(name, f"{name}: operations per second by clients", compared,
+                f"{name.capitalize()}: throughput", "operations per second", reports[name],
                 lambda run: run["per_second"])
             add(f"{name}-p99", f"{name}: p99 by clients", compared, f"{name.capitalize()}: p99",
                 "ms", reports[name], lambda run: run["latency_ms"]["p99"])

@@ -135,7 +135,7 @@ TARGETS = [
            "inprocess", overload_to_peak, RATIO, at_least(0.8)),
     Target("leader killed: longest time without a write", "median <= 0.2 s, none > 0.6 s",
            "failover", gaps("killed"), SECONDS, at_most(0.2, worst=0.6)),
-    Target("leader cut off: longest time without a write", "<= 1.5 s (election timeout 1 s)",
+    Target("leader partitioned: longest time without a write", "<= 1.5 s (election timeout 1 s)",
            "failover", gaps("cut_off"), SECONDS, none_over(1.5)),
     Target("1,000 idle groups: CPU of a node, of one core", "<= 2 %", "idle_groups",
            of_nodes("idle", "cpu_percent"), PERCENT, none_over(2), IDLE),

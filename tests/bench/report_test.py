@@ -83,13 +83,20 @@ class ReportTest(unittest.TestCase):
         self.assertIn("`bench/restart`, at commit old", shown)
         self.assertNotIn("`bench/failover`,", shown)
 
+    def test_a_superseded_comparison_shows_its_note_and_ratios_but_no_rates(self):
+        results = {"writes": writes((100, 700)) | {"superseded": "Now 500 writes/s."}}
+        shown = page.of(run_of(results), [])
+        self.assertIn("Now 500 writes/s.", shown)
+        self.assertIn("| 256 | native | 7.00 |", shown)
+        self.assertNotIn("700", shown.partition("## Separate measurements")[0])
+
     def test_what_was_not_measured_or_failed_is_not_judged(self):
         for found in targets.verdicts({}):
             self.assertEqual((found.measured, found.met), ("not measured", None))
         failed = judged("restart", {"restart": {"command": "bench/restart", "error": "no room"}})
         self.assertEqual((failed.measured, failed.met), ("failed", None))
         # The leader was killed, but the network could not be cut.
-        self.assertIsNone(judged("leader cut off", {"failover": failover(100)}).met)
+        self.assertIsNone(judged("leader partitioned", {"failover": failover(100)}).met)
 
     def test_the_page_has_a_line_for_each_target_and_says_what_failed(self):
         run = run_of({"writes": writes((100, 900), (100, 800)),
@@ -99,7 +106,7 @@ class ReportTest(unittest.TestCase):
             self.assertIn(f"| {target.claim} | {target.wanted} |", text)
         self.assertIn("## Writes", text)
         self.assertIn("| 256 | native | 850 (800 .. 900) |", text)
-        self.assertIn("![writes](images/bench-writes.svg)", text)
+        self.assertIn("![writes](../images/bench-writes.svg)", text)
         self.assertNotIn("bench-reads.svg", text)
         self.assertIn("Failed: no room", text)
 

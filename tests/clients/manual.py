@@ -1,4 +1,4 @@
-"""The programs that docs/nacos.md shows, run as they stand but for the addresses of the nodes."""
+"""The programs that docs/nacos/clients.md shows, run unchanged except for the nodes' ports."""
 
 import os
 import re
@@ -9,13 +9,14 @@ import tempfile
 import installed
 from programs import ROOT
 
+PAGE = "docs/nacos/clients.md"
 TIMEOUT_S = 120
 BLOCK = re.compile(r"^```\w+\n(?:# |// )(\S+)\n(.*?)^```$", re.M | re.S)
 
 
 def block(name):
     """The block whose first line is a comment with this name."""
-    return dict(BLOCK.findall((ROOT / "docs" / "nacos.md").read_text(encoding="utf-8")))[name]
+    return dict(BLOCK.findall((ROOT / PAGE).read_text(encoding="utf-8")))[name]
 
 
 def java_tls(authority):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""docs/operating.md says of every error code what to do.
+"""docs/reference/errors.md has a row for every error code, with its number on the wire.
 
-Prints those that the page lacks, and ends with 1 when there is any.
+Prints the missing ones, and exits with 1 if there are any.
 """
 
 import pathlib
@@ -9,16 +9,21 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-NAME = re.compile(r'return "([a-z_]+)";')
+PAGE = "docs/reference/errors.md"
+ENUM = re.compile(r"enum class error_code\b.*?\{(.*?)\};", re.S)
+CODE = re.compile(r"^ *([a-z_]+) = (\d+),", re.M)
 
 
 def main() -> int:
-    names = NAME.findall((ROOT / "codec" / "error.cpp").read_text(encoding="utf-8"))
-    page = (ROOT / "docs" / "operating.md").read_text(encoding="utf-8")
-    lacking = [name for name in names if name != "ok" and f"`{name}`" not in page]
-    for name in lacking:
-        print(f"docs/operating.md has no row for the error code {name} of codec/error.cpp")
-    return 1 if lacking or not names else 0
+    headers = (*ROOT.glob("codec/*.hpp"), *ROOT.glob("troupe/*.hpp"))
+    enum = ENUM.search("".join(path.read_text(encoding="utf-8") for path in headers))
+    codes = CODE.findall(enum[1]) if enum else []
+    page = (ROOT / PAGE).read_text(encoding="utf-8")
+    missing = [(name, number) for name, number in codes
+               if name != "ok" and f"| `{name}` | {number} |" not in page]
+    for name, number in missing:
+        print(f"{PAGE} has no row for the error code {name} ({number})")
+    return 1 if missing or not codes else 0
 
 
 if __name__ == "__main__":

@@ -2,8 +2,8 @@
 """What the documentation refers to exists: files and headings that it links to, and the source
 files that it names in backticks.
 
-references.py [ROOT] prints what does not, and ends with 1 when there is any. In a path in backticks
-`*`, `…`, a word in capitals and `{a,b}` stand for more than one name.
+references.py [ROOT] prints broken references, and exits with 1 if there are any. In a path in
+backticks, `*`, `…`, a word in capitals and `{a,b}` stand for more than one name.
 """
 
 import collections
@@ -34,7 +34,7 @@ class Broken(typing.NamedTuple):
 
 
 def blanked(found: re.Match[str]) -> str:
-    """As many lines, without what stood there."""
+    """The same number of lines, emptied."""
     return "\n" * found[0].count("\n")
 
 
@@ -117,7 +117,7 @@ def check_page(tree: Tree, page: pathlib.Path) -> typing.Iterator[Broken]:
         for word in code[2].split():
             if tree.lacks(word):
                 yield broken(code.start(), f"names {word}, which does not exist")
-    # Of the same length, so that places stay.
+    # Of the same length, so that offsets stay valid.
     bare = CODE.sub(lambda code: re.sub(r"[^\n]", " ", code[0]), text)
     for link in itertools.chain(LINK.finditer(bare), DEFINITION.finditer(bare)):
         why = dead_link(page, link[1])

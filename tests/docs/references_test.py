@@ -1,10 +1,11 @@
-"""The check of the documentation's references finds what it is for."""
+"""The checks of the documentation find broken references and nonstandard words."""
 
 import pathlib
 import tempfile
 import unittest
 
 import references
+import vocabulary
 
 PAGE = """# A page
 
@@ -74,6 +75,17 @@ class ReferencesTest(unittest.TestCase):
 
     def test_a_comment_in_an_example_is_no_heading(self):
         self.assertEqual(len(self.broken("```sh\n# run it\n```\n[a](#run-it)\n")), 1)
+
+
+class VocabularyTest(unittest.TestCase):
+    def test_a_listed_word_is_found_with_its_line_even_across_lines(self):
+        found = vocabulary.findings("Fine.\nWhoever asks is lost for\ngood.")
+        self.assertEqual([(line, word) for line, word, _ in found],
+                         [(2, "Whoever"), (2, "for\ngood")])
+
+    def test_code_link_targets_and_parts_of_words_pass(self):
+        text = "The `roster` [file](#roster), this recommends\n```\nnobody\n```\n"
+        self.assertEqual(list(vocabulary.findings(text)), [])
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""docs/configuration.md shows the settings that trouped has.
+"""docs/reference/settings.md shows the settings that trouped has.
 
 settings_page.py PROGRAM [--write] compares the page with what PROGRAM (print_settings) prints, and
-ends with 1 when they differ; --write puts what it prints into the page.
+exits with 1 if they differ; --write updates the page instead.
 """
 
 import difflib
@@ -10,7 +10,7 @@ import pathlib
 import subprocess
 import sys
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "configuration.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "settings.md"
 BEGIN = "<!-- settings: written by tests/docs/settings_page.py -->\n"
 END = "\n<!-- settings end -->\n"
 
@@ -20,7 +20,7 @@ def main(program: str, *more: str) -> int:
     before, begin, rest = PAGE.read_text(encoding="utf-8").partition(BEGIN)
     shown, end, after = rest.partition(END)
     if not begin or not end:
-        print(f"{PAGE} has no place for the settings: {BEGIN}…{END}")
+        print(f"{PAGE} is missing the markers: {BEGIN}…{END}")
         return 1
     if "--write" in more:
         PAGE.write_text(before + BEGIN + printed + END + after, encoding="utf-8")
@@ -28,8 +28,8 @@ def main(program: str, *more: str) -> int:
     if shown == printed:
         return 0
     sys.stdout.writelines(difflib.unified_diff(
-        shown.splitlines(True), printed.splitlines(True), "docs/configuration.md", "trouped"))
-    print("The page and the settings differ. To write them anew, from the project's root:")
+        shown.splitlines(True), printed.splitlines(True), PAGE.name, "trouped"))
+    print("The page and the settings differ. To regenerate the page, run in the project's root:")
     print(f"  python3 tests/docs/settings_page.py {program} --write")
     return 1
 

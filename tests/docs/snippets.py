@@ -2,8 +2,8 @@
 """The C++ that the manual shows is part of an example, which the test of the installed package
 builds and runs.
 
-snippets.py [ROOT] prints each block of a page that stands in no file under examples/, and ends with
-1 when there is any. Indentation and empty lines do not count.
+snippets.py [ROOT] prints each block of a page that is in no file under examples/, and exits with
+1 if there are any. Indentation and empty lines do not count.
 """
 
 import pathlib
@@ -11,7 +11,7 @@ import re
 import sys
 import typing
 
-PAGES = ("README.md", "docs/library.md")
+PAGES = ("README.md", "README.zh-CN.md", "docs/reference/cpp.md")
 BLOCK = re.compile(r"^```cpp\n(.*?)^```$", re.M | re.S)
 
 
@@ -27,7 +27,7 @@ def unknown(root: pathlib.Path) -> typing.Iterator[str]:
         for block in BLOCK.finditer(text):
             if not any(bare(block[1]) in example for example in examples):
                 line = text.count("\n", 0, block.start()) + 1
-                yield f"{page}:{line}: this C++ stands in no example:\n{block[1]}"
+                yield f"{page}:{line}: this C++ is in no example:\n{block[1]}"
 
 
 def main() -> int:

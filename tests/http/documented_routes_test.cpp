@@ -1,4 +1,4 @@
-// docs/nacos-routes.md says what is served of Nacos's interface: here it is compared with that.
+// Compares the routes that docs/nacos/routes.md lists with those that a node serves.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -17,7 +17,7 @@ using routes = std::set<std::string>;  ///< "GET /nacos/v1/ns/instance"
 
 /// Of the tree that this was built in.
 std::string page() {
-  const std::filesystem::path name = "docs/nacos-routes.md";
+  const std::filesystem::path name = "docs/nacos/routes.md";
   auto root = std::filesystem::current_path();
   while (!std::filesystem::exists(root / name) && root != root.root_path()) {
     root = root.parent_path();
@@ -29,7 +29,7 @@ std::string page() {
   return text.str();
 }
 
-/// Of rows "| `GET PUT /v1/…` | answer |": those that say "none", or the others.
+/// Of rows "| `GET PUT /v1/…`, `/v2/…` | effect |": those that say "none", or the others.
 routes documented(bool served) {
   routes all;
   std::istringstream lines(page());
@@ -38,7 +38,9 @@ routes documented(bool served) {
     const auto end = line.find("` | ");
     REQUIRE(end != std::string::npos);
     if ((line.compare(end + 4, 4, "none") == 0) == served) continue;
-    std::istringstream words(line.substr(3, end - 3));
+    auto cell = line.substr(3, end - 3);
+    std::erase_if(cell, [](char c) { return c == '`' || c == ','; });
+    std::istringstream words(cell);
     std::vector<std::string> methods;
     for (std::string word; words >> word;) {
       if (word[0] != '/') {

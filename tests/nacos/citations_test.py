@@ -1,51 +1,46 @@
-"""What comments cite is there: headings of docs/nacos-interfaces.md, and pages under docs/."""
+"""Pages under docs/ that source files cite exist, and so do the headings that they cite."""
 
 import pathlib
 import re
+import sys
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOLDERS = ("actors", "apps", "bench", "codec", "examples", "groups", "http", "naming",
-           "persistence", "processors", "raft", "scripts", "tests", "web")
-SUFFIXES = {".hpp", ".cpp", ".py", ".sh", ".js", ".txt", ".table", ".md"}
-# nacos-interfaces#beats, #kinds; a list may go on in the next line of the comment.
-CITED = re.compile(r"nacos-interfaces((?:,?\s*(?:(?://+<?|#)\s+)?#[a-z0-9-]+)+)")
-PAGE = re.compile(r"(?<![\w/])docs/[\w./-]+\.(?:md|json|svg|png)\b")
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "docs"))
 
+from references import anchors  # noqa: E402  (found through the path above)
 
-def headings(page):
-    """The anchors that a page's headings have on the web."""
-    found = set()
-    for title in re.findall(r"^#+ +(.+?) *$", page, re.MULTILINE):
-        plain = re.sub(r"[^\w\- ]", "", title.lower())
-        found.add(plain.replace(" ", "-"))
-    return found
-
-
-THIS = pathlib.Path(__file__).resolve()
-TIDY_TEST = ROOT / "tests/tidy/tidy_test.py"  # checks made-up pages
+SUFFIXES = {".hpp", ".cpp", ".py", ".sh", ".js", ".txt", ".table", ".md", ".yml", ".cmake"}
+# nacos/behaviour#lists, #kinds; the list may continue on the comment's next line.
+BEHAVIOUR = re.compile(r"nacos/behaviour((?:,?\s*(?:(?://+<?|#)\s+)?#[a-z0-9-]+)+)")
+PAGE = re.compile(r"(?<![\w/])(docs/[\w./-]+\.(?:md|json|svg|png))\b(?:#([a-z0-9-]+))?")
+TIDY_TEST = ROOT / "tests/tidy/tidy_test.py"  # cites made-up pages
 
 
 def sources():
-    for folder in FOLDERS:
-        for path in sorted((ROOT / folder).rglob("*")):
-            if path.suffix in SUFFIXES and path not in (THIS, TIDY_TEST):
+    for folder in sorted(ROOT.iterdir()):
+        if folder.name in ("build", "docs") or folder.name.startswith("."):
+            continue
+        for path in sorted(folder.rglob("*")):
+            is_ours = "node_modules" not in path.parts and path != TIDY_TEST
+            if is_ours and path.suffix in SUFFIXES and path.is_file():
                 yield path.relative_to(ROOT), path.read_text(encoding="utf-8")
 
 
 class CitationsTest(unittest.TestCase):
-    def test_every_heading_that_is_cited_exists(self):
-        there = headings((ROOT / "docs/nacos-interfaces.md").read_text(encoding="utf-8"))
-        cited = [(path, name) for path, text in sources() for match in CITED.finditer(text)
+    def test_every_cited_heading_of_the_nacos_behaviour_exists(self):
+        known = anchors(ROOT / "docs/nacos/behaviour.md")
+        cited = [(path, name) for path, text in sources() for match in BEHAVIOUR.finditer(text)
                  for name in re.findall(r"#([a-z0-9-]+)", match[1])]
         self.assertGreater(len(cited), 100)
-        self.assertEqual([f"{path} cites #{name}" for path, name in cited if name not in there], [])
+        self.assertEqual([f"{path} cites #{name}" for path, name in cited if name not in known], [])
 
-    def test_every_page_that_is_cited_exists(self):
-        cited = [(path, page) for path, text in sources() for page in PAGE.findall(text)]
+    def test_every_cited_page_exists_with_its_heading(self):
+        cited = [(path, *found) for path, text in sources() for found in PAGE.findall(text)]
         self.assertGreater(len(cited), 10)
-        self.assertEqual([f"{path} cites {page}" for path, page in cited
-                          if not (ROOT / page).is_file()], [])
+        self.assertEqual([f"{path} cites {page}#{name}" for path, page, name in cited
+                          if not (ROOT / page).is_file()
+                          or (name and name not in anchors(ROOT / page))], [])
 
 
 if __name__ == "__main__":

@@ -95,8 +95,8 @@ class MetricsTest(unittest.TestCase):
     def test_queues_are_the_documented_ones_and_show_what_waits(self):
         def used(node, queue):
             return figure(node, f'troupe_queue_used{{queue="{queue}"}}')
-        page = (ROOT / "docs" / "http" / "state.md").read_text().split("### Queues")[1]
-        column = "".join(re.findall(r"^\| (.*?) \|", page.split("###")[0], re.M))
+        page = (ROOT / "docs" / "reference" / "metrics.md").read_text().split("## Queues")[1]
+        column = "".join(re.findall(r"^\| (.*?) \|", page.split("##")[0], re.M))
         with Cluster(2, ("--election-timeout-ms", "10000")) as cluster:
             leader, follower = cluster.nodes
             follower.flags += ["--election-priority", "1"]

@@ -3,7 +3,7 @@
 there, and each actor that architecture.md does not list. Links and paths are looked at by
 tests/docs/references.py.
 
-pages.py [ROOT] ends with 1 when it finds something.
+pages.py [ROOT] exits with 1 if it finds something.
 """
 
 import pathlib
@@ -19,7 +19,7 @@ SPAWN = re.compile(r"^\S+ (?:\w+::)*spawn_\w+\(", re.M)
 def pages(root):
     found = [path for path in root.rglob("*.md")
              if not {"build", "node_modules", ".git"} & set(path.relative_to(root).parts)]
-    # Its text is part of docs/benchmarks.md.
+    # Its text is part of docs/internals/benchmarks.md.
     return sorted(path for path in found if path.parent != root / "bench" / "report")
 
 
@@ -40,9 +40,9 @@ def tests(root, text):
 
 
 def actors(root):
-    """Whoever spawns an actor stands in the table by its file."""
-    text = (root / "docs/architecture.md").read_text(encoding="utf-8")
-    for folder in ("actors", "groups", "naming"):
+    """Every file that spawns an actor is listed in the table of actors."""
+    text = (root / "docs/internals/architecture.md").read_text(encoding="utf-8")
+    for folder in ("actors", "groups", "nacos"):
         for file in sorted((root / folder).rglob("*.cpp")):
             if SPAWN.search(file.read_text(encoding="utf-8")) and file.name not in text:
                 yield f"the actor of {file.relative_to(root)} is not listed"
@@ -51,7 +51,7 @@ def actors(root):
 def main():
     root = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else
                         pathlib.Path(__file__).parents[2]).resolve()
-    wrong = [f"docs/architecture.md: {what}" for what in actors(root)]
+    wrong = [f"docs/internals/architecture.md: {what}" for what in actors(root)]
     for path in pages(root):
         text = path.read_text(encoding="utf-8")
         wrong += [f"{path.relative_to(root)}: {what}" for what in tests(root, text)]

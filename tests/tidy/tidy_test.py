@@ -88,7 +88,7 @@ class PagesTest(unittest.TestCase):
 
     def test_an_actor_that_is_not_listed_is_found(self):
         self.put("actors/ticker.cpp", "ticker_actor spawn_ticker(system& s) {\n}\n")
-        self.put("docs/architecture.md", "| ticker | `actors/ticker.cpp` |")
+        self.put("docs/internals/architecture.md", "| ticker | `actors/ticker.cpp` |")
         self.assertEqual(list(pages.actors(self.root)), [])
         self.put("groups/other.cpp", "actors::woken_actor spawn_other(system& s) {\n}\n")
         self.assertEqual(len(list(pages.actors(self.root))), 1)
