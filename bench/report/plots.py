@@ -61,7 +61,8 @@ def memory(path, report):
 
 
 def gaps(path, report):
-    kinds = (("killed", "leader killed", "#1f6fb2"), ("etcd_killed", "etcd leader killed", "#7a7a7a"),
+    kinds = (("killed", "leader killed", "#1f6fb2"),
+             ("etcd_killed", "etcd leader killed", "#7a7a7a"),
              ("cut_off", "leader partitioned", "#c8641b"))
     series = [(name, colour, [(number, one["longest_gap_ms"] / 1e3) for number, one
                               in enumerate(report[kind]["rounds"], 1)])
