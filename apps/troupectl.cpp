@@ -30,7 +30,8 @@ std::string check_endpoints(const std::string& text) {
 
 void describe(CLI::App& app, arguments& given) {
   app.name("troupectl");
-  app.description("Shows and changes a Troupe cluster.");
+  app.description(
+      "Inspect and manage a cluster of Troupe, an actor server that can also replace Nacos.");
   app.set_version_flag("--version", std::string("troupectl ") + TROUPE_VERSION);
   app.add_option("--endpoints", given.endpoints,
                  "HTTP addresses of nodes, host:port,https://host:port; tried in turn\n"
@@ -39,21 +40,23 @@ void describe(CLI::App& app, arguments& given) {
       ->check(check_endpoints);
   app.add_option("--output", given.output, "table or json (default table)")
       ->check(CLI::IsMember({"table", "json"}));
-  app.add_option("--timeout", given.timeout_s, "seconds for a request (default 10)")
+  app.add_option("--timeout", given.timeout_s, "request timeout in seconds (default 10)")
       ->check(CLI::Range(0.1, 3600.0));
   app.add_option("--token", given.token,
-                 "access token, where nodes run with --auth: see \"troupectl login\"")
+                 "access token for nodes that run with --auth; see \"troupectl login\"")
       ->envname("TROUPE_TOKEN");
   app.add_option("--tls-authority", given.tls_authority,
-                 "file of the authorities to trust instead of the system's; with it, endpoints\n"
-                 "without a scheme are https://")
+                 "CA file to trust instead of the system's CAs; makes https:// the default\n"
+                 "scheme of endpoints")
       ->envname("TROUPE_TLS_AUTHORITY");
   app.require_subcommand(1);
   app.fallthrough();
   app.footer(
-      "Exit codes: 0 done; 1 refused, not found or version mismatch; 2 usage; 3 no endpoint could\n"
-      "be reached, or a retriable failure (nothing was changed); 4 outcome unknown: a write was\n"
-      "sent, and may or may not have happened.");
+      "Exit codes: 0 success; 1 rejected, not found or version mismatch; 2 usage error; 3 no "
+      "endpoint\n"
+      "reachable, or a retriable failure (nothing was changed); 4 outcome unknown: a write was "
+      "sent\n"
+      "and may or may not have been applied.");
 }
 
 troupe::raft::expected<session, std::string> open_session(const arguments& given) {
@@ -104,8 +107,7 @@ int run(const command& selected, session s) {
     const auto done = selected(s);
     return done.has_value() ? 0 : complain(done.error().message, done.error().exit_code);
   } catch (const nlohmann::json::exception& failed) {
-    return complain(std::string("an answer has another form than expected: ") + failed.what(),
-                    exit_refused);
+    return complain(std::string("unexpected response format: ") + failed.what(), exit_refused);
   }
 }
 

@@ -96,7 +96,7 @@ std::string hash_text(std::uint64_t hash) {
 }
 
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
-                   std::uint64_t bytes, const std::string& said, const json& more) {
+                   std::uint64_t bytes, const std::string& summary, const json& more) {
   if (s.output == output_format::json) {
     auto shown = json::array();
     for (const auto& g : groups) {
@@ -117,7 +117,7 @@ void report_groups(const session& s, std::ostream& out, const std::vector<saved_
         {g.group.name, to_string(g.group.index), std::to_string(g.records), hash_text(g.hash)});
   }
   lines.print(out);
-  out << said << '\n';
+  out << summary << '\n';
 }
 
 }  // namespace troupe::apps

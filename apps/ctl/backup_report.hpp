@@ -1,5 +1,5 @@
-// backup_report: what somebody who waits for a backup or a restore gets to see: one line
-// that keeps changing where a terminal is, and at the end a table. Knows nothing of what is sent.
+// backup_report: the output of a backup or restore: a progress line on a terminal, and a table at
+// the end. Independent of requests.
 #pragma once
 
 #include <chrono>
@@ -12,7 +12,7 @@
 
 namespace troupe::apps {
 
-/// On stderr, and only where that is a terminal that can clear a line.
+/// Writes to stderr, and only if that is a terminal that can clear a line.
 class progress_line {
  public:
   progress_line();
@@ -20,8 +20,8 @@ class progress_line {
   progress_line(const progress_line&) = delete;
   progress_line& operator=(const progress_line&) = delete;
 
-  /// A few times a second at most. A bar stands before the text, unless `all` is 0 or the terminal
-  /// is narrow. The text is cut at the terminal's edge, so figures come first in it.
+  /// Updates at most a few times per second. A bar precedes the text unless `all` is 0 or the
+  /// terminal is narrow. The text is truncated to the terminal's width, so put numbers first.
   void show(std::uint64_t done, std::uint64_t all, const std::string& text);
   void clear();
 
@@ -38,7 +38,7 @@ struct saved_group {
   bool is_unchanged = false;  ///< copied from an earlier backup
 };
 
-/// A line on stderr, in place of the progress.
+/// Prints a line to stderr, replacing the progress line.
 void print_warning(const std::string& text);
 /// "a, b, c"
 std::string names_text(const std::vector<std::string>& names);
@@ -46,9 +46,9 @@ std::string names_text(const std::vector<std::string>& names);
 std::string bytes_text(std::uint64_t bytes);
 /// Sixteen hexadecimal digits, as GET …/content shows it.
 std::string hash_text(std::uint64_t hash);
-/// `said` is for people, and stands below the table; the fields of `more` are added to JSON.
+/// `summary` is printed below the table; the fields of `more` are added to the JSON output.
 void report_groups(const session& s, std::ostream& out, const std::vector<saved_group>& groups,
-                   std::uint64_t bytes, const std::string& said,
+                   std::uint64_t bytes, const std::string& summary,
                    const nlohmann::json& more = nlohmann::json::object());
 
 }  // namespace troupe::apps

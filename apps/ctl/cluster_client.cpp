@@ -38,7 +38,7 @@ raft::expected<http_answer, failure> attempt(const std::string& endpoint,
                                              const http_request& request, milliseconds timeout) {
   const bool has_tls = endpoint.starts_with(tls_scheme);
   if (has_tls && !tls) {
-    return raft::unexpected<failure>({exit_usage, endpoint + ": no authority is trusted"});
+    return raft::unexpected<failure>({exit_usage, endpoint + ": no trusted CA is configured"});
   }
   http::client_call call{.address = endpoint.substr(has_tls ? tls_scheme.size() : 0),
                          .tls = has_tls ? tls : nullptr,
@@ -211,7 +211,8 @@ failure cluster_client::explained(failure failed) const {
     if (!state.is_object() || !state.contains("reasons")) continue;
     const auto groups = leaderless_groups(state.at("reasons"));
     if (groups.empty()) continue;
-    failed.message = "no leader for " + groups + ", says " + endpoint + " (" + failed.message + ")";
+    failed.message =
+        "no leader for " + groups + ", reported by " + endpoint + " (" + failed.message + ")";
     return failed;
   }
   return failed;

@@ -7,7 +7,7 @@
 namespace troupe::apps {
 namespace {
 
-/// CLI11 shows what is allowed in the name of the type: "TEXT:{table,json}".
+/// CLI11 encodes the allowed values in the type name: "TEXT:{table,json}".
 std::vector<std::string> choices_of(const CLI::Option& option) {
   const auto type = option.get_type_name();
   const auto begin = type.find('{');
@@ -26,7 +26,7 @@ described_option describe_option(const CLI::Option& option) {
 described_command describe_below(const CLI::App& app, const std::string& path) {
   described_command found{path, app.get_description(), app.get_footer(), {}, {}, {}};
   for (const auto* option : app.get_options({})) {
-    // Each command has one, and the program's stands for them.
+    // Every command has --help; list only the program's.
     if (option == app.get_help_ptr() && !path.empty()) continue;
     auto& kind = option->get_lnames().empty() ? found.arguments : found.options;
     kind.push_back(describe_option(*option));
@@ -48,7 +48,7 @@ const described_option* find_option(const described_command& which, const std::s
 std::string unknown(const std::string& what, const std::string& word,
                     const std::vector<std::string>& known) {
   const auto nearest = nearest_name(word, known);
-  return "there is no " + what + " \"" + word + '"' +
+  return "unknown " + what + " \"" + word + '"' +
          (nearest.empty() ? "; see --help" : "; did you mean \"" + nearest + "\"?");
 }
 

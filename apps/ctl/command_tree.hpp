@@ -1,6 +1,5 @@
-// command_tree: the commands of a program with their options, as the parser of its command line
-// knows them: what help, completion, manual and hints for mistyped words agree on. Knows nothing of
-// what they do.
+// command_tree: a program's commands and options as its parser defines them. The single source for
+// help, completion, man pages and typo hints. Independent of what the commands do.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -10,9 +9,9 @@
 namespace troupe::apps {
 
 struct described_option {
-  std::string name;  ///< "--limit"; of an argument by its place "key"
+  std::string name;  ///< "--limit", or "key" for a positional argument
   std::string help;
-  std::vector<std::string> choices;  ///< empty: anything
+  std::vector<std::string> choices;  ///< empty: any value
   bool takes_value = true;
   bool is_required = false;
 };
@@ -22,7 +21,7 @@ struct described_command {
   std::string help;
   std::string footer;
   std::vector<described_option> options;
-  std::vector<described_option> arguments;  ///< in their order
+  std::vector<described_option> arguments;  ///< positional, in order
   std::vector<described_command> commands;
 };
 
@@ -30,11 +29,11 @@ described_command describe_commands(const CLI::App& app);
 
 /// The last word of its path.
 std::string name_of(const described_command& which);
-/// Itself and all below it, each before those below it.
+/// The command and all its subcommands, parents first.
 std::vector<const described_command*> all_of(const described_command& which);
 
-/// What is wrong with the first word that is neither a command nor an option, and which was
-/// probably meant; empty when all of them are known.
+/// An error for the first word that is neither a command nor an option, with the closest match.
+/// Empty if all words are known.
 std::string unknown_word(const described_command& program, const std::vector<std::string>& words);
 
 }  // namespace troupe::apps

@@ -5,7 +5,7 @@
 namespace troupe::apps {
 namespace {
 
-/// For a shell, in single quotes.
+/// Single-quotes a text for a shell.
 std::string quoted(const std::string& text) {
   std::string all = "'";
   for (const char c : text) {
@@ -27,7 +27,7 @@ std::string joined(const std::vector<std::string>& words, const std::string& bet
   return all;
 }
 
-/// " kv put" for each command: what the shells compare the words with that stand there.
+/// " kv put" for each command: the patterns that shells match the typed words against.
 std::vector<std::string> quoted_paths(const described_command& program) {
   std::vector<std::string> paths;
   for (const auto* which : all_of(program)) {
@@ -41,7 +41,7 @@ struct proposal {
   std::string help;
 };
 
-/// What may come next; the program's own options may stand everywhere.
+/// The possible next words. Global options are allowed anywhere.
 std::vector<proposal> proposals_of(const described_command& program,
                                    const described_command& which) {
   std::vector<proposal> all;
@@ -60,7 +60,7 @@ std::vector<proposal> proposals_of(const described_command& program,
   return all;
 }
 
-/// Options with a value, each once, in one of two kinds: with choices, and without.
+/// The options that take a value, each once: either those with choices or those without.
 std::vector<const described_option*> options_with_value(const described_command& program,
                                                         bool with_choices) {
   std::vector<const described_option*> found;
@@ -160,7 +160,7 @@ std::string fish_completion(const described_command& program) {
           "\n        set at \"$at $word\"\n    end\n  end\n  test \"$at\" = \"$argv[1]\"\nend\n";
   for (const auto* which : all_of(program)) {
     const auto at = which->path.empty() ? std::string() : " " + which->path;
-    // The program's own options may stand everywhere.
+    // Global options are allowed anywhere.
     const auto place =
         which->path.empty() ? std::string() : " -n " + quoted("__troupectl_at " + quoted(at));
     for (const auto& below : which->commands) {

@@ -1,5 +1,4 @@
-// completion: what a shell reads to complete the words of troupectl. Knows nothing of what commands
-// do.
+// completion: generates shell completion scripts for troupectl. Independent of what commands do.
 #pragma once
 
 #include <string>

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view between_endpoints = ", ;\t\r\n";
 
-/// Whether `text` began with it.
+/// Returns whether `text` started with the scheme.
 bool remove_scheme(std::string_view& text, std::string_view scheme) {
   const bool has_scheme =
       text.size() > scheme.size() &&
@@ -40,7 +40,8 @@ raft::expected<std::vector<std::string>, std::string> read_endpoints(std::string
     }
     endpoints.emplace_back(has_tls ? tls_scheme : "").append(address);
   }
-  if (endpoints.empty()) return raft::unexpected<std::string>("must name at least one host:port");
+  if (endpoints.empty())
+    return raft::unexpected<std::string>("must contain at least one host:port");
   return endpoints;
 }
 

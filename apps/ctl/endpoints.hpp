@@ -1,4 +1,4 @@
-// endpoints: which nodes are asked, as a user writes them. Knows nothing of how.
+// endpoints: parses the endpoint list that a user passes. Independent of requests.
 #pragma once
 
 #include <string>
@@ -9,12 +9,12 @@
 
 namespace troupe::apps {
 
-/// What an endpoint begins with that is asked over TLS.
+/// The prefix of an endpoint that uses TLS.
 constexpr std::string_view tls_scheme = "https://";
 
-/// host:port or https://host:port of each element between commas or blanks, also of one that stands
-/// there as in a browser: http://host:port/path. Else what is wrong. `tls_by_default` is for
-/// elements without a scheme.
+/// Splits the list at commas and blanks, and returns host:port or https://host:port for each
+/// element, or an error. URLs such as http://host:port/path are accepted. `tls_by_default` applies
+/// to elements without a scheme.
 raft::expected<std::vector<std::string>, std::string> read_endpoints(std::string_view list,
                                                                      bool tls_by_default = false);
 

@@ -12,13 +12,13 @@ using nlohmann::json;
 using clock = cluster_client::clock;
 
 constexpr std::chrono::milliseconds pause_between_tries{100};
-constexpr std::chrono::seconds removal_patience{3};
+constexpr std::chrono::seconds removal_timeout{3};
 
 bool is_removal(const member_changes& changes) {
   return changes.size() == 1 && changes.front().op == member_op::remove;
 }
 
-/// A node is forgotten with its last group. True also of an endpoint that does not answer.
+/// An endpoint drops a node when it leaves its last group. Also true if the endpoint is down.
 bool has_applied_removal(const session& s, const std::string& endpoint, std::uint64_t id,
                          const std::string& group) {
   if (address_known_at(s, endpoint, id).empty()) return true;
@@ -131,7 +131,7 @@ raft::expected<group_outcome, failure> change_group(session& s, const std::strin
     is_unsure = is_unsure || failed.exit_code == exit_outcome_unknown;
     if (!is_worth_another_try(failed)) return raft::unexpected<failure>(failed);
     if (clock::now() + pause_between_tries >= deadline) {
-      // What may pass, and did not within the time.
+      // A transient error that lasted until the timeout.
       if (failed.exit_code == exit_refused) failed.exit_code = exit_unreachable;
       if (is_unsure) failed.exit_code = exit_outcome_unknown;
       return raft::unexpected<failure>(failed);
@@ -150,16 +150,17 @@ std::string address_known_at(const session& s, const std::string& endpoint, std:
 }
 
 void await_removal(const session& s, std::uint64_t id, const std::string& group) {
-  // An endpoint that is cut off, or was removed itself, never learns of it.
-  const auto end = clock::now() + removal_patience;
+  // An endpoint that is partitioned, or was itself removed, never applies the removal.
+  const auto end = clock::now() + removal_timeout;
   for (const auto& endpoint : s.client.endpoints()) {
     while (!has_applied_removal(s, endpoint, id, group)) {
       if (clock::now() >= end) {
-        std::cerr << "troupectl: warning: " << endpoint << " has not applied the removal of node "
-                  << id << " after " << removal_patience.count()
-                  << " s. If that node is refused when it comes back with new data, run: troupectl "
-                     "member replace "
-                  << id << '\n';
+        std::cerr
+            << "troupectl: warning: " << endpoint << " has not applied the removal of node " << id
+            << " after " << removal_timeout.count()
+            << " s. If that node is rejected when it comes back with new data, run: troupectl "
+               "member replace "
+            << id << '\n';
         break;
       }
       std::this_thread::sleep_for(pause_between_tries);

@@ -1,5 +1,4 @@
-// group_change: carries a change of members through in one group, trying again while that
-// may help. Prints nothing.
+// group_change: applies a membership change to one group, retrying on transient errors.
 #pragma once
 
 #include <optional>
@@ -13,13 +12,13 @@ namespace troupe::apps {
 
 enum class group_outcome { done, already };
 
-/// The group; all that a node knows when none is named.
+/// The given group, or all groups of a node if none is given.
 raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
                                                                const std::string& group);
 
 enum class evidence {
   none,
-  likely,  ///< in a follower's view, which may be old
+  likely,  ///< in a follower's view, which may be stale
   certain  ///< in the leader's view
 };
 
@@ -36,13 +35,13 @@ outcome check_all_groups(session& s, const member_changes& changes, const std::s
 /// The error for node `id` if an endpoint rejects it or is rejected by it.
 std::optional<failure> rejection_of(const session& s, std::uint64_t id);
 
-/// Looks before each try what has happened already, so that a try whose outcome is unknown may be
-/// followed by another one. `transition` may be empty.
+/// Checks the current membership before each attempt, so that retrying after an unknown outcome is
+/// safe. `transition` may be empty.
 raft::expected<group_outcome, failure> change_group(session& s, const std::string& group,
                                                     const member_changes& changes,
                                                     const std::string& transition);
 
-/// Where the node at `endpoint` knows another node; empty when it does not, or does not answer.
+/// The address that `endpoint` has for node `id`; empty if it has none or does not respond.
 std::string address_known_at(const session& s, const std::string& endpoint, std::uint64_t id);
 
 /// After a node has left `group`, or all groups if that is empty: waits until the endpoints have

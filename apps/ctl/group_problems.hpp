@@ -20,7 +20,7 @@ struct shown_problem {
   std::string kind;  ///< see groups/group_problem.hpp
   std::string message;
   std::string group{};
-  std::vector<std::string> nodes{};  ///< that report this very problem
+  std::vector<std::string> nodes{};  ///< that report this same problem
 
   /// It needs attention, but no data is at risk and no group that has served is out of service.
   [[nodiscard]] bool is_warning() const {

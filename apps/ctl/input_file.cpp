@@ -9,7 +9,7 @@
 namespace troupe::apps {
 
 raft::expected<std::string, failure> read_input(const std::string& file) {
-  constexpr std::size_t bytes_max = 32U << 20U;  // of the body of a request
+  constexpr std::size_t bytes_max = 32U << 20U;  // the limit of a request body
   std::ifstream opened;
   if (file != "-") opened.open(file, std::ios::binary);
   std::istream& in = file == "-" ? std::cin : opened;
@@ -19,9 +19,8 @@ raft::expected<std::string, failure> read_input(const std::string& file) {
     in.read(block.data(), block.size());
     bytes.append(block.data(), static_cast<std::size_t>(in.gcount()));
     if (bytes.size() > bytes_max) {
-      return raft::unexpected<failure>(
-          {exit_refused,
-           file + " has more than " + std::to_string(bytes_max) + " bytes, which no node takes"});
+      return raft::unexpected<failure>({exit_refused, file + " exceeds the request limit of " +
+                                                          std::to_string(bytes_max) + " bytes"});
     }
   }
   // A directory opens, and fails when it is read.

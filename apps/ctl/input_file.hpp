@@ -1,5 +1,4 @@
-// input_file: the bytes of a file that is named on the command line. Knows nothing of what they
-// are.
+// input_file: reads a file named on the command line. Independent of its format.
 #pragma once
 
 #include <string>
@@ -8,7 +7,7 @@
 
 namespace troupe::apps {
 
-/// "-" is standard input. Reading ends with a failure as soon as there is more than a node takes.
+/// "-" is standard input. Fails as soon as the input exceeds the limit of a request body.
 raft::expected<std::string, failure> read_input(const std::string& file);
 
 }  // namespace troupe::apps

@@ -17,7 +17,7 @@ outcome report(const session& s, const nlohmann::json& as_json, const std::strin
 
 outcome no_password() {
   return raft::unexpected<failure>(
-      {exit_usage, "no password: put it into TROUPE_PASSWORD, or into the first line of stdin"});
+      {exit_usage, "no password: set TROUPE_PASSWORD, or pass it on the first line of stdin"});
 }
 
 raft::expected<nlohmann::json, failure> send_for_json(session& s, const http_request& request) {
@@ -26,8 +26,8 @@ raft::expected<nlohmann::json, failure> send_for_json(session& s, const http_req
   auto body = read_json<nlohmann::json>(answer->body).value;
   if (body.is_discarded()) {
     return raft::unexpected<failure>(
-        {exit_refused, "the answer to " + request.target +
-                           " is not JSON, or nests too deep; is this a Troupe node?"});
+        {exit_refused, "the response to " + request.target +
+                           " is not JSON or is nested too deeply; is this a Troupe node?"});
   }
   return body;
 }

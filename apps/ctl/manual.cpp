@@ -8,7 +8,7 @@
 namespace troupe::apps {
 namespace {
 
-/// What roff would take for its own is text.
+/// Escapes the characters that roff would interpret.
 std::string roff(const std::string& text) {
   std::string all;
   bool begins_line = true;
@@ -59,10 +59,11 @@ std::string usage_of(const described_command& which) {
 
 std::string manual_page(const described_command& program, const std::string& version) {
   std::string page = ".TH TROUPECTL 1 \"\" \"Troupe " + version + "\" \"Troupe\"\n";
-  page += ".SH NAME\ntroupectl \\- shows and changes a Troupe cluster\n";
+  page += ".SH NAME\ntroupectl \\- inspect and manage a Troupe cluster\n";
   page += ".SH SYNOPSIS\n.B troupectl\n[OPTIONS] COMMAND \\&...\n";
-  page += ".SH DESCRIPTION\nEach command asks the nodes over HTTP, whichever of them answers.\n";
-  page += ".SH OPTIONS\nThey may stand before or after a command.\n";
+  page += ".SH DESCRIPTION\nTroupe is a replicated actor server that can also replace Nacos.\n";
+  page += "troupectl sends each command over HTTP to the first endpoint that responds.\n";
+  page += ".SH OPTIONS\nGlobal options may come before or after the command.\n";
   append_options(page, program.options);
   page += ".SH COMMANDS\n";
   for (const auto* which : all_of(program)) {
@@ -80,13 +81,14 @@ std::string manual_page(const described_command& program, const std::string& ver
 
 std::string server_manual_page(const std::string& version) {
   std::string page = ".TH TROUPED 1 \"\" \"Troupe " + version + "\" \"Troupe\"\n";
-  page += ".SH NAME\ntrouped \\- a node of a Troupe cluster\n";
+  page += ".SH NAME\ntrouped \\- run a node of Troupe, a replicated actor server\n";
   page += ".SH SYNOPSIS\n.B trouped\n[OPTIONS]\n";
-  page += ".SH DESCRIPTION\n" +
-          roff(
-              "Each setting is a flag, a variable, or a line of the file that --config names: "
-              "--log-level warn, TROUPE_LOG_LEVEL=warn, log-level = warn.") +
-          "\n";
+  page +=
+      ".SH DESCRIPTION\n" +
+      roff(
+          "Each setting can be a flag, an environment variable, or a line in the --config file: "
+          "--log-level warn, TROUPE_LOG_LEVEL=warn, log-level = warn.") +
+      "\n";
   std::string section;
   for (const auto& setting : all_settings()) {
     if (section != setting.section) {

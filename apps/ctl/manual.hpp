@@ -1,5 +1,5 @@
-// manual: the pages that `man` shows of troupectl and of trouped. Knows nothing of what commands
-// and settings do.
+// manual: generates the man pages of troupectl and trouped. Independent of what commands and
+// settings do.
 #pragma once
 
 #include <string>
@@ -8,10 +8,10 @@
 
 namespace troupe::apps {
 
-/// In the macros of man(7). `version` stands at its foot.
+/// Uses man(7) macros. `version` appears in the footer.
 std::string manual_page(const described_command& program, const std::string& version);
 
-/// Of trouped, from the table of its settings.
+/// The page of trouped, generated from its settings table.
 std::string server_manual_page(const std::string& version);
 
 /// "kv put [OPTIONS] KEY [VALUE]".

@@ -88,11 +88,12 @@ raft::expected<member_change, std::string> parse_member_change(std::string_view 
       std::from_chars(digits.data(), digits.data() + digits.size(), change.id);
   const bool is_number = failed == std::errc{} && end == digits.data() + digits.size();
   if (!is_number || change.id == 0 || change.id > node_id_max) {
-    return refuse("has a bad id: must be a whole number from 1 to " + std::to_string(node_id_max));
+    return refuse("has an invalid id: must be a whole number from 1 to " +
+                  std::to_string(node_id_max));
   }
   const bool has_address = at != std::string_view::npos && at + 1 < rest.size();
   if (change.op == member_op::add && !has_address) {
-    return refuse("needs the address where peers reach it: add:ID@HOST:PORT");
+    return refuse("needs a peer address: add:ID@HOST:PORT");
   }
   if (change.op != member_op::add && at != std::string_view::npos) {
     return refuse("takes no address");

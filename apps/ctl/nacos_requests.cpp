@@ -21,7 +21,7 @@ std::string joined_parameters(const parameters& all) {
 
 }  // namespace
 
-bool tells_success(const json& body) {
+bool reports_success(const json& body) {
   if (body.is_boolean()) return body.get<bool>();
   if (!body.is_object() || !body.contains("code")) return true;
   const auto& code = body.at("code");
@@ -44,7 +44,7 @@ raft::expected<json, failure> send_to_nacos(session& s, const http_request& requ
   if (!answer) return raft::unexpected<failure>(answer.error());
   auto body = read_json<json>(answer->body).value;
   if (body.is_discarded()) return json(answer->body);
-  if (tells_success(body)) return body;
+  if (reports_success(body)) return body;
   if (!body.is_object()) return raft::unexpected<failure>({exit_refused, "refused"});
   return raft::unexpected<failure>(failure_of(request, {200, answer->body, {}, {}}));
 }

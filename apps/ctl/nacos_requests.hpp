@@ -1,5 +1,5 @@
-// nacos_requests: how Nacos's interface is asked: parameters, forms, pages, and answers that say in
-// their body whether it was done. Knows nothing of commands.
+// nacos_requests: the conventions of the Nacos HTTP API: parameters, forms, pagination, and
+// responses that report errors in their body. Independent of commands.
 #pragma once
 
 #include <functional>
@@ -14,19 +14,19 @@ namespace troupe::apps {
 
 using parameters = std::vector<std::pair<std::string, std::string>>;
 
-/// "?a=b&c=d"; nothing for no parameters.
+/// "?a=b&c=d"; empty without parameters.
 std::string query_of(const parameters& all);
-/// With the parameters as a form: a body has room for what no query has.
+/// Sends the parameters as a form body, which can be larger than a query string.
 http_request form(std::string method, std::string path, const parameters& all);
 
-/// Whether the body of an answer with status 200 agrees: Results say 0, RestResults 200.
-bool tells_success(const nlohmann::json& body);
+/// Whether the body of a 200 response reports success: code 0 in a Result, 200 in a RestResult.
+bool reports_success(const nlohmann::json& body);
 
-/// The body, or the text that is no JSON as a string. A body whose "code" tells of a refusal, and a
-/// bare `false`, are failures.
+/// The body as JSON, or as a string if it is not JSON. A body with an error "code", or a bare
+/// `false`, is a failure.
 raft::expected<nlohmann::json, failure> send_to_nacos(session& s, const http_request& request);
 
-/// Each item of all pages, in order, until `take` says that it wants no more. `path` has no query.
+/// Calls `take` for each item of all pages, in order, until it returns false. `path` has no query.
 outcome each_item(session& s, const std::string& path, const parameters& wanted,
                   const std::function<bool(const nlohmann::json&)>& take);
 

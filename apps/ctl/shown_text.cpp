@@ -11,15 +11,15 @@ struct range {
   char32_t last;
 };
 
-/// Unicode's East Asian wide and fullwidth characters, and pictures (UAX #11).
+/// Unicode's East Asian wide and fullwidth characters, and emoji (UAX #11).
 constexpr std::array wide{range{0x1100, 0x115F},   range{0x2E80, 0x303E},  range{0x3041, 0xA4CF},
                           range{0xAC00, 0xD7A3},   range{0xF900, 0xFAFF},  range{0xFE30, 0xFE6F},
                           range{0xFF00, 0xFF60},   range{0xFFE0, 0xFFE6},  range{0x1F300, 0x1F64F},
                           range{0x1F900, 0x1F9FF}, range{0x20000, 0x3FFFD}};
-/// Accents and the like, which stand on the character before them.
+/// Combining and other zero-width characters.
 constexpr std::array without_width{range{0x0300, 0x036F}, range{0x200C, 0x200D},
                                    range{0x20D0, 0x20FF}, range{0xFE00, 0xFE0F}};
-/// Control characters, ends of lines, and what turns the direction of the text after it.
+/// Control characters, line separators and bidirectional controls.
 constexpr std::array unprintable{
     range{0x0000, 0x001F}, range{0x007F, 0x009F}, range{0x061C, 0x061C},
     range{0x200B, 0x200B}, range{0x200E, 0x200F}, range{0x2028, 0x202E},
@@ -36,7 +36,7 @@ struct character {
   std::size_t bytes = 0;  ///< 0: the text does not begin with a character in UTF-8
 };
 
-/// RFC 3629 §3: no longer form than needed, no halves of UTF-16.
+/// RFC 3629 §3: no overlong forms and no surrogates.
 character first_of(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text.front());
   if (lead < 0x80) return {lead, 1};

@@ -1,4 +1,4 @@
-// shown_text: texts of others as a terminal may show them. Knows nothing of what they say.
+// shown_text: makes untrusted text safe to print on a terminal. Independent of its meaning.
 #pragma once
 
 #include <cstddef>
@@ -7,11 +7,11 @@
 
 namespace troupe::apps {
 
-/// Columns that a terminal gives to a text in UTF-8: Chinese characters take two.
+/// The terminal width of a UTF-8 text. Chinese characters take two columns.
 std::size_t columns_of(std::string_view text);
 
-/// One line: what is text in UTF-8 as it is; the bytes of control characters, of what turns the
-/// direction of writing, and of anything else as \xNN; "…" where it was cut.
+/// One line. Valid UTF-8 is kept; control characters, bidirectional controls and invalid bytes
+/// become \xNN; "…" marks truncation.
 std::string printable(std::string_view bytes, std::size_t columns_max = std::string::npos);
 
 }  // namespace troupe::apps

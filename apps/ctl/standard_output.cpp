@@ -12,8 +12,9 @@
 namespace troupe::apps {
 namespace {
 
-/// Where a stream was closed the next connection would take its number, and what is printed.
-void keep_the_numbers_of_streams() {
+/// If a standard stream is closed, the next socket would get its descriptor, and with it the
+/// output.
+void reserve_standard_descriptors() {
   for (int opened = 0; opened >= 0 && opened <= STDERR_FILENO;) {
     opened = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (opened > STDERR_FILENO) close(opened);
@@ -23,7 +24,7 @@ void keep_the_numbers_of_streams() {
 }  // namespace
 
 standard_output::standard_output() : before_(std::cout.rdbuf(this)) {
-  keep_the_numbers_of_streams();
+  reserve_standard_descriptors();
   std::signal(SIGPIPE, SIG_IGN);
   setp(buffer_.data(), buffer_.data() + buffer_.size());
 }
@@ -52,9 +53,9 @@ int standard_output::sync() {
     if (written >= 0) {
       from += written;
     } else if (errno == EAGAIN) {
-      // Somebody who shares the terminal made it so.
-      pollfd room{STDOUT_FILENO, POLLOUT, 0};
-      poll(&room, 1, -1);
+      // Another process that shares the terminal made it non-blocking.
+      pollfd writable{STDOUT_FILENO, POLLOUT, 0};
+      poll(&writable, 1, -1);
     } else if (errno != EINTR) {
       failed_with_ = errno;
     }

@@ -1,5 +1,5 @@
-// standard_output: what commands print, and whether it got where it was to go. Knows nothing of
-// what it says.
+// standard_output: buffers the output of commands and reports write errors. Independent of the
+// content.
 #pragma once
 
 #include <array>
@@ -8,8 +8,8 @@
 
 namespace troupe::apps {
 
-/// Takes std::cout over for as long as it lives. After a write that failed std::cout is no longer
-/// good(), and takes no more: whoever prints much may stop there, all others go on with their work.
+/// Replaces the buffer of std::cout during its lifetime. After a failed write, std::cout is no
+/// longer good() and discards output. Commands that print a lot may stop then; the others continue.
 class standard_output : public std::streambuf {
  public:
   standard_output();
@@ -17,8 +17,8 @@ class standard_output : public std::streambuf {
   standard_output(const standard_output&) = delete;
   standard_output& operator=(const standard_output&) = delete;
 
-  /// Writes what is left. Says why something could not be written; empty when all was, or when the
-  /// reader has left, as `head` does: he has what he wanted.
+  /// Flushes the rest and returns the write error. Empty on success, or if the reader closed the
+  /// pipe, as `head` does.
   std::string finish();
 
  protected:

@@ -14,20 +14,20 @@
 namespace troupe::apps {
 namespace {
 
-/// Typed characters stay unseen for as long as it lives.
-class silence {
+/// Disables terminal echo during its lifetime.
+class echo_off {
  public:
-  silence() : is_terminal_(tcgetattr(STDIN_FILENO, &before_) == 0) {
+  echo_off() : is_terminal_(tcgetattr(STDIN_FILENO, &before_) == 0) {
     if (!is_terminal_) return;
     auto silent = before_;
     silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
   }
-  ~silence() {
+  ~echo_off() {
     if (is_terminal_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);
   }
-  silence(const silence&) = delete;
-  silence& operator=(const silence&) = delete;
+  echo_off(const echo_off&) = delete;
+  echo_off& operator=(const echo_off&) = delete;
 
  private:
   termios before_{};
@@ -81,13 +81,13 @@ std::optional<std::string> read_password(const std::string& whose, const char* v
   if (const char* given = std::getenv(variable); given != nullptr) return given;
   std::string line;
   if (isatty(STDIN_FILENO) == 1) {
-    std::cerr << "Password of " << whose << ": " << std::flush;
-    const silence unseen;
+    std::cerr << "Password for " << whose << ": " << std::flush;
+    const echo_off unseen;
     std::getline(std::cin, line);
     std::cerr << '\n';
   } else {
     std::getline(std::cin, line);
-    // Saved by an editor that adds a mark, or on Windows.
+    // The file may have a byte order mark or Windows line endings.
     line = text_as_saved(line);
     line.resize(std::min(line.find('\n'), line.size()));
   }

@@ -1,5 +1,4 @@
-// terminal: colours, and passwords that nobody reads over a shoulder. Knows nothing of what is
-// shown.
+// terminal: colours, escaping and password prompts. Independent of what is shown.
 #pragma once
 
 #include <cstdint>
@@ -11,19 +10,18 @@ namespace troupe::apps {
 
 enum class tone : std::uint8_t { plain, good, bad, faint };
 
-/// Whether standard output is a terminal that shows colours. https://no-color.org: not where
-/// NO_COLOR is set to anything.
+/// Whether standard output is a colour terminal and NO_COLOR is not set (https://no-color.org).
 bool shows_colours();
-/// The text in its colour, or as it is where there are none.
+/// The text in colour, or unchanged if colours are off.
 std::string painted(const std::string& text, tone how);
 
-/// To standard output, byte for byte. A terminal gets control characters escaped, except for tabs
-/// and line ends, and an end to the last line.
+/// Writes the bytes to standard output unchanged. On a terminal, escapes control characters other
+/// than tabs and newlines, and ends the last line.
 void print_value(std::string_view bytes);
 
-/// The variable, else what is typed at a terminal, without showing it, else the first line of
-/// standard input. None when there is none: neither a flag nor an argument, as those are for
-/// everybody to see in the list of processes.
+/// Reads the environment variable, or else prompts on a terminal without echo, or else reads the
+/// first line of standard input. Passwords are never flags or arguments, because those are visible
+/// in the process list.
 std::optional<std::string> read_password(const std::string& whose,
                                          const char* variable = "TROUPE_PASSWORD");
 

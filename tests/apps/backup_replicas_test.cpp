@@ -1,4 +1,5 @@
-// Which replica a backup reads of a group with problems, and when it warns of missing writes.
+// Tests which replica a backup reads for a group with problems, and when it warns of missing
+// writes.
 #include <catch2/catch.hpp>
 
 #include "apps/ctl/backup/replicas.hpp"
@@ -9,7 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-/// Of a group with the voters 1, 2 and 3 whose entries are all commands.
+/// A replica of a group with voters 1, 2 and 3 whose entries are all commands.
 group_listing replica(int node, const std::string& problem, int applied, int last,
                       const std::string& role = "follower", const std::string& name = "orders") {
   json shown{{"name", name}, {"role", role}, {"applied", applied}, {"last", last}};

@@ -9,7 +9,7 @@ using namespace troupe::apps;
 
 namespace {
 
-/// A small program of the same form as troupectl.
+/// A small program with the same structure as troupectl.
 described_command small_program() {
   static CLI::App app;
   static std::string text;
@@ -30,22 +30,22 @@ described_command small_program() {
 
 }  // namespace
 
-TEST_CASE("a mistyped word is told with the one that was meant") {
+TEST_CASE("a mistyped word is reported with the closest match") {
   const auto program = small_program();
-  const auto said = [&program](const std::vector<std::string>& words) {
+  const auto error_for = [&program](const std::vector<std::string>& words) {
     return unknown_word(program, words);
   };
-  CHECK(said({"statsu"}) == "there is no command \"statsu\"; did you mean \"status\"?");
-  CHECK(said({"--output", "json", "kv", "lst"}) ==
-        "there is no kv command \"lst\"; did you mean \"list\"?");
-  CHECK(said({"kv", "list", "--limt=3"}) ==
-        "there is no option \"--limt\"; did you mean \"--limit\"?");
-  CHECK(said({"fly"}) == "there is no command \"fly\"; see --help");
-  CHECK(said({"kv", "put", "lst", "--output=json"}).empty());
-  CHECK(said({"kv", "list", "--quiet", "--limit", "--limt"}).empty());
+  CHECK(error_for({"statsu"}) == "unknown command \"statsu\"; did you mean \"status\"?");
+  CHECK(error_for({"--output", "json", "kv", "lst"}) ==
+        "unknown kv command \"lst\"; did you mean \"list\"?");
+  CHECK(error_for({"kv", "list", "--limt=3"}) ==
+        "unknown option \"--limt\"; did you mean \"--limit\"?");
+  CHECK(error_for({"fly"}) == "unknown command \"fly\"; see --help");
+  CHECK(error_for({"kv", "put", "lst", "--output=json"}).empty());
+  CHECK(error_for({"kv", "list", "--quiet", "--limit", "--limt"}).empty());
 }
 
-TEST_CASE("help, completion and manual know the same commands, options and choices") {
+TEST_CASE("help, completion and man page list the same commands, options and choices") {
   const auto program = small_program();
   const auto bash = bash_completion(program);
   const auto zsh = zsh_completion(program);

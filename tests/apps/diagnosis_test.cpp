@@ -54,15 +54,14 @@ std::string with_metric(const std::string& series, double value) {
 
 }  // namespace
 
-TEST_CASE(
-    "the doctor finds nothing in a healthy cluster, nor in what an older node does not tell") {
+TEST_CASE("doctor finds nothing in a healthy cluster, even if an older node omits metrics") {
   auto seen = healthy();
   CHECK(diagnose(seen).empty());
   seen.nodes[1].metrics.clear();
   CHECK(diagnose(seen).empty());
 }
 
-TEST_CASE("the doctor names the node whose figure is out of bounds") {
+TEST_CASE("doctor names the node whose metric is out of bounds") {
   CHECK_THAT(with_metric("troupe_time_seconds", now_s - 5), Contains("1 is 5 s ahead of node 2"));
   CHECK_THAT(with_metric("troupe_disk_free_bytes", 7 << 20), Contains("node 2 has 7 MiB left"));
   CHECK_THAT(with_metric(R"(troupe_write_stage_seconds_sum{stage="sync"})", 80), Contains("80 ms"));
@@ -73,7 +72,7 @@ TEST_CASE("the doctor names the node whose figure is out of bounds") {
   CHECK_THAT(with_metric(expiry, now_s - 1), Contains("has expired"));
 }
 
-TEST_CASE("neither the doctor's own clock nor a slow answer counts against a node's clock") {
+TEST_CASE("doctor does not mistake its own clock or a slow response for clock skew") {
   auto seen = healthy();
   for (auto& n : seen.nodes) n.metrics["troupe_time_seconds"] += 3'600;
   seen.nodes[1].metrics["troupe_time_seconds"] += 5;
@@ -81,7 +80,7 @@ TEST_CASE("neither the doctor's own clock nor a slow answer counts against a nod
   CHECK(diagnose(seen).empty());
 }
 
-TEST_CASE("the doctor finds what was left half done") {
+TEST_CASE("doctor finds unfinished changes") {
   auto seen = healthy();
   auto& members = seen.nodes[0].groups[1]["members"];
   SECTION("a member that lags") {
@@ -90,13 +89,14 @@ TEST_CASE("the doctor finds what was left half done") {
   }
   SECTION("a learner") {
     members[1]["voter"] = false;
-    CHECK_THAT(only_finding(seen), Contains("vote in b;") && Contains("add 2 h:1 --promote"));
+    CHECK_THAT(only_finding(seen),
+               Contains("not a voter in b;") && Contains("add 2 h:1 --promote"));
   }
   SECTION("a member of some groups") {
     members.erase(1);
-    CHECK_THAT(only_finding(seen), Contains("no member of b;") && Contains("member remove 2"));
+    CHECK_THAT(only_finding(seen), Contains("not a member of b;") && Contains("member remove 2"));
   }
-  SECTION("its own look, at a leader that is no endpoint") {
+  SECTION("a leader that is not among the endpoints") {
     seen.nodes[1].groups.push_back({{"name", "c"}, {"role", "follower"}, {"leader", {{"id", 3}}}});
     CHECK_THAT(only_finding(seen), Contains("not examined: node 3"));
   }
@@ -106,7 +106,7 @@ TEST_CASE("the doctor finds what was left half done") {
   }
 }
 
-TEST_CASE("doctor offers to give up a node only while the others have a complete copy") {
+TEST_CASE("doctor suggests removing a node only while the others have a complete copy") {
   auto seen = healthy();
   auto& members = seen.nodes[0].groups[0]["members"];
   members.push_back(

@@ -36,17 +36,13 @@ TEST_CASE("a change is written as op:id, with the address of who is added") {
 }
 
 TEST_CASE("what is no change is refused with its text and the reason") {
-  const std::pair<const char*, const char*> bad[] = {{"", "must be add:ID@HOST:PORT"},
-                                                     {"add", "must be add:ID@HOST:PORT"},
-                                                     {"kill:4", "must be add:ID"},
-                                                     {"promote:", "bad id"},
-                                                     {"promote:x", "bad id"},
-                                                     {"promote:0", "bad id"},
-                                                     {"promote:-1", "bad id"},
-                                                     {"promote:9223372036854775808", "bad id"},
-                                                     {"add:4", "needs the address"},
-                                                     {"add:4@", "needs the address"},
-                                                     {"promote:4@h:4", "takes no address"}};
+  const std::pair<const char*, const char*> bad[] = {
+      {"", "must be add:ID@HOST:PORT"},     {"add", "must be add:ID@HOST:PORT"},
+      {"kill:4", "must be add:ID"},         {"promote:", "invalid id"},
+      {"promote:x", "invalid id"},          {"promote:0", "invalid id"},
+      {"promote:-1", "invalid id"},         {"promote:9223372036854775808", "invalid id"},
+      {"add:4", "needs a peer address"},    {"add:4@", "needs a peer address"},
+      {"promote:4@h:4", "takes no address"}};
   for (const auto& [text, reason] : bad) {
     const auto parsed = parse_member_change(text);
     REQUIRE_FALSE(parsed);

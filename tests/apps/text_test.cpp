@@ -120,5 +120,5 @@ TEST_CASE("endpoints are taken as they stand in settings and in a browser, other
   CHECK(*read_endpoints(mixed) == std::vector<std::string>{"https://a:1", "b:2", "c:3"});
   CHECK(*read_endpoints(mixed, true) ==
         std::vector<std::string>{"https://a:1", "b:2", "https://c:3"});
-  CHECK(read_endpoints(" , ").error() == "must name at least one host:port");
+  CHECK(read_endpoints(" , ").error() == "must contain at least one host:port");
 }

@@ -18,7 +18,7 @@ namespace {
 outcome sync_name_of(const std::string& file) {
   const auto directory = std::filesystem::path(file).parent_path() / ".";
   const int number = ::open(directory.c_str(), O_RDONLY | O_CLOEXEC);
-  // Some directories may only be written to, and some file systems sync none.
+  // Some directories are write-only, and some file systems cannot sync a directory.
   if (number < 0) return errno == EACCES ? outcome() : file_fails(file, "cannot be synced");
   auto done =
       ::fsync(number) == 0 || errno == EINVAL ? outcome() : file_fails(file, "cannot be synced");
@@ -37,15 +37,15 @@ raft::unexpected<failure> file_fails(const std::string& name, const char* what) 
   return backup_fails(exit_refused, name + " " + what + ": " + reason);
 }
 
-claimed_path::~claimed_path() {
+locked_path::~locked_path() {
   if (number_ >= 0) ::close(number_);
 }
 
-outcome claimed_path::open(const std::string& path, int flags) {
-  // Passwords and configurations are in a backup.
+outcome locked_path::open(const std::string& path, int flags) {
+  // A backup contains password hashes and configurations.
   number_ = ::open(path.c_str(), flags | O_CLOEXEC, S_IRUSR | S_IWUSR);
   if (number_ < 0) return file_fails(path, "cannot be opened");
-  // A file system without locks is no reason to go without backups.
+  // Back up even on a file system that does not support locks.
   const bool is_locked = ::flock(number_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
   // The last holder may have renamed the file between our open and our lock.
   struct stat opened {};
@@ -97,7 +97,8 @@ outcome backup_file::keep() {
   if (is_output()) return {};
   if (::fsync(file_.number()) != 0) return file_fails(name_, "cannot be written");
   if (const auto read = groups_in(temporary_); !read) {
-    return backup_fails(exit_refused, name_ + " is not kept: " + read.error());
+    return backup_fails(exit_refused,
+                        name_ + " failed verification and was discarded: " + read.error());
   }
   if (std::rename(temporary_.c_str(), name_.c_str()) != 0) {
     return file_fails(name_, "cannot be written");

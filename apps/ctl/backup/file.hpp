@@ -1,4 +1,4 @@
-// file: a backup on the disk of whoever runs troupectl, written or read. Knows nothing of clusters.
+// file: reads and writes a backup file on the machine that runs troupectl. Independent of clusters.
 #pragma once
 
 #include <string>
@@ -11,18 +11,18 @@ namespace troupe::apps {
 constexpr std::string_view unfinished_ending = ".unfinished";
 
 raft::unexpected<failure> backup_fails(int exit_code, std::string why);
-/// "NAME WHAT: " and the text of errno.
+/// An error that reads "NAME WHAT: " followed by the text of errno.
 raft::unexpected<failure> file_fails(const std::string& name, const char* what);
 
-/// An open file or directory that no second troupectl works on.
-class claimed_path {
+/// An open file or directory, locked against other troupectl processes.
+class locked_path {
  public:
-  claimed_path() = default;
-  ~claimed_path();
-  claimed_path(const claimed_path&) = delete;
-  claimed_path& operator=(const claimed_path&) = delete;
+  locked_path() = default;
+  ~locked_path();
+  locked_path(const locked_path&) = delete;
+  locked_path& operator=(const locked_path&) = delete;
 
-  /// Once, with the flags of open(2).
+  /// Call once, with the flags of open(2).
   outcome open(const std::string& path, int flags);
   [[nodiscard]] int number() const { return number_; }
 
@@ -49,7 +49,7 @@ class backup_file {
  private:
   std::string name_;
   std::string temporary_;
-  claimed_path file_;
+  locked_path file_;
   bool is_unfinished_ = false;
   std::uint64_t bytes_ = 0;
 };

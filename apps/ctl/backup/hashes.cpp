@@ -11,15 +11,15 @@
 namespace troupe::apps {
 namespace {
 
-/// A node gets --timeout once more for so many bytes.
+/// A node gets one more --timeout for each such number of bytes.
 constexpr std::uint64_t hashed_bytes_per_timeout = 32U << 20U;
-/// Replicas have the same within moments, unless somebody writes.
-constexpr std::chrono::milliseconds compare_patience{5'000};
+/// Replicas converge quickly unless clients are writing.
+constexpr std::chrono::milliseconds compare_timeout{5'000};
 constexpr std::chrono::milliseconds compare_pause{200};
 
 struct replica_hash {
   std::string endpoint;
-  std::string found{};  ///< empty until it has responded
+  std::string found{};  ///< empty until the replica has responded
   std::uint64_t index = 0;
 };
 
@@ -27,7 +27,7 @@ struct compared_group {
   std::string name;
   std::string wanted;
   std::vector<replica_hash> replicas{};
-  std::uint64_t verified_at = 0;  ///< by the restoring node; 0: not known
+  std::uint64_t verified_at = 0;  ///< by the restoring node; 0 if unknown
   bool is_left_out = false;
 
   [[nodiscard]] bool is_right(const replica_hash& r) const {
@@ -43,7 +43,7 @@ struct compared_group {
   [[nodiscard]] bool is_unchanged() const {
     return all_replicas([this](const auto& r) { return r.found == wanted; });
   }
-  /// Asking again would prove no more: changed replicas were compared at one index.
+  /// Retrying would prove no more: the changed replicas were compared at the same index.
   [[nodiscard]] bool is_settled() const {
     const auto is_level = [this](const auto& r) { return r.index == replicas.front().index; };
     return is_unchanged() || (is_right() && all_replicas(is_level));
@@ -64,7 +64,7 @@ class hash_comparison {
     }
   }
 
-  /// Asks for every hash that was not right yet. An endpoint that fails is not asked for more.
+  /// Requests every hash that has not matched yet. An endpoint that fails is skipped afterwards.
   void ask() {
     failed_.clear();
     if (restore_.may_differ_in_groups) ask_restoring_node();
@@ -118,8 +118,8 @@ class hash_comparison {
     replica.index = content->value("index", std::uint64_t{0});
   }
 
-  /// Which groups it restored, under which names, and at which index it verified them. Nodes of
-  /// older releases do not know.
+  /// Finds out which groups it restored, under which names, and at which index it verified them.
+  /// Older releases do not report this.
   void ask_restoring_node() {
     if (knows_indexes_) return;
     const auto last = ask_for_json(session_, restore_.endpoint, "/admin/v1/restore");
@@ -196,7 +196,7 @@ restore_check verify_restored(const session& s, completed_restore restore,
             [](const auto& a, const auto& b) { return a.records < b.records; });
   hash_comparison hashes(s, restore);
   hashes.ask();
-  const auto end = cluster_client::clock::now() + std::min(compare_patience, s.client.timeout());
+  const auto end = cluster_client::clock::now() + std::min(compare_timeout, s.client.timeout());
   while (!hashes.is_settled() && cluster_client::clock::now() < end) {
     std::this_thread::sleep_for(compare_pause);
     if (hashes.was_refused()) log_in();

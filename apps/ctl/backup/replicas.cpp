@@ -27,7 +27,7 @@ struct listed_replica {
   [[nodiscard]] bool is_wrong() const {
     return has_problem(*shown, "diverged") || has_problem(*shown, "conflict");
   }
-  /// A running replica does not report it, so any entry may be one.
+  /// A running replica does not report it, so any entry may be a command.
   [[nodiscard]] std::uint64_t last_command() const {
     return shown->value("last_command", index("last"));
   }
@@ -68,7 +68,7 @@ std::string missing_writes(const listed_replicas& replicas, const listed_replica
   }
   for (const auto& voters : configurations) bound = std::max(bound, commit_bound(replicas, voters));
   if (bound == unknown_index) {
-    return "too few of its replicas respond, so acknowledged writes may be missing; name all nodes "
+    return "too few of its replicas respond, so acknowledged writes may be missing; list all nodes "
            "in --endpoints";
   }
   // Voters that were removed by a change in progress may have committed more.
@@ -96,14 +96,14 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
   planned_group plan;
   plan.is_unregistered =
       count([](const auto& r) { return r.is_unregistered(); }) == replicas.size();
-  // A group that is just being introduced must not fail the backup of the others.
+  // A group that is still being introduced must not fail the backup of the others.
   plan.is_empty = newest.index("applied") == 0 && (impaired > 0 || replicas.size() < listings);
   const auto may_hide_data = [](const auto& r) {
     const bool is_running = r.shown->value("available", true) && !is_impaired(*r.shown);
     return !is_running && !r.is_unregistered() && !has_problem(*r.shown, "not_founded");
   };
   if (plan.is_empty && count(may_hide_data) > 0) {
-    plan.warning = "no endpoint shows any state of it; see troupectl status";
+    plan.warning = "no endpoint has any state for it; see troupectl status";
     return plan;
   }
   if (impaired == 0 || (has_leader && impaired < replicas.size())) return plan;
@@ -111,7 +111,7 @@ planned_group plan_group(const listed_replicas& replicas, std::size_t listings) 
   plan.name_there = newest.name();
   plan.warning = missing_writes(replicas, newest);
   if (newest.is_wrong() || has_problem(*newest.shown, "no_majority")) {
-    plan.warning = "its replicas differ, and the backup has that of node " +
+    plan.warning = "its replicas differ, and the backup contains the replica on node " +
                    std::to_string(newest.node) + (plan.warning.empty() ? "" : "; " + plan.warning);
   }
   return plan;

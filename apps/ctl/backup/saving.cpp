@@ -19,13 +19,13 @@ using std::chrono::milliseconds;
 using bytes_result = raft::expected<std::string, failure>;
 
 constexpr milliseconds look_pause{100};
-/// How long a follower may be behind the leader before that is asked instead.
-constexpr milliseconds follower_patience{2'000};
-/// A part can be had again when its answer is lost.
+/// How long to wait for a follower to catch up before reading from the leader instead.
+constexpr milliseconds follower_timeout{2'000};
+/// A chunk can be requested again if its response is lost.
 constexpr int part_tries = 5;
-/// A node has so many times --timeout to write its copy: half an hour by default.
+/// A node gets this many times --timeout to write its export: 30 minutes by default.
 constexpr int copy_timeouts = 180;
-/// Elections add entries and change no data. After more than these, comparing is not worth it.
+/// Elections add entries without changing data. Beyond this many, comparing is not worthwhile.
 constexpr std::uint64_t idle_entries_max = 100;
 
 class backup_run {
@@ -55,7 +55,7 @@ class backup_run {
     if (earlier_.begin()) earlier_groups_ = *std::move(found);
   }
 
-  /// The group as it stands at the endpoint, if its hash is that of the earlier backup.
+  /// The group's current state at the endpoint, if its hash equals that in the earlier backup.
   std::optional<saved_group> unchanged(const std::string& endpoint, std::uint64_t committed) {
     if (saved_.size() >= earlier_groups_.size()) return std::nullopt;
     auto same = earlier_groups_[saved_.size()];
@@ -110,7 +110,7 @@ class backup_run {
     return send_for_json(session_, {"GET", group_target(group), {}, {}});
   }
 
-  /// Only the leader knows what is committed; one that is being elected is waited for.
+  /// Only the leader knows the commit index, so wait for an election in progress.
   raft::expected<std::uint64_t, failure> committed_in(const std::string& group) {
     const auto end = cluster_client::clock::now() + session_.client.timeout();
     for (;;) {
@@ -118,20 +118,21 @@ class backup_run {
       if (!view) return raft::unexpected(view.error());
       const bool leads = view->at("role") == "leader";
       if (leads || !wanted_.needs_leaders) {
-        if (!leads) print_warning(group + ": no endpoint leads it; recent writes may be missing");
+        if (!leads)
+          print_warning(group + ": no endpoint is its leader; recent writes may be missing");
         return view->at("commit").get<std::uint64_t>();
       }
       if (cluster_client::clock::now() > end) {
-        return backup_fails(
-            exit_unreachable,
-            group +
-                ": no endpoint leads it; name all nodes in --endpoints, and see troupectl status");
+        return backup_fails(exit_unreachable, group +
+                                                  ": no endpoint is its leader; list all nodes in "
+                                                  "--endpoints, and see troupectl status");
       }
       std::this_thread::sleep_for(look_pause);
     }
   }
 
-  /// Who has everything that was committed when we began; a follower, if one has.
+  /// An endpoint with every entry that was committed when the backup started; preferably a
+  /// follower.
   raft::expected<std::string, failure> source_of(const std::string& group,
                                                  std::uint64_t committed) {
     const auto begun = cluster_client::clock::now();
@@ -151,13 +152,13 @@ class backup_run {
       }
       const auto waited = cluster_client::clock::now() - begun;
       if (!leader.empty() &&
-          (waited > follower_patience || session_.client.endpoints().size() == 1)) {
+          (waited > follower_timeout || session_.client.endpoints().size() == 1)) {
         return leader;
       }
       if (waited > session_.client.timeout()) {
         return backup_fails(
             exit_unreachable,
-            group + ": no endpoint has all that is committed; see troupectl status");
+            group + ": no endpoint has all committed entries; see troupectl status");
       }
       std::this_thread::sleep_for(look_pause);
     }
@@ -192,7 +193,7 @@ class backup_run {
       done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
       show_progress();
     }
-    // One that stays is forgotten there, in time.
+    // If this fails, the export expires on the node.
     static_cast<void>(session_.client.ask(endpoint, {"DELETE", target, {}, {}}));
     return done;
   }
@@ -222,7 +223,7 @@ class backup_run {
       if (cluster_client::clock::now() > end) {
         return backup_fails(
             exit_unreachable,
-            endpoint + " does not finish its copy: check its disk, or raise --timeout");
+            endpoint + " did not finish its export in time: check its disk, or increase --timeout");
       }
       if (!why.may_pass && (answer || ++tries > part_tries)) {
         return raft::unexpected<failure>(why);
@@ -238,7 +239,7 @@ class backup_run {
       return file_.write(writer_.records(part.substr(1)));
     }
     if (part.size() != numbers || (kind != 'g' && kind != 'e')) {
-      return backup_fails(exit_refused, group + ": an answer has another form than expected");
+      return backup_fails(exit_refused, group + ": unexpected response format");
     }
     const auto first = codec::load_big_endian<std::uint64_t>(part.data() + 1);
     const auto second =
@@ -255,26 +256,26 @@ class backup_run {
 
   void report() const {
     auto& out = file_.is_output() ? std::cerr : std::cout;
-    auto said = bytes_text(file_.bytes()) + " in " + wanted_.file;
+    auto summary = bytes_text(file_.bytes()) + " in " + wanted_.file;
     const auto same =
         std::count_if(saved_.begin(), saved_.end(), [](const auto& g) { return g.is_unchanged; });
-    if (same > 0) said += "; groups unchanged and not transferred: " + std::to_string(same);
+    if (same > 0) summary += "; groups unchanged and not transferred: " + std::to_string(same);
     auto more = json::object();
     if (const auto& unregistered = wanted_.plan.head.unregistered; !unregistered.empty()) {
-      said += "; unregistered groups included: " + names_text(unregistered);
+      summary += "; unregistered groups included: " + names_text(unregistered);
       more["unregistered"] = unregistered;
     }
     std::vector<std::string> incomplete;
     for (const auto& [name, planned] : wanted_.plan.groups) {
       if (planned.warning.empty()) continue;
-      print_warning(name + (planned.is_empty ? " is left out: " : ": ") + planned.warning);
+      print_warning(name + (planned.is_empty ? " is skipped: " : ": ") + planned.warning);
       incomplete.push_back(name);
     }
     if (!incomplete.empty()) {
-      said += "; may be incomplete: " + names_text(incomplete);
+      summary += "; may be incomplete: " + names_text(incomplete);
       more["incomplete"] = incomplete;
     }
-    report_groups(session_, out, saved_, file_.bytes(), said, more);
+    report_groups(session_, out, saved_, file_.bytes(), summary, more);
   }
 
   session& session_;
@@ -297,7 +298,8 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   }
   const auto listings = list_groups_at(s, s.client.endpoints());
   if (listings.empty()) {
-    return backup_fails(exit_unreachable, "no endpoint lists its groups; see troupectl status");
+    return backup_fails(exit_unreachable,
+                        "no endpoint returned its group list; see troupectl status");
   }
   backup_plan plan{{}, plan_groups(listings)};
   const auto is_named = [](const std::string& group, const std::string& name) {
@@ -306,9 +308,10 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   for (const auto& name : groups) {
     const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
                                     [&](const auto& g) { return is_named(g.first, name); });
-    if (found == plan.groups.end()) return backup_fails(exit_refused, "there is no group " + name);
+    if (found == plan.groups.end())
+      return backup_fails(exit_refused, "group " + name + " does not exist");
     if (found->second.is_empty) {
-      return backup_fails(exit_refused, "no endpoint has applied anything of group " + name);
+      return backup_fails(exit_refused, "no endpoint has applied any entry of group " + name);
     }
   }
   std::erase_if(plan.groups, [&](const auto& g) {

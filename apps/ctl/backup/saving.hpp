@@ -1,5 +1,5 @@
-// saving: groups of a running cluster, each at one index, into one file. Knows nothing of
-// schedules, nor of which backups are kept.
+// saving: writes the groups of a running cluster to one file, each as of one index. Independent of
+// schedules and retention.
 #pragma once
 
 #include <map>
@@ -13,22 +13,22 @@ namespace troupe::apps {
 
 struct backup_plan {
   codec::backup_head head;
-  std::map<std::string, planned_group> groups;  ///< those of the head, and empty ones
+  std::map<std::string, planned_group> groups;  ///< those in the head, and empty ones
 };
 
 struct wanted_backup {
   std::string file;
   backup_plan plan;
-  /// A backup of the same groups, or empty. Those that have not changed are copied from it.
+  /// An earlier backup of the same groups, or empty. Unchanged groups are copied from it.
   std::string earlier{};
-  /// Fail, rather than warn, when no leader can say how far a group is committed.
+  /// Fail instead of warning when no leader can report a group's commit index.
   bool needs_leaders = false;
 };
 
-/// Of a backup that begins now. No `groups`: all.
+/// Plans a backup that starts now. Empty `groups` means all groups.
 raft::expected<backup_plan, failure> plan_backup(session& s,
                                                  const std::vector<std::string>& groups);
-/// Writes the file and prints what it holds.
+/// Writes the file and prints a summary of its contents.
 raft::expected<std::vector<saved_group>, failure> save_backup(session& s,
                                                               const wanted_backup& wanted);
 

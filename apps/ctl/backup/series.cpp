@@ -15,7 +15,7 @@
 namespace troupe::apps {
 namespace {
 
-/// The number orders them: a clock may go back.
+/// Backups are ordered by number, because the clock may go backwards.
 std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
   constexpr std::size_t digits_min = 6;
   const auto seconds = static_cast<std::time_t>(made_ms / 1'000);
@@ -26,8 +26,8 @@ std::string name_in_series(std::uint64_t number, std::uint64_t made_ms) {
   return std::string(digits_min - std::min(digits_min, digits.size()), '0') + digits + rest.data();
 }
 
-/// Indexes only rise, also over a restore. Where one fell, the cluster has lost data that the old
-/// backup may be the last to have.
+/// Indexes only increase, even across a restore. If one decreased, the cluster has lost data, and
+/// the old backup may be its last copy.
 bool is_superseded(const std::vector<saved_group>& then, const std::vector<saved_group>& now) {
   return std::equal(then.begin(), then.end(), now.begin(), now.end(),
                     [](const auto& a, const auto& b) { return a.group.index <= b.group.index; });
@@ -71,7 +71,7 @@ outcome backup_series::open() {
   if (!left) return raft::unexpected(left.error());
   for (const auto& [number, path] : *left) {
     // On NFS the lock of a directory does not reach other machines; that of a file does.
-    claimed_path file;
+    locked_path file;
     if (file.open(path, O_WRONLY | O_NOFOLLOW)) ::unlink(path.c_str());
   }
   return {};
@@ -99,8 +99,9 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
     if (!planned.warning.empty()) incomplete.push_back(group);
   }
   if (!incomplete.empty()) {
-    return backup_fails(exit_refused, name + " is kept, but may be missing writes of " +
-                                          names_text(incomplete) + ", so no backup is deleted");
+    return backup_fails(exit_refused, name + " was saved but may be missing writes to " +
+                                          names_text(incomplete) +
+                                          ", so no old backup was deleted");
   }
   return old->size() < keep_ ? outcome() : thin_out(*old, *saved);
 }

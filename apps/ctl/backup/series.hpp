@@ -1,5 +1,5 @@
-// series: numbered backups in a directory, of which the newest are kept. Knows nothing of when they
-// are made. docs/backup.md says what is never deleted.
+// series: numbered backups in a directory, keeping the newest ones. Independent of when they
+// are made. docs/backup.md lists what is never deleted.
 #pragma once
 
 #include <chrono>
@@ -17,13 +17,13 @@ class backup_series {
   backup_series(std::filesystem::path directory, std::size_t keep)
       : directory_(std::move(directory)), keep_(keep) {}
 
-  /// Creates and locks the directory, and removes what a killed run has left.
+  /// Creates and locks the directory, and removes the leftovers of a killed run.
   outcome open();
-  /// Makes a backup, and only then deletes old ones. No `groups`: all.
+  /// Takes a backup and only then deletes old ones. Empty `groups` means all groups.
   outcome add(session& s, const std::vector<std::string>& groups);
   /// Writes the reason of a failure into the file FAILED; a success removes that file.
   void note(const outcome& last) const;
-  /// What is left of `interval` since the newest backup began.
+  /// How much of `interval` remains since the newest backup started.
   [[nodiscard]] std::chrono::milliseconds left_of(std::chrono::milliseconds interval) const;
 
  private:
@@ -34,7 +34,7 @@ class backup_series {
 
   std::filesystem::path directory_;
   std::size_t keep_;
-  claimed_path lock_;
+  locked_path lock_;
 };
 
 }  // namespace troupe::apps

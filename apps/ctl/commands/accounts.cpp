@@ -1,4 +1,4 @@
-// troupectl user, role, permission: who may do what, where nodes run with --auth.
+// troupectl user, role, permission: access control for nodes that run with --auth.
 #include <iostream>
 #include <map>
 
@@ -29,7 +29,7 @@ outcome done_or_failed(session& s, const http_request& request, const std::strin
   return report(s, {{"done", text}}, text);
 }
 
-/// The rows of a list that Nacos gives in pages, as a table of these fields.
+/// Prints a paginated list as a table of the given fields.
 outcome list_accounts(session& s, const char* path, const char* name,
                       const std::vector<std::pair<std::string, std::string>>& columns) {
   std::vector<std::string> header;
@@ -59,9 +59,9 @@ outcome list_accounts(session& s, const char* path, const char* name,
 
 // ---- users -------------------------------------------------------------------------------------
 
-/// Without a password the server makes one.
+/// Without a password, the server generates one.
 outcome user_first_admin(session& s, const account_arguments&) {
-  const auto password = read_password("the administrator (none: a random one)");
+  const auto password = read_password("the administrator (empty to generate one)");
   const auto made =
       send_to_nacos(s, form("POST", std::string(users_path) + "/admin",
                             password ? parameters{{"password", *password}} : parameters{}));
@@ -70,7 +70,7 @@ outcome user_first_admin(session& s, const account_arguments&) {
       return raft::unexpected<failure>(made.error());
     }
     return raft::unexpected<failure>(
-        {exit_refused, "there is an administrator already: troupectl login nacos"});
+        {exit_refused, "an administrator already exists; use: troupectl login nacos"});
   }
   const auto name = cell(made->at("username"));
   auto text = "administrator " + name;
@@ -99,7 +99,7 @@ outcome user_delete(session& s, const account_arguments& arguments) {
   return done_or_failed(s, {"DELETE", users_path + query, {}, {}}, "deleted " + arguments.user);
 }
 
-/// With the roles of each, which is what people look for.
+/// Includes each user's roles.
 outcome user_list(session& s, const account_arguments&) {
   std::map<std::string, std::vector<std::string>> roles;
   auto done = each_item(s, users_path, {{"search", "accurate"}}, [&](const json& row) {
@@ -144,10 +144,11 @@ outcome role_grant(session& s, const account_arguments& arguments) {
 outcome role_revoke(session& s, const account_arguments& arguments) {
   parameters all{{"role", arguments.role}};
   if (!arguments.user.empty()) all.emplace_back("username", arguments.user);
-  return done_or_failed(s, {"DELETE", roles_path + query_of(all), {}, {}},
-                        arguments.user.empty()
-                            ? "nobody has the role " + arguments.role + ", and it allows nothing"
-                            : arguments.user + " has the role " + arguments.role + " no longer");
+  return done_or_failed(
+      s, {"DELETE", roles_path + query_of(all), {}, {}},
+      arguments.user.empty()
+          ? "revoked the role " + arguments.role + " from all users, with its permissions"
+          : arguments.user + " no longer has the role " + arguments.role);
 }
 
 parameters permission_of(const account_arguments& arguments) {
@@ -160,20 +161,22 @@ outcome permission_list(session& s, const account_arguments&) {
 }
 
 outcome permission_grant(session& s, const account_arguments& arguments) {
-  return done_or_failed(s, form("POST", permissions_path, permission_of(arguments)),
-                        arguments.role + " may " + arguments.action + " " + arguments.resource);
+  return done_or_failed(
+      s, form("POST", permissions_path, permission_of(arguments)),
+      "granted " + arguments.action + " on " + arguments.resource + " to " + arguments.role);
 }
 
 outcome permission_revoke(session& s, const account_arguments& arguments) {
   return done_or_failed(
       s, {"DELETE", permissions_path + query_of(permission_of(arguments)), {}, {}},
-      arguments.role + " may " + arguments.action + " " + arguments.resource + " no longer");
+      "revoked " + arguments.action + " on " + arguments.resource + " from " + arguments.role);
 }
 
 void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
   app.add_option("role", arguments.role, "name of the role")->required();
-  app.add_option("resource", arguments.resource,
-                 "namespace:group:naming/SERVICE or namespace:group:config/DATA-ID; * for any")
+  app.add_option(
+         "resource", arguments.resource,
+         "namespace:group:naming/SERVICE or namespace:group:config/DATA-ID; * is a wildcard")
       ->required();
   app.add_option("action", arguments.action, "r, w or rw")
       ->required()
@@ -183,43 +186,44 @@ void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
 }  // namespace
 
 void add_user_commands(CLI::App& app, command& selected) {
-  auto* users = app.add_subcommand("user", "users, where nodes run with --auth");
+  auto* users = app.add_subcommand("user", "manage users, for nodes that run with --auth");
   users->require_subcommand(1);
-  users->footer("Passwords come from TROUPE_PASSWORD, the terminal or the first line of stdin.");
-  add_command(*users, "first-admin", "makes the administrator nacos, while there is none", selected,
+  users->footer(
+      "Passwords are read from TROUPE_PASSWORD, the terminal or the first line of stdin.");
+  add_command(*users, "first-admin", "create the first administrator, named nacos", selected,
               user_first_admin);
-  add_command(*users, "list", "all users with their roles", selected, user_list);
-  const auto [add, added] = add_command(*users, "add", "makes a user", selected, user_add);
+  add_command(*users, "list", "list users and their roles", selected, user_list);
+  const auto [add, added] = add_command(*users, "add", "create a user", selected, user_add);
   add->add_option("user", added->user, "name of the user")->required();
   const auto [change, changed] =
-      add_command(*users, "password", "changes a password", selected, user_password);
+      add_command(*users, "password", "change a password", selected, user_password);
   change->add_option("user", changed->user, "name of the user")->required();
   const auto [remove, removed] =
-      add_command(*users, "delete", "removes a user", selected, user_delete);
+      add_command(*users, "delete", "delete a user", selected, user_delete);
   remove->add_option("user", removed->user, "name of the user")->required();
 }
 
 void add_role_commands(CLI::App& app, command& selected) {
-  auto* roles = app.add_subcommand("role", "roles: what users have and permissions are given to");
+  auto* roles = app.add_subcommand("role", "manage roles, which link users to permissions");
   roles->require_subcommand(1);
-  add_command(*roles, "list", "who has which role", selected, role_list);
+  add_command(*roles, "list", "list role assignments", selected, role_list);
   const auto [grant, granted] =
-      add_command(*roles, "grant", "gives a role to a user", selected, role_grant);
+      add_command(*roles, "grant", "grant a role to a user", selected, role_grant);
   grant->add_option("role", granted->role, "name of the role")->required();
   grant->add_option("user", granted->user, "name of the user")->required();
-  const auto [revoke, revoked] =
-      add_command(*roles, "revoke", "takes a role from a user, or from all", selected, role_revoke);
+  const auto [revoke, revoked] = add_command(
+      *roles, "revoke", "revoke a role from one user or all users", selected, role_revoke);
   revoke->add_option("role", revoked->role, "name of the role")->required();
-  revoke->add_option("user", revoked->user, "name of the user (default: everybody)");
+  revoke->add_option("user", revoked->user, "name of the user (default: all users)");
 
-  auto* permissions = app.add_subcommand("permission", "what roles may do");
+  auto* permissions = app.add_subcommand("permission", "manage the permissions of roles");
   permissions->require_subcommand(1);
-  add_command(*permissions, "list", "all permissions", selected, permission_list);
-  const auto [allow, allowed] =
-      add_command(*permissions, "grant", "lets a role do something", selected, permission_grant);
+  add_command(*permissions, "list", "list permissions", selected, permission_list);
+  const auto [allow, allowed] = add_command(*permissions, "grant", "grant a permission to a role",
+                                            selected, permission_grant);
   add_permission_arguments(*allow, *allowed);
-  const auto [forbid, forbidden] =
-      add_command(*permissions, "revoke", "takes that back", selected, permission_revoke);
+  const auto [forbid, forbidden] = add_command(
+      *permissions, "revoke", "revoke a permission from a role", selected, permission_revoke);
   add_permission_arguments(*forbid, *forbidden);
 }
 

@@ -40,7 +40,7 @@ outcome back_up_to_file(session& s, const backup_arguments& given) {
                                  const std::function<outcome()>& add) {
   const auto retry = std::min(every, std::chrono::seconds{60});
   for (;;) {
-    // By the directory, so that restarts neither skip a backup nor push out the old ones.
+    // Timed from the newest file, so that restarts neither skip a backup nor evict old ones.
     std::this_thread::sleep_for(series.left_of(every));
     const auto done = add();
     std::cout.flush();
@@ -69,7 +69,7 @@ outcome back_up(session& s, const backup_arguments& given) {
     try {
       done = save();
     } catch (const nlohmann::json::exception& failed) {
-      done = backup_fails(exit_refused, std::string("unexpected answer: ") + failed.what());
+      done = backup_fails(exit_refused, std::string("unexpected response: ") + failed.what());
     }
     series.note(done);
     return done;
@@ -82,16 +82,17 @@ outcome back_up(session& s, const backup_arguments& given) {
 
 void add_backup_command(CLI::App& app, command& selected) {
   const auto [backup, given] = add_command(
-      app, "backup", "writes all data of the cluster into a file, each group as of one moment",
+      app, "backup", "back up the cluster to a file, with a consistent snapshot of each group",
       selected, back_up);
-  backup->add_option("file", given->path, "a file, - for standard output; with --keep a directory")
+  backup->add_option("file", given->path, "output file, or - for stdout; a directory with --keep")
       ->required();
-  backup->add_option("--group", given->groups, "only this group; may be given again")
+  backup->add_option("--group", given->groups, "only this group; may be repeated")
       ->allow_extra_args(false);
   auto* keep =
-      backup->add_option("--keep", given->keep, "adds a backup to the directory, and keeps so many")
+      backup
+          ->add_option("--keep", given->keep, "add a backup to the directory and keep the newest N")
           ->check(CLI::Range(1, 100'000));
-  backup->add_option("--every", given->every, "repeats it until stopped: 30m, 1h, 1d")
+  backup->add_option("--every", given->every, "repeat at this interval until stopped: 30m, 1h, 1d")
       ->needs(keep)
       ->check([](const std::string& text) {
         const auto seconds = backup_seconds(text);
@@ -99,7 +100,7 @@ void add_backup_command(CLI::App& app, command& selected) {
       });
   backup
       ->add_option("--user", given->user,
-                   "logs in before each backup; the password is in TROUPE_PASSWORD or on stdin")
+                   "log in before each backup, with the password from TROUPE_PASSWORD or stdin")
       ->envname("TROUPE_BACKUP_USER");
 }
 

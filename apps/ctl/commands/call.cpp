@@ -1,4 +1,4 @@
-// troupectl group call, group query: commands and queries as text, for processors of one's own.
+// troupectl group call, group query: text commands and queries for user-defined processors.
 #include <unistd.h>
 
 #include <iostream>
@@ -55,7 +55,8 @@ outcome call_group(session& s, const call_arguments& given) {
   if (given.group.empty()) return list_callable(s);
   if (given.words.empty()) {
     return raft::unexpected<failure>(
-        {exit_usage, "the command is missing; \"troupectl group call\" lists what groups take"});
+        {exit_usage,
+         "the command is missing; \"troupectl group call\" lists the commands of each group"});
   }
   return print_answer_to(s, {"POST", group_target(given.group) + "/command", given.text(), {}});
 }
@@ -69,14 +70,15 @@ outcome query_group(session& s, const call_arguments& given) {
 
 void add_call_commands(CLI::App& group, command& selected) {
   const auto [call, called] = add_command(
-      group, "call", "sends a command to a processor of your own", selected, call_group);
-  call->add_option("group", called->group, "name of the group; without it: what each takes");
+      group, "call", "send a command to a user-defined processor", selected, call_group);
+  call->add_option("group", called->group,
+                   "name of the group; omit it to list each group's commands");
   call->add_option("text", called->words, "the command");
   const auto [query, asked] =
-      add_command(group, "query", "asks a processor of your own", selected, query_group);
+      add_command(group, "query", "query a user-defined processor", selected, query_group);
   query->add_option("group", asked->group, "name of the group")->required();
   query->add_option("text", asked->words, "the query");
-  query->add_flag("--local", asked->local, "from the asked node's own state, which may be stale");
+  query->add_flag("--local", asked->local, "read the endpoint's local state, which may be stale");
 }
 
 }  // namespace troupe::apps

@@ -1,4 +1,4 @@
-// troupectl certificates: an authority and the files of each node. Asks no node.
+// troupectl certificates: creates a CA and each node's certificate. Contacts no node.
 #include <algorithm>
 #include <sstream>
 
@@ -21,7 +21,7 @@ std::string host_without_port(const std::string& text) {
   return address ? address->host : std::string(codec::without_brackets(text));
 }
 
-/// "1=a,b 2=c", and so also what --members has: "1=a:7101,2=c:7101".
+/// Accepts "1=a,b 2=c", and therefore also the --members format "1=a:7101,2=c:7101".
 parsed<std::vector<actors::wanted_certificate>> certificates_wanted(
     const certificates_arguments& arguments) {
   std::string list;
@@ -35,7 +35,7 @@ parsed<std::vector<actors::wanted_certificate>> certificates_wanted(
       if (!id) return raft::unexpected("the id in \"" + word + "\" " + id.error());
       const auto name = "node-" + std::to_string(*id);
       if (std::any_of(all.begin(), all.end(), [&](const auto& one) { return one.name == name; })) {
-        return raft::unexpected("node " + std::to_string(*id) + " is named twice");
+        return raft::unexpected("node " + std::to_string(*id) + " is listed twice");
       }
       all.push_back({name, {}, arguments.days});
       word.erase(0, sign + 1);
@@ -54,25 +54,28 @@ outcome make_certificates(session& s, const certificates_arguments& arguments) {
   if (!paths) return raft::unexpected<failure>({exit_refused, paths.error()});
   std::string text;
   for (const auto& path : *paths) text += "wrote " + path + '\n';
-  return report(s, {{"files", *paths}},
-                text +
-                    "A node needs authority.pem and its own two files, a client authority.pem. "
-                    "Keep authority.key off the nodes.");
+  return report(
+      s, {{"files", *paths}},
+      text +
+          "Each node needs authority.pem and its own two files; clients need only authority.pem. "
+          "Keep authority.key off the nodes.");
 }
 
 }  // namespace
 
 void add_certificates_command(CLI::App& app, command& selected) {
   const auto [certificates, arguments] = add_command(
-      app, "certificates", "Makes an authority and TLS certificates for nodes; again to renew them",
+      app, "certificates", "create a CA and TLS certificates for nodes; run again to renew them",
       selected, make_certificates);
-  certificates->add_option("directory", arguments->directory, "an authority that is there is kept")
+  certificates
+      ->add_option("directory", arguments->directory, "output directory; an existing CA is reused")
       ->required();
   certificates
       ->add_option("nodes", arguments->nodes,
-                   "ID=HOST,HOST for each node: all names and addresses that it is reached at")
+                   "ID=HOST,HOST for each node: all of its host names and IP addresses")
       ->required();
-  certificates->add_option("--days", arguments->days, "until they expire (default 730)")
+  certificates
+      ->add_option("--days", arguments->days, "days until the certificates expire (default 730)")
       ->check(CLI::Range(1, actors::authority_days));
 }
 

@@ -1,4 +1,4 @@
-// troupectl config: texts that applications read, and what became of them.
+// troupectl config: Nacos configurations and their history.
 #include <algorithm>
 #include <iostream>
 
@@ -23,10 +23,10 @@ struct config_arguments {
   std::string config_group = "DEFAULT_GROUP";
   std::string name_space = "public";
   std::string file = "-";
-  std::string type;      ///< empty: as it was
-  std::string if_match;  ///< empty: whatever stands there
+  std::string type;      ///< empty: unchanged
+  std::string if_match;  ///< empty: unconditional
   std::string prefix;
-  std::string change;  ///< of the history; empty: all
+  std::string change;  ///< an ID from the history; empty: all
 };
 
 parameters key_of(const config_arguments& arguments) {
@@ -52,7 +52,7 @@ outcome config_get(session& s, const config_arguments& arguments) {
   return {};
 }
 
-/// "app.yaml" is yaml: who publishes it for the first time need not say so.
+/// Derives the type from the file extension, so that "app.yaml" needs no --type.
 std::string type_of(const std::string& name) {
   const auto dot = name.rfind('.');
   auto ending = dot == std::string::npos ? std::string() : CLI::ignore_case(name.substr(dot + 1));
@@ -67,7 +67,7 @@ outcome config_put(session& s, const config_arguments& arguments) {
   const auto content = read_input(arguments.file);
   if (!content) return raft::unexpected<failure>(content.error());
   auto all = key_of(arguments);
-  // Line ends and the last line belong to the text.
+  // Line endings, including a final one, are part of the content.
   all.emplace_back("content", utf8_of(*content));
   const auto type = arguments.type.empty() ? type_of(arguments.data_id) : arguments.type;
   if (!type.empty()) all.emplace_back("type", type);
@@ -76,10 +76,10 @@ outcome config_put(session& s, const config_arguments& arguments) {
   const auto done = send_to_nacos(s, request);
   if (done) return report(s, {{"published", true}}, "published");
   auto failed = done.error();
-  // Nacos says it with a status that leaves open whether something was written.
+  // Nacos reports this with a status that would otherwise mean "outcome unknown".
   if (failed.message.find("md5 may have changed") != std::string::npos) {
     failed = {exit_refused,
-              "another text stands there than --if-match says; look at it with "
+              "the current content does not match --if-match; check it with "
               "\"troupectl config get\""};
   }
   return raft::unexpected<failure>(failed);
@@ -120,7 +120,7 @@ outcome config_list(session& s, const config_arguments& arguments) {
   return {};
 }
 
-/// What was written, as history has it in one letter.
+/// Expands the one-letter operation type of a history row.
 std::string change_of(const json& operation) {
   const auto letter = cell(operation).substr(0, 1);
   if (letter == "I") return "created";
@@ -171,8 +171,9 @@ outcome config_history(session& s, const config_arguments& arguments) {
 }
 
 void add_key(CLI::App& app, config_arguments& arguments) {
-  app.add_option("data-id", arguments.data_id, "its name, as in app.yaml")->required();
-  app.add_option("--group-name", arguments.config_group, "its group (default DEFAULT_GROUP)");
+  app.add_option("data-id", arguments.data_id, "data ID, such as app.yaml")->required();
+  app.add_option("--group-name", arguments.config_group,
+                 "configuration group (default DEFAULT_GROUP)");
   app.add_option("--namespace", arguments.name_space, "namespace id (default public)");
 }
 
@@ -180,46 +181,46 @@ std::string check_digest(const std::string& text) {
   constexpr std::size_t digits = 32;
   const bool is_one =
       text.size() == digits && text.find_first_not_of("0123456789abcdef") == std::string::npos;
-  return is_one ? "" : "must be an MD5 in 32 small hexadecimal digits, as md5sum prints it";
+  return is_one ? "" : "must be an MD5 of 32 lowercase hexadecimal digits, as printed by md5sum";
 }
 
 void add_config_put(CLI::App& config, command& selected) {
-  const auto [put, given] =
-      add_command(config, "put", "publishes a text from a file or stdin", selected, config_put);
+  const auto [put, given] = add_command(
+      config, "put", "publish a configuration from a file or stdin", selected, config_put);
   add_key(*put, *given);
   put->add_option("file", given->file, "the file; - reads stdin (default -)");
-  put->add_option("--type", given->type, "default: by the ending of its name, else as it was")
+  put->add_option("--type", given->type, "content type (default: from the extension, or unchanged)")
       ->transform(CLI::IsMember({"text", "properties", "xml", "json", "html", "yaml", "toml"},
                                 CLI::ignore_case));
-  put->add_option("--if-match", given->if_match, "only over the text that has this MD5")
+  put->add_option("--if-match", given->if_match, "only if the current content has this MD5")
       ->check(check_digest);
 }
 
 }  // namespace
 
 void add_config_commands(CLI::App& app, command& selected) {
-  auto* config = app.add_subcommand("config", "configurations of applications");
+  auto* config = app.add_subcommand("config", "manage Nacos configurations");
   config->require_subcommand(1);
   const auto [get, read] =
-      add_command(*config, "get", "prints a text as it is", selected, config_get);
+      add_command(*config, "get", "print a configuration's content", selected, config_get);
   add_key(*get, *read);
   add_config_put(*config, selected);
 
   const auto [list, listed] =
-      add_command(*config, "list", "all configurations of a namespace", selected, config_list);
+      add_command(*config, "list", "list the configurations in a namespace", selected, config_list);
   listed->config_group.clear();
-  list->add_option("--prefix", listed->prefix, "only names that begin so");
+  list->add_option("--prefix", listed->prefix, "only data IDs with this prefix");
   list->add_option("--group-name", listed->config_group, "only this group");
   list->add_option("--namespace", listed->name_space, "namespace id (default public)");
 
   const auto [remove, removed] =
-      add_command(*config, "delete", "removes a configuration", selected, config_delete);
+      add_command(*config, "delete", "delete a configuration", selected, config_delete);
   add_key(*remove, *removed);
 
   const auto [history, past] =
-      add_command(*config, "history", "its changes, newest first", selected, config_history);
+      add_command(*config, "history", "list changes, newest first", selected, config_history);
   add_key(*history, *past);
-  history->add_option("--show", past->change, "prints the text before this CHANGE instead");
+  history->add_option("--show", past->change, "print the content before this CHANGE instead");
 }
 
 }  // namespace troupe::apps

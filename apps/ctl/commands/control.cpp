@@ -53,19 +53,20 @@ void add_control_commands(CLI::App& group, command& selected) {
     return added;
   };
   const auto [pin, pinned] =
-      add("pin", "keeps a group from activating a later processor version", pin_version);
+      add("pin", "prevent a group from activating a newer processor version", pin_version);
   pin->add_option("version", pinned->version, "the highest version that may become active")
       ->required()
       ->check(CLI::Range(std::uint32_t{1}, UINT32_MAX));
-  add("unpin", "lets a group activate later processor versions again", pin_version);
+  add("unpin", "allow a group to activate newer processor versions again", pin_version);
 
   const auto [skip, skipped] =
-      add("skip", "discards a command that crashes the processor, on every replica", skip_entry);
-  skip->add_option("--index", skipped->index, "of the entry, as doctor shows it")->required();
-  skip->add_option("--term", skipped->term, "of the entry, as doctor shows it")->required();
+      add("skip", "discard a command that crashes the processor, on every replica", skip_entry);
+  skip->add_option("--index", skipped->index, "log index of the entry, as shown by doctor")
+      ->required();
+  skip->add_option("--term", skipped->term, "term of the entry, as shown by doctor")->required();
 
   const auto [keep, kept] =
-      add("keep", "where replicas differ, discards the data of all but one", keep_replica);
+      add("keep", "resolve diverged replicas: keep one and discard the others", keep_replica);
   keep->add_option("--node", kept->node, "id of the node whose replica is kept")->required();
 }
 

@@ -126,8 +126,8 @@ outcome leader_transfer(session& s, const group_arguments& arguments) {
   if (s.output == output_format::json) {
     std::cout << *answer << '\n';
   } else {
-    std::cout << "accepted: " << group << " goes to " << to << "; see troupectl group show "
-              << group << '\n';
+    std::cout << "accepted: transferring leadership of " << group << " to " << to
+              << "; see troupectl group show " << group << '\n';
   }
   return {};
 }
@@ -147,22 +147,23 @@ void print_groups(const json& groups) {
 }
 
 void add_group_commands(CLI::App& app, command& selected) {
-  auto* group = app.add_subcommand("group", "Raft groups")->require_subcommand(1);
-  add_command(*group, "list", "every group as one node sees it", selected, group_list);
+  auto* group =
+      app.add_subcommand("group", "inspect and manage Raft groups")->require_subcommand(1);
+  add_command(*group, "list", "list all groups, as seen by one node", selected, group_list);
   const auto [show, shown] =
-      add_command(*group, "show", "one group and its members", selected, group_show);
+      add_command(*group, "show", "show a group and its members", selected, group_show);
   show->add_option("group", shown->group, "name of the group")->required();
   const auto [remove, removed] =
-      add_command(*group, "remove", "deletes the data of a group that no node registers any more",
+      add_command(*group, "remove", "delete the data of a group that is no longer registered",
                   selected, group_remove);
   remove->add_option("group", removed->group, "name of the group")->required();
   remove->footer("Every node must be running. If the removal is interrupted, repeat it.");
   add_call_commands(*group, selected);
   add_control_commands(*group, selected);
 
-  auto* leader = app.add_subcommand("leader", "leaders of groups")->require_subcommand(1);
+  auto* leader = app.add_subcommand("leader", "manage group leaders")->require_subcommand(1);
   const auto [transfer, wanted] = add_command(
-      *leader, "transfer", "hands a group to another member", selected, leader_transfer);
+      *leader, "transfer", "transfer leadership to another member", selected, leader_transfer);
   transfer->add_option("group", wanted->group, "name of the group")->required();
   transfer->add_option("--to", wanted->to, "node id or peer address")->required();
 }

@@ -1,11 +1,11 @@
-// groups: how troupectl shows Raft groups. Asks nobody.
+// groups: prints Raft groups. Sends no requests.
 #pragma once
 
 #include <nlohmann/json.hpp>
 
 namespace troupe::apps {
 
-/// A line for each, as GET /admin/v1/groups describes it.
+/// One line per group; `groups` comes from GET /admin/v1/groups.
 void print_groups(const nlohmann::json& groups);
 
 }  // namespace troupe::apps

@@ -17,14 +17,14 @@ namespace {
 
 using nlohmann::json;
 
-/// Of each sort; --output json has all.
+/// Per category; --output json lists all.
 constexpr std::size_t findings_shown_max = 20;
 
 struct import_arguments {
   std::string from;
   std::string user;
   std::string authority;
-  moving::import_options options;
+  importing::import_options options;
 };
 
 raft::unexpected<failure> wrong_import(std::string why) {
@@ -33,7 +33,7 @@ raft::unexpected<failure> wrong_import(std::string why) {
 
 // ---- a running server --------------------------------------------------------------------------
 
-/// The context path in what follows host and port, also as a browser shows the console.
+/// Extracts the context path from a URL's path, which may be that of the Nacos console.
 std::string context_path(std::string path) {
   path.resize(std::min({path.size(), path.find_first_of("?#"), path.find("/index.html")}));
   while (path.ends_with('/')) path.pop_back();
@@ -41,15 +41,16 @@ std::string context_path(std::string path) {
   return path.empty() ? "/nacos" : path;
 }
 
-raft::expected<moving::source, failure> old_server(const session& s,
-                                                   const import_arguments& arguments) {
+raft::expected<importing::source, failure> old_server(const session& s,
+                                                      const import_arguments& arguments) {
   const auto& url = arguments.from;
   const auto scheme = url.find("://");
   const auto path =
       std::min(url.size(), url.find('/', scheme == std::string::npos ? 0 : scheme + 3));
   auto origin = url.substr(0, path);
   if (origin.find('@') != std::string::npos) {
-    return wrong_import("--from: give the user as --from-user, the password in NACOS_PASSWORD");
+    return wrong_import(
+        "--from: pass the user with --from-user and the password in NACOS_PASSWORD");
   }
   const bool has_tls = CLI::ignore_case(origin).starts_with("https://");
   if (origin.rfind(':') == scheme || origin.ends_with(']')) origin += has_tls ? ":443" : ":80";
@@ -61,45 +62,46 @@ raft::expected<moving::source, failure> old_server(const session& s,
     if (!loaded) return wrong_import("--from-authority: " + loaded.error().message);
     tls = *loaded;
   }
-  moving::source from{
+  importing::source from{
       {*endpoints, s.client.timeout(), {}, tls}, context_path(url.substr(path)), arguments.user};
   if (from.user.empty()) return from;
   const auto password = read_password(from.user + " in Nacos", "NACOS_PASSWORD");
   if (!password) {
-    return wrong_import("no password: put it into NACOS_PASSWORD, or into the first line of stdin");
+    return wrong_import("no password: set NACOS_PASSWORD, or pass it on the first line of stdin");
   }
   from.password = *password;
   return from;
 }
 
-json import_report(moving::import_result result) {
+json import_report(importing::import_result result) {
   json out{{"counts", json::array()}, {"findings", json::array()}};
   for (const auto& written : result.written) result.after.counts.try_emplace(written.first);
   for (const auto& [what, counts] : result.after.counts) {
     json row{{"kind", name_of(what)}, {"written", result.written[what]}};
-    for (std::size_t v = 0; v < counts.size(); ++v) row[moving::verdict_names.at(v)] = counts.at(v);
+    for (std::size_t v = 0; v < counts.size(); ++v)
+      row[importing::result_names.at(v)] = counts.at(v);
     out["counts"].push_back(std::move(row));
   }
-  const auto add = [&out](const char* state, const moving::item& which, const std::string& why) {
+  const auto add = [&out](const char* state, const importing::item& which, const std::string& why) {
     out["findings"].push_back(
         {{"state", state}, {"kind", name_of(which.what)}, {"name", path_of(which)}, {"why", why}});
   };
   for (const auto& d : result.after.differences) {
-    add(moving::verdict_names.at(static_cast<std::size_t>(d.found)), d.which, d.why);
+    add(importing::result_names.at(static_cast<std::size_t>(d.found)), d.which, d.why);
   }
   for (const auto& [which, why] : result.after.notes) add("note", which, why);
   return out;
 }
 
-void print_import(const json& told) {
+void print_import(const json& response) {
   table lines({"KIND", "WRITTEN", "SAME", "MISSING", "DIFFERENT", "EXTRA"});
-  for (const auto& row : told.at("counts")) {
+  for (const auto& row : response.at("counts")) {
     lines.add({cell(row.at("kind")), cell(row.at("written")), cell(row.at("same")),
                cell(row.at("missing")), cell(row.at("different")), cell(row.at("extra"))});
   }
   lines.print(std::cout);
   std::map<std::string, std::size_t> shown;
-  for (const auto& finding : told.at("findings")) {
+  for (const auto& finding : response.at("findings")) {
     const auto sort = cell(finding.at("state")) + ": " + cell(finding.at("kind"));
     const auto count = ++shown[sort];
     if (count == findings_shown_max + 1) std::cout << sort << " … --output json lists all\n";
@@ -114,17 +116,18 @@ outcome import_server(session& s, const import_arguments& arguments) {
   const auto from = old_server(s, arguments);
   if (!from) return raft::unexpected<failure>(from.error());
   const auto& options = arguments.options;
-  // Nacos would take most of the writes, were the two addresses swapped.
+  // If the two addresses were swapped, Nacos would accept most of the writes.
   if (const auto node = s.client.send({"GET", "/admin/v1/node", {}, {}}); !node) {
     return raft::unexpected<failure>(
-        {node.error().exit_code, "an import needs Troupe at --endpoints, as its administrator: " +
-                                     printable(node.error().message, 200)});
+        {node.error().exit_code,
+         "an import needs Troupe at --endpoints and an administrator's token: " +
+             printable(node.error().message, 200)});
   }
-  const auto result = moving::import_from(*from, s.client, options);
+  const auto result = importing::import_from(*from, s.client, options);
   if (!result) return raft::unexpected<failure>(result.error());
   const auto& all = result->after.differences;
   const auto left = std::count_if(all.begin(), all.end(), [&options](const auto& d) {
-    return options.prunes || d.found != moving::verdict::extra;
+    return options.prunes || d.found != importing::comparison_result::extra;
   });
   if (s.output == output_format::json) {
     std::cout << import_report(*result) << '\n';
@@ -139,19 +142,20 @@ outcome import_server(session& s, const import_arguments& arguments) {
 
 // ---- an archive --------------------------------------------------------------------------------
 
-outcome report_archive(const session& s, const json& told) {
-  auto text = cell(told.at("succCount")) + " written";
-  if (told.at("skipCount") != 0) {
-    text += ", " + cell(told.at("skipCount")) + " kept as they were; --overwrite replaces them";
+outcome report_archive(const session& s, const json& response) {
+  auto text = cell(response.at("succCount")) + " written";
+  if (response.at("skipCount") != 0) {
+    text += ", " + cell(response.at("skipCount")) +
+            " already existed and were skipped; --overwrite replaces them";
   }
-  const auto failed = told.value("failData", json::array());
-  const auto unknown = told.value("unrecognizedData", json::array());
+  const auto failed = response.value("failData", json::array());
+  const auto unknown = response.value("unrecognizedData", json::array());
   for (const auto& each : failed) {
     text += "\nrefused: " + printable(cell(each.at("group")) + '/' + cell(each.at("dataId")) +
-                                      ": " + moving::text_at(each, "reason"));
+                                      ": " + importing::text_at(each, "reason"));
   }
   for (const auto& each : unknown) text += "\nleft out: " + printable(cell(each.at("itemName")));
-  (void)report(s, told, text);
+  (void)report(s, response, text);
   if (failed.empty() && unknown.empty()) return {};
   return raft::unexpected<failure>({exit_refused, "not all of the archive was imported"});
 }
@@ -161,7 +165,8 @@ outcome import_archive(session& s, const import_arguments& arguments) {
   if (options.checks_only || options.prunes || !options.parts.empty()) {
     return wrong_import("--check, --prune and --only need a running Nacos, not an archive");
   }
-  if (options.namespaces.size() > 1) return wrong_import("an archive goes into one --namespace");
+  if (options.namespaces.size() > 1)
+    return wrong_import("an archive can be imported into only one --namespace");
   auto archive = read_input(arguments.from);
   if (!archive) return raft::unexpected<failure>(archive.error());
   const auto query =
@@ -186,16 +191,16 @@ outcome import_nacos(session& s, const import_arguments& arguments) {
 }  // namespace
 
 void add_import_command(CLI::App& app, command& selected) {
-  auto* family = app.add_subcommand("import", "copies what another server holds");
+  auto* family = app.add_subcommand("import", "import data from another server");
   family->require_subcommand(1);
-  const auto [nacos, given] = add_command(
-      *family, "nacos", "copies what differs from Nacos, then compares; may be repeated", selected,
-      import_nacos);
+  const auto [nacos, given] =
+      add_command(*family, "nacos", "copy the differences from Nacos, then verify; safe to repeat",
+                  selected, import_nacos);
   auto& options = given->options;
   nacos->add_option("--from", given->from, "http://host:8848, or a zip file of configurations")
       ->required();
   nacos->add_option("--from-user", given->user,
-                    "Nacos's administrator; the password is asked for, or is in NACOS_PASSWORD");
+                    "Nacos administrator; the password is read from NACOS_PASSWORD or a prompt");
   nacos
       ->add_option("--namespace", options.namespaces,
                    "only these namespace ids (default all; for a zip file public)")
@@ -204,12 +209,12 @@ void add_import_command(CLI::App& app, command& selected) {
       ->delimiter(',')
       ->transform(CLI::IsMember({"configs", "services", "users"}, CLI::ignore_case));
   nacos->add_option("--from-authority", given->authority,
-                    "certificates to trust for https:// (default: those of the system)");
-  nacos->add_flag("--check", options.checks_only, "compares, and writes nothing");
-  nacos->add_flag("--prune", options.prunes, "removes from Troupe what Nacos does not have");
+                    "CA file for https:// (default: the system's CAs)");
+  nacos->add_flag("--check", options.checks_only, "compare only; write nothing");
+  nacos->add_flag("--prune", options.prunes, "delete items from Troupe that are not in Nacos");
   nacos->add_flag("--overwrite", options.overwrites,
-                  "replaces configurations that were changed in Troupe, too");
-  nacos->add_option("--jobs", options.jobs, "requests at a time (default 8)")
+                  "also replace configurations that were changed in Troupe");
+  nacos->add_option("--jobs", options.jobs, "concurrent requests (default 8)")
       ->check(CLI::Range(1, 64));
 }
 

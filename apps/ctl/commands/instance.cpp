@@ -126,28 +126,30 @@ void add_service_options(CLI::App& app, instance_arguments& arguments) {
 }
 
 void add_instance_options(CLI::App& app, instance_arguments& arguments) {
-  app.add_option("--ip", arguments.ip, "its address")->required();
-  app.add_option("--port", arguments.port, "its port")->required()->check(CLI::Range(0, 65535));
+  app.add_option("--ip", arguments.ip, "address of the instance")->required();
+  app.add_option("--port", arguments.port, "port of the instance")
+      ->required()
+      ->check(CLI::Range(0, 65535));
 }
 
 }  // namespace
 
 void add_instance_commands(CLI::App& app, command& selected) {
-  auto* instance = app.add_subcommand("instance", "persistent instances of services");
+  auto* instance = app.add_subcommand("instance", "manage persistent instances of Nacos services");
   instance->require_subcommand(1);
   const auto [add, added] =
-      add_command(*instance, "register", "registers an instance", selected, add_instance);
+      add_command(*instance, "register", "register an instance", selected, add_instance);
   add_service_options(*add, *added);
   add_instance_options(*add, *added);
   add->add_option("--weight", added->weight, "0 to 10000 (default 1)")->check(CLI::Range(0., 1e4));
   add->add_option("--metadata", added->metadata, "key=value; may be repeated")
       ->check(check_metadata);
   const auto [remove, removed] =
-      add_command(*instance, "deregister", "removes an instance", selected, remove_instance);
+      add_command(*instance, "deregister", "deregister an instance", selected, remove_instance);
   add_service_options(*remove, *removed);
   add_instance_options(*remove, *removed);
   const auto [list, listed] =
-      add_command(*instance, "list", "every instance of a service", selected, list_instances);
+      add_command(*instance, "list", "list the instances of a service", selected, list_instances);
   add_service_options(*list, *listed);
 }
 

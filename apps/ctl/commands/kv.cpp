@@ -147,35 +147,35 @@ outcome list_keys(session& s, const list_arguments& arguments) {
 }
 
 void add_put(CLI::App& kv, command& selected) {
-  const auto [app, arguments] = add_command(kv, "put", "writes a value", selected, put_key);
+  const auto [app, arguments] = add_command(kv, "put", "write a value", selected, put_key);
   app->add_option("key", arguments->key, "the key")->required();
   app->add_option("value", arguments->value, "the value; - reads it from stdin (default -)")
       ->default_str("-");
   arguments->value = "-";
-  auto* absent = app->add_flag("--if-absent", arguments->if_absent, "only when there is no value");
-  app->add_option("--if-version", arguments->if_version, "only over this version")
+  auto* absent =
+      app->add_flag("--if-absent", arguments->if_absent, "only if the key does not exist");
+  app->add_option("--if-version", arguments->if_version, "only if the key has this version")
       ->excludes(absent);
 }
 
 }  // namespace
 
 void add_kv_commands(CLI::App& app, command& selected) {
-  auto* kv = app.add_subcommand("kv", "the key-value store")->require_subcommand(1);
+  auto* kv = app.add_subcommand("kv", "read and write the key-value store")->require_subcommand(1);
   add_put(*kv, selected);
 
-  const auto [get, read] = add_command(*kv, "get", "prints a value as it is", selected, get_key);
+  const auto [get, read] = add_command(*kv, "get", "print a value", selected, get_key);
   get->add_option("key", read->key, "the key")->required();
-  get->add_flag("--local", read->local, "the asked node's own view, possibly old");
+  get->add_flag("--local", read->local, "read the endpoint's local state, which may be stale");
 
-  const auto [remove, removed] =
-      add_command(*kv, "delete", "removes a value", selected, delete_key);
+  const auto [remove, removed] = add_command(*kv, "delete", "delete a key", selected, delete_key);
   remove->add_option("key", removed->key, "the key")->required();
-  remove->add_option("--if-version", removed->if_version, "only this version");
+  remove->add_option("--if-version", removed->if_version, "only if the key has this version");
 
   const auto [list, listed] =
-      add_command(*kv, "list", "all keys with their values, in order", selected, list_keys);
-  list->add_option("--prefix", listed->prefix, "only keys that begin so");
-  list->add_option("--limit", listed->limit, "at most so many")->check(CLI::PositiveNumber);
+      add_command(*kv, "list", "list keys and values in key order", selected, list_keys);
+  list->add_option("--prefix", listed->prefix, "only keys with this prefix");
+  list->add_option("--limit", listed->limit, "maximum number of keys")->check(CLI::PositiveNumber);
 }
 
 }  // namespace troupe::apps

@@ -33,7 +33,7 @@ raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string&
 void add_login_command(CLI::App& app, command& selected) {
   const auto [login, arguments] = add_command(
       app, "login",
-      "Prints an access token: export TROUPE_TOKEN=$(troupectl login nacos < password-file)",
+      "print an access token: export TROUPE_TOKEN=$(troupectl login nacos < password-file)",
       selected, log_in);
   login->add_option("user", arguments->user, "name of the user")->required();
 }

@@ -84,7 +84,7 @@ outcome change_members(session& s, const wanted_members& wanted) {
     }
     return {};
   }
-  first_failure->message = "not done in every group: " + first_failure->message +
+  first_failure->message = "the change was not applied to every group: " + first_failure->message +
                            ". Run the same command again to resume";
   return raft::unexpected<failure>(*first_failure);
 }
@@ -141,10 +141,11 @@ wanted_members wanted_addition(const member_arguments& given) {
   const auto who = std::to_string(given.id);
   auto wanted = wanted_for(
       given, {{member_op::add, given.id, given.address, given.voter}},
-      "added " + who + (given.voter ? ", which votes once it has caught up" : " as a learner"));
+      "added " + who +
+          (given.voter ? ", which becomes a voter once it has caught up" : " as a learner"));
   if (given.promote) {
     wanted.steps.push_back({{member_op::promote, given.id, {}, false}});
-    wanted.done = "added " + who + ", which votes now";
+    wanted.done = "added " + who + ", which is now a voter";
   }
   return wanted;
 }
@@ -156,7 +157,8 @@ wanted_members wanted_changes(const member_arguments& given) {
     step.push_back(*parse_member_change(text));
     done += " " + to_text(step.back());
   }
-  if (given.transition == "explicit") done += "; joint until: troupectl member leave-joint";
+  if (given.transition == "explicit")
+    done += "; to end the joint configuration: troupectl member leave-joint";
   return wanted_for(given, std::move(step), std::move(done));
 }
 
@@ -197,18 +199,18 @@ void add_simple(CLI::App& member, const char* name, const char* help, member_op 
 
 void add_add(CLI::App& member, command& selected) {
   const auto [app, given] = add_change_command(
-      member, "add", "adds a node, started with --join, as a learner", selected, wanted_addition);
+      member, "add", "add a node, started with --join, as a learner", selected, wanted_addition);
   add_id(*app, given);
-  app->add_option("address", given->address, "where peers reach it, host:port")->required();
+  app->add_option("address", given->address, "its peer address, host:port")->required();
   auto* voter =
-      app->add_flag("--voter", given->voter, "lets it vote by itself as soon as it has caught up");
-  app->add_flag("--promote", given->promote, "waits until it has caught up, and lets it vote")
+      app->add_flag("--voter", given->voter, "promote it automatically once it has caught up");
+  app->add_flag("--promote", given->promote, "wait until it has caught up, then promote it")
       ->excludes(voter);
 }
 
 void add_change(CLI::App& member, command& selected) {
   const auto [app, given] =
-      add_change_command(member, "change", "several changes at once, through a joint configuration",
+      add_change_command(member, "change", "apply several changes atomically (joint consensus)",
                          selected, wanted_changes);
   app->add_option("changes", given->changes,
                   "add:ID@HOST:PORT, add-voter:ID@HOST:PORT, promote:ID, demote:ID, remove:ID")
@@ -222,25 +224,26 @@ void add_change(CLI::App& member, command& selected) {
 }  // namespace
 
 void add_member_commands(CLI::App& app, command& selected) {
-  auto* member = app.add_subcommand("member", "members of groups")->require_subcommand(1);
+  auto* member = app.add_subcommand("member", "manage group membership")->require_subcommand(1);
   member->footer(
-      "A change is tried again until --timeout, for each group, while another one is under way,\n"
+      "A change is retried in each group until --timeout while another change is in progress,\n"
       "there is no leader, or the learner to promote has not caught up. A change that would leave\n"
       "no responding majority is rejected; all groups are checked first. Repeat an interrupted\n"
       "command to resume it.");
-  auto* list = member->add_subcommand("list", "who takes part in which group, and how far it is");
+  auto* list = member->add_subcommand("list", "list group members and their replication progress");
   const auto group = std::make_shared<std::string>();
   list->add_option("--group", *group, "only this group (default: all groups)");
   list->callback(
       [&selected, group] { selected = [group](session& s) { return list_members(s, *group); }; });
   add_add(*member, selected);
-  add_simple(*member, "promote", "lets a learner vote, once it has caught up", member_op::promote,
-             "promoted", selected);
-  add_simple(*member, "demote", "makes a voter a learner", member_op::demote, "demoted", selected);
-  add_simple(*member, "remove", "removes a node", member_op::remove, "removed", selected);
+  add_simple(*member, "promote", "promote a learner to voter once it has caught up",
+             member_op::promote, "promoted", selected);
+  add_simple(*member, "demote", "demote a voter to learner", member_op::demote, "demoted",
+             selected);
+  add_simple(*member, "remove", "remove a node", member_op::remove, "removed", selected);
   add_replace_command(*member, selected);
   add_change(*member, selected);
-  add_change_command(*member, "leave-joint", "ends an explicit joint configuration", selected,
+  add_change_command(*member, "leave-joint", "leave an explicit joint configuration", selected,
                      [](const auto& given) { return wanted_for(given, {}, "left"); });
 }
 

@@ -1,4 +1,4 @@
-// troupectl namespace: what separates services and configurations of the same name.
+// troupectl namespace: Nacos namespaces, which isolate services and configurations.
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
@@ -14,7 +14,7 @@ constexpr const char* namespace_path = "/nacos/v2/console/namespace";
 
 struct namespace_arguments {
   std::string id;
-  std::string name;  ///< empty: as the id
+  std::string name;  ///< empty: same as the id
   std::string description;
 };
 
@@ -57,19 +57,19 @@ outcome namespace_delete(session& s, const namespace_arguments& arguments) {
 }  // namespace
 
 void add_namespace_commands(CLI::App& app, command& selected) {
-  auto* spaces = app.add_subcommand("namespace", "namespaces of services and configurations");
+  auto* spaces = app.add_subcommand("namespace", "manage Nacos namespaces");
   spaces->require_subcommand(1);
-  add_command(*spaces, "list", "all namespaces", selected, namespace_list);
+  add_command(*spaces, "list", "list namespaces", selected, namespace_list);
 
   const auto [add, added] =
-      add_command(*spaces, "add", "makes a namespace", selected, namespace_add);
+      add_command(*spaces, "add", "create a namespace", selected, namespace_add);
   add->add_option("id", added->id, "letters, digits, - and _")->required();
-  add->add_option("--name", added->name, "what people see (default: the id)");
-  add->add_option("--description", added->description, "what it is for");
+  add->add_option("--name", added->name, "display name (default: the id)");
+  add->add_option("--description", added->description, "description of the namespace");
 
   const auto [remove, removed] = add_command(
-      *spaces, "delete", "removes a namespace; its data stay", selected, namespace_delete);
-  remove->add_option("id", removed->id, "its id")->required();
+      *spaces, "delete", "delete a namespace but keep its data", selected, namespace_delete);
+  remove->add_option("id", removed->id, "namespace id")->required();
 }
 
 }  // namespace troupe::apps

@@ -1,5 +1,5 @@
-// troupectl completion, man: what shells and readers want to know of the commands, from what the
-// parser knows of them.
+// troupectl completion, man: shell completions and man pages, generated from the parser's command
+// definitions.
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
@@ -18,7 +18,7 @@ std::string completion_for(const std::string& shell, const described_command& pr
 
 void add_page_commands(CLI::App& app, command& selected) {
   const auto shell = std::make_shared<std::string>();
-  auto* completion = app.add_subcommand("completion", "what a shell reads to complete commands");
+  auto* completion = app.add_subcommand("completion", "print a shell completion script");
   completion->add_option("shell", *shell, "source <(troupectl completion bash)")
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}));
@@ -29,7 +29,7 @@ void add_page_commands(CLI::App& app, command& selected) {
     };
   });
   const auto page = std::make_shared<std::string>("troupectl");
-  auto* man = app.add_subcommand("man", "a manual page: troupectl man | man -l -");
+  auto* man = app.add_subcommand("man", "print a man page: troupectl man | man -l -");
   man->add_option("program", *page, "troupectl (default) or trouped")
       ->check(CLI::IsMember({"troupectl", "trouped"}));
   man->callback([&app, &selected, page] {

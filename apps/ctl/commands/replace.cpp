@@ -1,5 +1,5 @@
-// troupectl member replace: gives a node that lost its data its place back, whichever is there
-// first, the command or the node.
+// troupectl member replace: re-adds a node that lost its data. The node may be started before or
+// after the command.
 #include <algorithm>
 #include <iostream>
 #include <map>
@@ -12,35 +12,36 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::chrono::milliseconds pause_between_looks{200};
-constexpr std::chrono::milliseconds time_to_answer{2'000};
+constexpr std::chrono::milliseconds poll_interval{200};
+constexpr std::chrono::milliseconds response_timeout{2'000};
 
 struct replace_arguments {
   std::uint64_t id = 0;
   std::string address;
 };
 
-/// What each group has of the node.
+/// The node's status in each group.
 using presences = std::map<std::string, presence>;
-/// An entry of each group's log.
+/// A log index per group.
 using indexes = std::map<std::string, std::uint64_t>;
 
 class replacement {
  public:
   replacement(session& s, replace_arguments given)
-      : session_(s), given_(std::move(given)), who_("node " + std::to_string(given_.id)) {}
+      : session_(s), given_(std::move(given)), node_name_("node " + std::to_string(given_.id)) {}
 
-  outcome carry_out() {
+  outcome run() {
     const auto groups = groups_meant(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     auto found = ask_all(*groups);
     if (!found) return raft::unexpected<failure>(found.error());
-    if (is_complete(*found)) return report(*found, "nothing to do: " + who_ + " votes");
+    if (is_complete(*found)) return report(*found, "nothing to do: " + node_name_ + " is a voter");
     if (given_.address.empty()) {
-      return refuse(exit_usage, "no group has " + who_ + " any more: say where it is, HOST:PORT");
+      return fail(exit_usage,
+                  node_name_ + " is no longer in any group: pass its address as HOST:PORT");
     }
-    // Out of all groups first: until then its old data directory is the one that counts.
-    if (!is_let_in(*found)) {
+    // Remove it from all groups first: until then, peers expect its old data directory.
+    if (!is_admitted(*found)) {
       const member_changes removal{{member_op::remove, given_.id, {}, false}};
       if (auto checked = check_all_groups(session_, removal, {}); !checked) return checked;
       if (auto done = remove_from_each(*found); !done) return done;
@@ -61,19 +62,20 @@ class replacement {
                        [what](const auto& each) { return each.second == what; });
   }
 
-  /// Where one group has it, the others will. Not where it is a voter from before: a leader that
-  /// joined since takes it, and all who knew its old data refuse it.
-  static bool is_let_in(const presences& found) {
+  /// Once one group has admitted the node, the others will too. The exception is a group in which
+  /// it is still the old voter: a leader that joined later accepts it, but every node that knew its
+  /// old data rejects it.
+  static bool is_admitted(const presences& found) {
     const bool is_somewhere =
         has_any(found, presence::voting) || has_any(found, presence::receiving);
     return is_somewhere && !has_any(found, presence::gone);
   }
 
-  static outcome refuse(int exit_code, std::string why) {
+  static outcome fail(int exit_code, std::string why) {
     return raft::unexpected<failure>({exit_code, std::move(why)});
   }
 
-  /// What each group has of the node after an entry that everybody who is there has to take.
+  /// The node's status in each group, after appending an entry that every live member must receive.
   raft::expected<presences, failure> ask_all(const std::vector<std::string>& groups) {
     for (const auto& group : groups) {
       const auto asked =
@@ -85,17 +87,17 @@ class replacement {
     indexes newest;
     const auto begin = cluster_client::clock::now();
     for (;;) {
-      auto found = look(groups, newest);
+      auto found = poll(groups, newest);
       const bool is_clear =
           found && !has_any(*found, presence::silent) && !has_any(*found, presence::gone);
-      if (is_clear || cluster_client::clock::now() > begin + time_to_answer) return found;
-      std::this_thread::sleep_for(pause_between_looks);
+      if (is_clear || cluster_client::clock::now() > begin + response_timeout) return found;
+      std::this_thread::sleep_for(poll_interval);
     }
   }
 
-  /// `wanted`: the entry that a group's member has to have; its leader's last one where none is
-  /// named yet.
-  raft::expected<presences, failure> look(const std::vector<std::string>& groups, indexes& wanted) {
+  /// `wanted`: per group, the index that the member must have reached; defaults to the leader's
+  /// last index.
+  raft::expected<presences, failure> poll(const std::vector<std::string>& groups, indexes& wanted) {
     presences found;
     for (const auto& group : groups) {
       const auto view = best_view(session_, group_target(group) + "/members");
@@ -107,8 +109,10 @@ class replacement {
       }
       if (view->at("role") != "leader") {
         return raft::unexpected<failure>(
-            {exit_unreachable, group + ": its leader, who alone knows whether " + who_ +
-                                   " is there, is not among the endpoints"});
+            {exit_unreachable, group +
+                                   ": its leader is not among the endpoints, and only the leader "
+                                   "knows the status of " +
+                                   node_name_});
       }
       const auto index = wanted.try_emplace(group, last_of(*view)).first->second;
       found[group] = presence_of(*view, given_.id, index);
@@ -130,29 +134,29 @@ class replacement {
   }
 
   outcome add_to_each(const presences& found) {
-    bool is_somewhere = is_let_in(found);
+    bool is_somewhere = is_admitted(found);
     for (const auto& [group, has] : found) {
       // A learner is added again, which makes it a voter once it has caught up.
       if (has != presence::none && has != presence::receiving) continue;
       auto done = add_at(group, given_.address);
-      if (is_somewhere && is_refused(done)) done = add_where_known(group, done);
+      if (is_somewhere && is_rejected(done)) done = add_where_known(group, done);
       if (!done) return done;
       is_somewhere = true;
     }
     return {};
   }
 
-  static bool is_refused(const outcome& done) {
+  static bool is_rejected(const outcome& done) {
     return !done && done.error().exit_code == exit_refused;
   }
 
-  /// Once one group has let the node in it says itself where it is, and a leader that has heard
-  /// that refuses the address that it was added with.
+  /// Once one group has admitted the node, it advertises its own address, and a leader that has
+  /// received it rejects the address that the node was added with.
   outcome add_where_known(const std::string& group, outcome done) {
     for (const auto& endpoint : session_.client.endpoints()) {
       const auto known = address_known_at(session_, endpoint, given_.id);
       if (!known.empty()) done = add_at(group, known);
-      if (!is_refused(done)) break;
+      if (!is_rejected(done)) break;
     }
     return done;
   }
@@ -163,53 +167,53 @@ class replacement {
 
   outcome change(const std::string& group, const member_change& wanted) {
     const auto done = change_group(session_, group, {wanted}, {});
-    if (!done) return refuse(done.error().exit_code, group + ": " + done.error().message);
+    if (!done) return fail(done.error().exit_code, group + ": " + done.error().message);
     return {};
   }
 
-  /// Nothing is left to be done for the operator but to start the node.
+  /// From here on, the operator only has to start the node.
   outcome wait(const std::vector<std::string>& groups) {
     const auto begin = cluster_client::clock::now();
     presences found;
-    presences told;
-    // Whoever was added anew has nothing until it answers.
+    presences printed;
+    // A re-added member has no entries until it responds.
     indexes first;
     for (const auto& group : groups) first[group] = 1;
     for (auto now = begin; now < begin + session_.client.timeout();
          now = cluster_client::clock::now()) {
-      if (auto seen = look(groups, first)) found = std::move(*seen);
+      if (auto seen = poll(groups, first)) found = std::move(*seen);
       for (const auto& [group, has] : found) {
         const bool is_there = has == presence::receiving || has == presence::voting;
-        // One that runs already takes a moment to be let in.
-        if (!is_there && now < begin + time_to_answer) continue;
-        const auto [before, is_first] = told.try_emplace(group, has);
-        if (is_first || std::exchange(before->second, has) != has) tell(group, has);
+        // A node that is already running takes a moment to be admitted.
+        if (!is_there && now < begin + response_timeout) continue;
+        const auto [before, is_first] = printed.try_emplace(group, has);
+        if (is_first || std::exchange(before->second, has) != has) print_progress(group, has);
       }
       if (!found.empty() && is_complete(found)) return report(found, {});
-      std::this_thread::sleep_for(pause_between_looks);
+      std::this_thread::sleep_for(poll_interval);
     }
     static_cast<void>(report(found, {}));
-    return refuse(exit_unreachable, who_ +
-                                        " does not vote everywhere yet. It will by itself, as "
-                                        "soon as it has caught up; \"troupectl member list\" "
-                                        "shows how far it is");
+    return fail(exit_unreachable,
+                node_name_ +
+                    " is not yet a voter in every group. It is promoted "
+                    "automatically once it has caught up; see \"troupectl member list\"");
   }
 
-  void tell(const std::string& group, presence has) const {
+  void print_progress(const std::string& group, presence has) const {
     if (session_.output == output_format::json) return;
     std::cout << group << ": ";
     switch (has) {
       case presence::none:
       case presence::silent:
       case presence::gone:
-        std::cout << "waits for " << who_ << " to connect from " << given_.address
+        std::cout << "waiting for " << node_name_ << " to connect from " << given_.address
                   << ": start it with an empty data directory and --join";
         break;
       case presence::receiving:
-        std::cout << who_ << " receives the data";
+        std::cout << node_name_ << " is receiving the data";
         break;
       case presence::voting:
-        std::cout << who_ << " votes";
+        std::cout << node_name_ << " is a voter";
         break;
     }
     std::cout << std::endl;
@@ -230,7 +234,7 @@ class replacement {
 
   session& session_;
   replace_arguments given_;
-  std::string who_;
+  std::string node_name_;
 };
 
 }  // namespace
@@ -238,14 +242,14 @@ class replacement {
 void add_replace_command(CLI::App& member, command& selected) {
   const auto given = std::make_shared<replace_arguments>();
   auto* app = member.add_subcommand(
-      "replace", "gives a node that lost its data its place back, and waits until it votes");
+      "replace", "re-add a node that lost its data and wait until it is a voter");
   app->add_option("id", given->id, "id of the node")
       ->required()
       ->check(CLI::Range(std::uint64_t{1}, (std::uint64_t{1} << 63U) - 1));
   app->add_option("address", given->address,
-                  "where peers reach it, host:port (default: where it was)");
+                  "its peer address, host:port (default: the previous one)");
   app->callback([&selected, given] {
-    selected = [given](session& s) { return replacement(s, *given).carry_out(); };
+    selected = [given](session& s) { return replacement(s, *given).run(); };
   });
 }
 

@@ -1,5 +1,6 @@
-// troupectl rescue: the nodes that are left go on without a majority that is lost for good. Asks
-// all of them, says what may be lost, and has each group rescued where its log is most up to date.
+// troupectl rescue: lets the surviving nodes continue after a majority is permanently lost. Queries
+// all survivors, shows what may be lost, and rescues each group on the node with the most
+// up-to-date log.
 // docs/rescue.md.
 #include <algorithm>
 #include <iostream>
@@ -22,8 +23,8 @@ struct rescue_arguments {
   bool is_confirmed = false;
 };
 
-/// What one node has of one group.
-struct remnant {
+/// One surviving node's replica of one group.
+struct survivor {
   std::string group;
   std::string endpoint;
   std::uint64_t node = 0;
@@ -34,9 +35,9 @@ struct remnant {
   std::string plan;
   bool is_copy = false;
 
-  friend bool operator==(const remnant&, const remnant&) = default;
+  friend bool operator==(const survivor&, const survivor&) = default;
 };
-using remnants = std::vector<remnant>;
+using survivors = std::vector<survivor>;
 
 std::string nodes_text(const node_numbers& nodes) {
   std::string text;
@@ -48,21 +49,22 @@ raft::unexpected<failure> not_yet(std::string why) {
   return raft::unexpected<failure>({exit_unreachable, std::move(why), true});
 }
 
-/// The most up-to-date log. If its group is to be rescued, all survivors must have been heard: one
-/// that was not may hold more.
-raft::expected<remnant, failure> best_remnant(const remnants& all) {
+/// The most up-to-date log. A group is rescued only if all survivors responded, because one that
+/// did not may have a longer log.
+raft::expected<survivor, failure> best_survivor(const survivors& all) {
   const auto& best = *std::max_element(
       all.begin(), all.end(), [](const auto& a, const auto& b) { return a.log_end < b.log_end; });
   for (const auto& each : all) {
     const bool is_member = best.reached.contains(each.node) || best.lost.contains(each.node);
     if (is_member || each.quorum != "present") continue;
     return not_yet(each.group + ": node " + std::to_string(each.node) +
-                   " was given up and runs in a second cluster: stop it");
+                   " was removed by a rescue and is running in a second cluster: stop it");
   }
-  node_numbers heard;
-  for (const auto& each : all) heard.insert(each.node);
-  // A copy votes only once it has heard every voter. The last survivor needs no vote but its own.
-  const bool is_last = heard.size() == 1 && best.quorum != "present";
+  node_numbers responded;
+  for (const auto& each : all) responded.insert(each.node);
+  // A node on a copied directory votes only after contacting every voter. The last survivor needs
+  // only its own vote.
+  const bool is_last = responded.size() == 1 && best.quorum != "present";
   for (const auto& each : all) {
     if (!each.is_copy || is_last) continue;
     return not_yet(each.group + ": node " + std::to_string(each.node) +
@@ -73,15 +75,15 @@ raft::expected<remnant, failure> best_remnant(const remnants& all) {
   if (best.quorum == "present") return best;
   for (const auto& each : all) {
     const auto who = each.group + ": node " + std::to_string(each.node);
-    if (each.quorum == "fading") return not_yet(who + " still knows a leader");
+    if (each.quorum == "fading") return not_yet(who + " still has a leader");
     if (best.lost.contains(each.node)) {
       return not_yet(who + " runs, but node " + std::to_string(best.node) +
-                     " does not reach it: look at the network, and at --members");
+                     " cannot reach it: check the network and --members");
     }
     for (const auto other : each.reached) {
-      if (heard.contains(other)) continue;
+      if (responded.contains(other)) continue;
       return not_yet(who + " reaches node " + std::to_string(other) +
-                     ": name it in --endpoints, or stop it if it has no data");
+                     ": add it to --endpoints, or stop it if it has no data");
     }
   }
   return best;
@@ -91,10 +93,10 @@ class rescue_run {
  public:
   explicit rescue_run(session& s) : session_(s) {}
 
-  outcome carry_out(const rescue_arguments& given) {
-    const auto plan = patiently([&] { return survey(); });
+  outcome run(const rescue_arguments& given) {
+    const auto plan = with_retries([&] { return survey(); });
     if (!plan) return raft::unexpected<failure>(plan.error());
-    if (plan->empty()) return tell({}, "nothing to do: every group has a quorum");
+    if (plan->empty()) return print_result({}, "nothing to do: every group has a quorum");
     warn(*plan);
     if (!given.is_confirmed) {
       if (auto confirmed = confirm(*plan); !confirmed) return confirmed;
@@ -107,18 +109,19 @@ class rescue_run {
       if (!done) return unfinished(done.error());
     }
     for (const auto& each : *plan) {
-      const auto done = patiently([&] { return goes_on(each); });
+      const auto done = with_retries([&] { return accepts_writes(each); });
       if (!done) return unfinished(done.error());
     }
-    return tell(*plan,
-                "rescued. Keep what is left of the lost nodes' data, which may have later writes. "
-                "Add nodes with empty data directories: troupectl member add");
+    return print_result(
+        *plan,
+        "rescued. Keep what is left of the lost nodes' data, which may have later writes. "
+        "Add nodes with empty data directories: troupectl member add");
   }
 
  private:
-  /// Nodes take an election timeout to notice who is gone, and some time to load their groups.
+  /// Nodes need an election timeout to detect lost peers, and some time to load their groups.
   template <class Attempt>
-  [[nodiscard]] auto patiently(const Attempt& attempt) const -> decltype(attempt()) {
+  [[nodiscard]] auto with_retries(const Attempt& attempt) const -> decltype(attempt()) {
     const auto end = cluster_client::clock::now() + session_.client.timeout();
     for (;;) {
       auto done = attempt();
@@ -137,15 +140,15 @@ class rescue_run {
     return raft::unexpected<failure>(why);
   }
 
-  /// The best remnant of each group that has no quorum.
-  raft::expected<remnants, failure> survey() {
+  /// The best survivor of each group that has no quorum.
+  raft::expected<survivors, failure> survey() {
     const auto groups = groups_meant(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     auto endpoints = session_.client.endpoints();
     std::erase_if(endpoints, [&](const auto& endpoint) {
       return !session_.client.ask(endpoint, {"GET", "/health/live", {}, {}});
     });
-    remnants plan;
+    survivors plan;
     for (const auto& group : *groups) {
       const auto best = survey(group, endpoints);
       if (!best) return raft::unexpected<failure>(best.error());
@@ -154,9 +157,9 @@ class rescue_run {
     return plan;
   }
 
-  [[nodiscard]] raft::expected<remnant, failure> survey(
+  [[nodiscard]] raft::expected<survivor, failure> survey(
       const std::string& group, const std::vector<std::string>& endpoints) const {
-    remnants all;
+    survivors all;
     for (const auto& endpoint : endpoints) {
       const auto view = ask(endpoint, {"GET", group_target(group) + "/rescue", {}, {}});
       if (!view) return raft::unexpected<failure>(view.error());
@@ -173,26 +176,27 @@ class rescue_run {
       view->at("plan").get_to(each.plan);
       each.is_copy = view->value("copy", false);
     }
-    if (!all.empty()) return best_remnant(all);
+    if (!all.empty()) return best_survivor(all);
     return raft::unexpected<failure>(
         {exit_refused, group + ": no endpoint is a member with data; see troupectl restore"});
   }
 
-  static void warn(const remnants& plan) {
-    table lines({"GROUP", "KEEPS NODES", "GIVES UP NODES", "LOG OF NODE", "LAST ENTRY"});
+  static void warn(const survivors& plan) {
+    table lines({"GROUP", "KEEPS NODES", "REMOVES NODES", "LOG OF NODE", "LAST ENTRY"});
     for (const auto& each : plan) {
       lines.add({each.group, nodes_text(each.reached), nodes_text(each.lost),
                  std::to_string(each.node), std::to_string(each.log_end.second)});
     }
     lines.print(std::cerr);
-    std::cerr << "\nWrites that only the nodes given up had received are lost, also acknowledged "
-                 "ones.\nThese nodes must never run with their data again: they would be a second "
-                 "cluster.\nIf they can be started, start them instead: then nothing is lost.\n";
+    std::cerr
+        << "\nWrites that only the removed nodes received will be lost, even acknowledged "
+           "ones.\nThese nodes must never run with their data again: they would form a second "
+           "cluster.\nIf they can be started, start them instead: then nothing is lost.\n";
   }
 
-  /// An operator may think it over for long: what was confirmed has to be still so.
-  outcome confirm(const remnants& plan) {
-    std::cerr << "Type \"yes\" to give them up: " << std::flush;
+  /// The prompt may stay open for a long time, so check that the confirmed plan still holds.
+  outcome confirm(const survivors& plan) {
+    std::cerr << "Type \"yes\" to remove them: " << std::flush;
     std::string answer;
     std::getline(std::cin, answer);
     answer.erase(answer.find_last_not_of(" \r") + 1);
@@ -201,13 +205,14 @@ class rescue_run {
     }
     const auto now = survey();
     if (now && *now == plan) return {};
-    return not_yet("the cluster is no longer as shown. Nothing was changed; run the command again");
+    return not_yet(
+        "the cluster changed after the plan was shown. Nothing was changed; run the command again");
   }
 
-  [[nodiscard]] outcome goes_on(const remnant& rescued) const {
+  [[nodiscard]] outcome accepts_writes(const survivor& rescued) const {
     const auto view = ask(rescued.endpoint, {"GET", group_target(rescued.group), {}, {}});
     if (view && view->at("applied") > rescued.log_end.second) return {};
-    return not_yet(rescued.group + " takes no writes yet");
+    return not_yet(rescued.group + " does not accept writes yet");
   }
 
   static outcome unfinished(const failure& why) {
@@ -216,7 +221,7 @@ class rescue_run {
          why.message + ". Some groups may be rescued; run the command again"});
   }
 
-  [[nodiscard]] outcome tell(const remnants& done, const std::string& text) const {
+  [[nodiscard]] outcome print_result(const survivors& done, const std::string& text) const {
     auto groups = json::array();
     for (const auto& each : done) {
       groups.push_back({{"group", each.group},
@@ -232,16 +237,17 @@ class rescue_run {
 };
 
 outcome rescue_cluster(session& s, const rescue_arguments& given) {
-  return rescue_run(s).carry_out(given);
+  return rescue_run(s).run(given);
 }
 
 }  // namespace
 
 void add_rescue_command(CLI::App& app, command& selected) {
   const auto [rescue, given] =
-      add_command(app, "rescue", "goes on without a majority of nodes that is lost for good",
-                  selected, rescue_cluster);
-  rescue->add_flag("--yes", given->is_confirmed, "do not ask, although writes may be lost");
+      add_command(app, "rescue", "recover after a majority of nodes is permanently lost", selected,
+                  rescue_cluster);
+  rescue->add_flag("--yes", given->is_confirmed,
+                   "do not ask for confirmation, although writes may be lost");
 }
 
 }  // namespace troupe::apps

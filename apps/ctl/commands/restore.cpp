@@ -1,5 +1,5 @@
-// troupectl restore: a backup into a new cluster. The node that takes it carries it out by itself
-// once it has all of it (http/admin/restorer.hpp). docs/backup.md.
+// troupectl restore: restores a backup into a new cluster. The receiving node finishes on its own
+// after the upload (http/admin/restorer.hpp). docs/backup.md.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -35,9 +35,9 @@ struct restore_arguments {
 };
 
 struct restore_candidates {
-  std::vector<std::string> endpoints;  ///< the best first
-  bool is_under_way = false;           ///< the first is restoring this very backup
-  failure last{};                      ///< of an endpoint that is not among them
+  std::vector<std::string> endpoints;  ///< best first
+  bool is_in_progress = false;         ///< the first is already restoring this backup
+  failure last{};                      ///< from an endpoint that is not a candidate
 };
 
 std::string left_out_warning(const std::string& group) {
@@ -58,7 +58,7 @@ class restore_run {
   restore_run(const restore_run&) = delete;
   restore_run& operator=(const restore_run&) = delete;
 
-  outcome carry_out() {
+  outcome run() {
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
     struct stat found {};
     if (input_ < 0 || ::fstat(input_, &found) != 0) {
@@ -67,7 +67,7 @@ class restore_run {
     if (S_ISDIR(found.st_mode)) {
       return backup_fails(exit_refused,
                           given_.file +
-                              " is a directory: name one file that troupectl backup has made. A "
+                              " is a directory: pass a file created by troupectl backup. A "
                               "copy of a node's data directory is not a backup");
     }
     size_ = static_cast<std::uint64_t>(found.st_size);
@@ -97,7 +97,7 @@ class restore_run {
       return done;
     }
     line_.clear();
-    return verify(*state == "done" ? "nothing to do: this backup is restored already" : "restored");
+    return verify(*state == "done" ? "nothing to do: this backup is already restored" : "restored");
   }
 
  private:
@@ -110,16 +110,16 @@ class restore_run {
     return password_ ? outcome() : no_password();
   }
 
-  [[nodiscard]] bool is_meant(const std::string& group) const {
+  [[nodiscard]] bool is_selected(const std::string& group) const {
     return given_.groups.empty() ||
            std::any_of(given_.groups.begin(), given_.groups.end(), [&](const auto& name) {
              return codec::stored_id_of(name) == codec::stored_id_of(group);
            });
   }
 
-  /// Who restores a backup already comes first: two nodes must not do it at a time. One that is
-  /// silent may be the one, and be starting again. Next is the one that has restored this backup,
-  /// as only it knows that.
+  /// A node that is already restoring comes first, because two nodes must not restore at once. An
+  /// unresponsive node may be that node, restarting. Next comes the node that has restored this
+  /// backup, because no other node knows that.
   [[nodiscard]] restore_candidates candidates(const std::string& backup) const {
     const auto begun = cluster_client::clock::now();
     for (;;) {
@@ -143,26 +143,27 @@ class restore_run {
             (state == "done" || state == "none") && shown.at("backup") == backup;
         found.insert(has_restored ? found.begin() : found.end(), endpoint);
       }
-      const bool all_answer = found.size() + untrusted == session_.client.endpoints().size();
-      if (all_answer || cluster_client::clock::now() - begun > session_.client.timeout()) {
+      const bool all_responded = found.size() + untrusted == session_.client.endpoints().size();
+      if (all_responded || cluster_client::clock::now() - begun > session_.client.timeout()) {
         return {found, false, last};
       }
       std::this_thread::sleep_for(progress_pause);
     }
   }
 
-  /// The first node that answers takes the backup; says how far it is with it.
+  /// Offers the backup to the first node that responds, and returns that node's restore state.
   raft::expected<std::string, failure> begin(const codec::backup_head& head) {
     auto groups = json::array();
     for (const auto& group : head.groups) {
-      if (is_meant(group)) {
+      if (is_selected(group)) {
         groups.push_back(group);
       }
     }
     if (groups.empty() || groups.size() < given_.groups.size()) {
-      return backup_fails(exit_refused, given_.file + " does not have every group that is named");
+      return backup_fails(exit_refused,
+                          given_.file + " does not contain every group given with --group");
     }
-    // Two backups differ in when they were made.
+    // The creation time distinguishes two backups.
     backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
     // The cluster that was backed up ran without them, so this one may, too.
     if (given_.groups.empty()) optional_ = head.unregistered;
@@ -172,9 +173,9 @@ class restore_run {
         {"replace", given_.replace},
         {"optional",
          optional_}}.dump();
-    auto [endpoints, is_under_way, last] = candidates(backup_);
-    // Waiting needs no token, and none is good at every node while their accounts differ.
-    if (is_under_way) {
+    auto [endpoints, is_in_progress, last] = candidates(backup_);
+    // Waiting needs no token, and no token is valid on every node while their accounts differ.
+    if (is_in_progress) {
       endpoint_ = endpoints.front();
       return std::string("restoring");
     }
@@ -194,7 +195,7 @@ class restore_run {
         break;
       }
     }
-    // Whatever came of it: nothing is lost by beginning again.
+    // Whatever the outcome was, it is safe to start again.
     last.exit_code = last.exit_code == exit_refused ? exit_refused : exit_unreachable;
     return raft::unexpected<failure>(last);
   }
@@ -214,7 +215,7 @@ class restore_run {
     return parsed;
   }
 
-  /// Reads the backup to its end, and lets the node have what was read.
+  /// Reads the whole backup, and uploads it if `is_wanted`.
   outcome read_all(bool is_wanted) {
     for (;;) {
       const auto group = reader_.next_group();
@@ -237,13 +238,13 @@ class restore_run {
         }
         line_.show(read_, size_, bytes_text(read_) + ", " + (*group)->name);
       }
-      if (is_meant((*group)->name)) {
+      if (is_selected((*group)->name)) {
         saved_.push_back({**group, reader_.sum().records(), reader_.sum().hash()});
       }
     }
   }
 
-  /// What is more than `kept_below`.
+  /// Uploads buffered bytes until fewer than `kept_below` remain.
   outcome upload(std::size_t kept_below) {
     while (!unsent_->empty() && unsent_->size() >= kept_below) {
       const auto piece = unsent_->substr(0, upload_bytes);
@@ -261,14 +262,14 @@ class restore_run {
     return {};
   }
 
-  /// From here on the node goes on by itself.
+  /// From here on, the node continues on its own.
   outcome wait() {
-    auto heard = cluster_client::clock::now();
+    auto last_response = cluster_client::clock::now();
     for (;;) {
       const auto shown = ask_for_json(session_, endpoint_, "/health/restore");
       const auto now = cluster_client::clock::now();
       if (shown.is_object()) {
-        heard = now;
+        last_response = now;
         const auto state = shown.at("state").get<std::string>();
         if (state == "done") {
           return {};
@@ -284,12 +285,12 @@ class restore_run {
         }
         line_.show(shown.at("restored"), shown.at("groups"),
                    cell(shown.at("restored")) + " of " + cell(shown.at("groups")) +
-                       " groups are on all nodes, " + state);
-      } else if (now - heard > session_.client.timeout()) {
+                       " groups restored on all nodes, " + state);
+      } else if (now - last_response > session_.client.timeout()) {
         return backup_fails(exit_outcome_unknown,
                             endpoint_ +
-                                " does not answer any more. It goes on with the backup as soon as "
-                                "it runs again; the same command then waits for it");
+                                " stopped responding. It resumes the restore when it runs again; "
+                                "repeat the command to wait for it");
       }
       std::this_thread::sleep_for(progress_pause);
     }
@@ -302,15 +303,15 @@ class restore_run {
     if (!token && token.error().exit_code == exit_refused) password_.reset();
   }
 
-  outcome verify(std::string said) {
+  outcome verify(std::string summary) {
     const auto check = verify_restored(
         session_, {backup_, endpoint_, saved_, read_, !optional_.empty() || has_placeholder()},
         [this] { log_in_again(); });
     if (!check.left_out.empty()) left_out_ = check.left_out;
-    said += check.verified ? "; every endpoint has these hashes" : "; not verified";
+    summary += check.verified ? "; every endpoint has these hashes" : "; not verified";
     auto more = json::object();
     if (check.verified && !check.written.empty()) {
-      said += ", apart from later writes to " + names_text(check.written);
+      summary += ", apart from later writes to " + names_text(check.written);
       more["written_since"] = check.written;
     }
     for (const auto& group : left_out_) {
@@ -318,10 +319,10 @@ class restore_run {
       print_warning(left_out_warning(group));
     }
     if (!left_out_.empty()) {
-      said += "; not restored: " + names_text(left_out_);
+      summary += "; not restored: " + names_text(left_out_);
       more["not_restored"] = left_out_;
     }
-    report_groups(session_, std::cout, saved_, sent_, said, more);
+    report_groups(session_, std::cout, saved_, sent_, summary, more);
     return check.verified;
   }
 
@@ -350,13 +351,13 @@ class restore_run {
   std::optional<std::string> password_;
   int input_ = -1;
   codec::backup_reader reader_{[this](std::size_t bytes) { return read_some(bytes); }};
-  std::string endpoint_;                               ///< of the node that takes the backup
-  std::optional<std::string> unsent_ = std::string();  ///< none: the node has the backup already
+  std::string endpoint_;                               ///< of the node that receives the backup
+  std::optional<std::string> unsent_ = std::string();  ///< none: the node already has the backup
   std::uint64_t size_ = 0;                             ///< 0 for a pipe
   std::uint64_t read_ = 0;
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
-  std::string backup_;                 ///< names the backup and the chosen groups
+  std::string backup_;                 ///< identifies the backup and the chosen groups
   std::vector<std::string> optional_;  ///< groups that the cluster need not have
   std::vector<std::string> left_out_;  ///< those of them that it does not have
   progress_line line_;
@@ -366,17 +367,17 @@ class restore_run {
 
 void add_restore_command(CLI::App& app, command& selected) {
   const auto given = std::make_shared<restore_arguments>();
-  auto* restore = app.add_subcommand("restore", "puts a backup into a new cluster");
-  restore->add_option("file", given->file, "name of the file; -: standard input")->required();
-  restore->add_option("--group", given->groups, "only this group; may be given again")
+  auto* restore = app.add_subcommand("restore", "restore a backup into a new cluster");
+  restore->add_option("file", given->file, "backup file, or - for stdin")->required();
+  restore->add_option("--group", given->groups, "only this group; may be repeated")
       ->allow_extra_args(false);
   restore->add_flag("--replace", given->replace,
-                    "also where the groups have data already: these are lost");
+                    "overwrite groups that already have data; that data is lost");
   restore->add_option("--user", given->user,
-                      "logs in, and again once the accounts are those of the backup");
-  restore->footer("Exit code 4: the cluster has the backup, but its hashes were not verified.");
+                      "log in as this user, and again after the accounts are restored");
+  restore->footer("Exit code 4: the backup was restored, but its hashes were not verified.");
   restore->callback([&selected, given] {
-    selected = [given](session& s) { return restore_run(s, *given).carry_out(); };
+    selected = [given](session& s) { return restore_run(s, *given).run(); };
   });
 }
 

@@ -1,4 +1,4 @@
-// troupectl service: names under which instances are registered.
+// troupectl service: Nacos services, under which instances are registered.
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
@@ -99,35 +99,36 @@ outcome service_delete(session& s, const service_arguments& arguments) {
 
 void add_service_key(CLI::App& app, service_arguments& arguments) {
   app.add_option("name", arguments.name, "name of the service")->required();
-  app.add_option("--group-name", arguments.service_group, "its group (default DEFAULT_GROUP)");
+  app.add_option("--group-name", arguments.service_group, "service group (default DEFAULT_GROUP)");
   app.add_option("--namespace", arguments.name_space, "namespace id (default public)");
 }
 
 }  // namespace
 
 void add_service_commands(CLI::App& app, command& selected) {
-  auto* service = app.add_subcommand("service", "services; their instances: troupectl instance");
+  auto* service = app.add_subcommand("service", "manage Nacos services; see also: instance");
   service->require_subcommand(1);
   const auto [list, listed] =
-      add_command(*service, "list", "all services of a namespace", selected, service_list);
+      add_command(*service, "list", "list the services in a namespace", selected, service_list);
   listed->service_group.clear();
   list->add_option("--name", listed->part, "only names that contain this");
   list->add_option("--group-name", listed->service_group, "only groups that contain this");
   list->add_option("--namespace", listed->name_space, "namespace id (default public)");
 
   const auto [show, shown] =
-      add_command(*service, "show", "settings of a service", selected, service_show);
+      add_command(*service, "show", "show a service's settings", selected, service_show);
   add_service_key(*show, *shown);
 
-  const auto [add, added] = add_command(
-      *service, "add", "makes a service that stays without instances", selected, service_add);
+  const auto [add, added] =
+      add_command(*service, "add", "create a service that persists even without instances",
+                  selected, service_add);
   add_service_key(*add, *added);
   add->add_option("--protect-threshold", added->threshold,
-                  "share of healthy instances below which all are listed (default 0)")
+                  "healthy fraction below which all instances are returned (default 0)")
       ->check(CLI::Range(0.0, 1.0));
 
   const auto [remove, removed] = add_command(
-      *service, "delete", "removes a service without instances", selected, service_delete);
+      *service, "delete", "delete a service that has no instances", selected, service_delete);
   add_service_key(*remove, *removed);
 }
 

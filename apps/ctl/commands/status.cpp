@@ -1,4 +1,4 @@
-// troupectl status: nodes and groups at a glance, and what is missing or not ready.
+// troupectl status: a summary of nodes and groups, and what is missing or not ready.
 #include <algorithm>
 #include <iostream>
 #include <set>
@@ -38,7 +38,7 @@ bool is_ready(const json& entry) {
   return health.is_object() && health.value("status", "") == "ready";
 }
 
-/// "node" is missing where it did not answer, or refused to: "error" says why.
+/// If the endpoint is unreachable or rejects the request, "error" replaces "node".
 json endpoint_status(const session& s, const std::string& endpoint) {
   json entry{{"endpoint", endpoint}, {"reachable", false}};
   const http_request request{"GET", "/admin/v1/node", {}, {}};
@@ -72,8 +72,7 @@ void print_nodes(const json& nodes) {
   lines.print(std::cout);
 }
 
-/// Of the endpoints that responded, those that are ready first: a removed node shows what it last
-/// knew.
+/// From the endpoints that responded, ready ones first: a removed node shows stale data.
 std::vector<group_listing> listings_of(const session& s, const json& nodes) {
   std::vector<std::string> endpoints;
   for (const bool ready : {true, false}) {
@@ -92,7 +91,7 @@ raft::expected<json, failure> groups_shown(session& s, const std::vector<group_l
   return answer->at("groups");
 }
 
-/// The nodes that report to each other, those without an endpoint here included.
+/// All nodes of the cluster, including those that are not among the endpoints.
 json members_known(const session& s, const json& nodes) {
   for (const auto& entry : nodes) {
     if (!entry.contains("node")) continue;
@@ -122,7 +121,7 @@ void add_problems_of_others(json& problems, const json& nodes, const json& membe
       const auto node = entry.value("node", json::object());
       return entry.at("endpoint") == address || cell(node.value("id", json())) == id;
     });
-    // Of a node that has not reported yet nothing is known.
+    // The state of a node that has not reported yet is unknown.
     const bool is_known =
         member.value("extendInfo", json::object()).value("lastRefreshTime", 0) != 0;
     if (state == "UP" || is_asked || !is_known) continue;
@@ -132,15 +131,14 @@ void add_problems_of_others(json& problems, const json& nodes, const json& membe
   }
 }
 
-/// Nodes that are turned away, each once, however many say so. An older node does not know the
-/// question.
-void add_refused_nodes(json& problems, const session& s, const json& nodes) {
+/// Lists each rejected node once, however many nodes report it. Older nodes do not have this route.
+void add_rejected_nodes(json& problems, const session& s, const json& nodes) {
   std::set<std::string> refused;
   for (const auto& entry : nodes) {
     if (!entry.contains("node")) continue;
-    const auto told = ask_for_json(s, entry.at("endpoint"), "/admin/v1/conflicts");
-    if (!told.is_object()) continue;
-    for (const auto& one : told.value("conflicts", json::array())) refused.insert(cell(one));
+    const auto response = ask_for_json(s, entry.at("endpoint"), "/admin/v1/conflicts");
+    if (!response.is_object()) continue;
+    for (const auto& one : response.value("conflicts", json::array())) refused.insert(cell(one));
   }
   for (const auto& one : refused) problems.push_back("refused: " + one);
 }
@@ -199,7 +197,7 @@ outcome show_status(session& s, const status_arguments& arguments) {
   auto problems = json::array();
   add_problems_of_endpoints(problems, nodes);
   add_problems_of_others(problems, nodes, members_known(s, nodes));
-  add_refused_nodes(problems, s, nodes);
+  add_rejected_nodes(problems, s, nodes);
   if (groups.is_array()) add_problems_of_groups(problems, groups);
   auto warnings = json::array();
   for (const auto& problem : problems_across(listings)) {
@@ -214,20 +212,20 @@ outcome show_status(session& s, const status_arguments& arguments) {
     print_status(nodes, groups, problems, warnings);
   }
   if (!has("reachable")) {
-    return raft::unexpected<failure>({exit_unreachable, "no endpoint answers", false});
+    return raft::unexpected<failure>({exit_unreachable, "no endpoint is reachable", false});
   }
   if (!arguments.check || problems.empty()) return {};
-  return raft::unexpected<failure>({exit_refused, "the cluster is not whole"});
+  return raft::unexpected<failure>({exit_refused, "the cluster is not healthy"});
 }
 
 }  // namespace
 
 void add_status_command(CLI::App& app, command& selected) {
   const auto [status, arguments] =
-      add_command(app, "status", "nodes and groups at a glance, and what is missing or not ready",
-                  selected, show_status);
+      add_command(app, "status", "show the status of nodes and groups, and any problems", selected,
+                  show_status);
   status->add_flag("--check", arguments->check,
-                   "end with 1 when something is missing or not ready");
+                   "exit with code 1 if anything is missing or not ready");
 }
 
 }  // namespace troupe::apps

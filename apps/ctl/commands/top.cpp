@@ -1,4 +1,4 @@
-// troupectl top: what nodes and groups do at the moment, anew every few seconds.
+// troupectl top: current node and group activity, refreshed every few seconds.
 #include <unistd.h>
 
 #include <array>
@@ -21,22 +21,22 @@ using clock = cluster_client::clock;
 
 struct top_arguments {
   double interval_s = 2;
-  std::uint64_t screens = 0;  ///< 0: without end
+  std::uint64_t screens = 0;  ///< 0: unlimited
 };
 
 struct node_sample {
   bool answers = false;
   double connections = 0;
   double client_bytes = 0;
-  double writes = 0;         ///< since it started
-  double write_seconds = 0;  ///< that they took together
+  double writes = 0;         ///< since the node started
+  double write_seconds = 0;  ///< their total duration
 };
 
 struct group_sample {
   std::string leader;
   std::uint64_t commit = 0;
   std::uint64_t pending = 0;
-  std::optional<std::uint64_t> lag;  ///< of the member that lacks most; known to the leader
+  std::optional<std::uint64_t> lag;  ///< of the member furthest behind; only the leader knows
 };
 
 struct sample {
@@ -45,8 +45,8 @@ struct sample {
   std::map<std::string, group_sample> groups;
 };
 
-/// The figure on the line that begins with `name`; 0 when there is none.
-double figure(const std::string& metrics, const std::string& name) {
+/// The value on the line that starts with `name`; 0 if there is none.
+double metric_value(const std::string& metrics, const std::string& name) {
   const auto at = metrics.find('\n' + name + ' ');
   if (at == std::string::npos) return 0;
   return std::strtod(metrics.c_str() + at + name.size() + 2, nullptr);
@@ -56,10 +56,10 @@ node_sample sample_of_node(const session& s, const std::string& endpoint) {
   const auto answer = s.client.ask(endpoint, {"GET", "/metrics", {}, {}});
   if (!answer) return {};
   const auto metrics = '\n' + answer->body;
-  return {true, figure(metrics, "troupe_http_connections"),
-          figure(metrics, "troupe_client_memory_bytes"),
-          figure(metrics, R"(troupe_write_stage_seconds_count{stage="total"})"),
-          figure(metrics, R"(troupe_write_stage_seconds_sum{stage="total"})")};
+  return {true, metric_value(metrics, "troupe_http_connections"),
+          metric_value(metrics, "troupe_client_memory_bytes"),
+          metric_value(metrics, R"(troupe_write_stage_seconds_count{stage="total"})"),
+          metric_value(metrics, R"(troupe_write_stage_seconds_sum{stage="total"})")};
 }
 
 std::uint64_t lag_of(const json& group) {
@@ -73,7 +73,7 @@ std::uint64_t lag_of(const json& group) {
   return lag;
 }
 
-/// The leader's view goes before those of others.
+/// The leader's view takes precedence.
 void add_groups(std::map<std::string, group_sample>& groups, const json& shown) {
   for (const auto& group : shown) {
     const bool leads = group.at("role") == "leader";
@@ -98,7 +98,7 @@ raft::expected<sample, failure> take_sample(session& s) {
     }
   }
   if (!taken.groups.empty()) return taken;
-  // Says why: nobody answers, or who asks may not.
+  // Returns the reason: no endpoint is reachable, or access is denied.
   const auto why = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!why) return raft::unexpected<failure>(why.error());
   return taken;
@@ -111,7 +111,7 @@ std::string with_digits(double value, int digits) {
   return failed == std::errc{} ? std::string(text.data(), end) : "-";
 }
 
-/// A node that started anew counts from zero.
+/// A restarted node counts from zero.
 double risen(double before, double now) {
   return now >= before ? now - before : now;
 }
@@ -192,11 +192,11 @@ outcome show_top(session& s, const top_arguments& arguments) {
 }  // namespace
 
 void add_top_command(CLI::App& app, command& selected) {
-  const auto [top, arguments] =
-      add_command(app, "top", "what nodes and groups do, until Ctrl-C", selected, show_top);
-  top->add_option("--interval", arguments->interval_s, "seconds between two screens (default 2)")
+  const auto [top, arguments] = add_command(
+      app, "top", "show live node and group activity, until Ctrl-C", selected, show_top);
+  top->add_option("--interval", arguments->interval_s, "seconds between refreshes (default 2)")
       ->check(CLI::Range(0.1, 3600.0));
-  top->add_option("--screens", arguments->screens, "end after so many (default: never)");
+  top->add_option("--screens", arguments->screens, "exit after this many screens (default: never)");
 }
 
 }  // namespace troupe::apps

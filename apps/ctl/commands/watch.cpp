@@ -1,4 +1,4 @@
-// troupectl watch: tells each change of a key, a configuration or a service as it happens.
+// troupectl watch: prints each change of a key, a configuration or a service.
 #include <ctime>
 #include <iostream>
 #include <thread>
@@ -21,14 +21,14 @@ struct watch_arguments {
   std::string group_name = "DEFAULT_GROUP";
   std::string name_space = "public";
   double interval_s = 1;
-  std::uint64_t changes = 0;  ///< 0: without end
+  std::uint64_t changes = 0;  ///< 0: unlimited
 };
 
-/// What there is now; null when there is nothing.
+/// The current state; null if the item does not exist.
 using state_or_failure = raft::expected<json, failure>;
 using state_reader = state_or_failure (*)(session&, const watch_arguments&);
-/// What is to be said of a change, a line each.
-using change_teller = std::vector<std::string> (*)(const json& before, const json& now);
+/// Describes a change as lines of text.
+using change_describer = std::vector<std::string> (*)(const json& before, const json& now);
 
 std::string time_now() {
   const std::time_t now = std::time(nullptr);
@@ -39,7 +39,7 @@ std::string time_now() {
   return text;
 }
 
-/// What does not exist may come to be.
+/// A missing item is not an error: it may be created later.
 state_or_failure null_if_absent(const failure& failed) {
   const bool is_absent = failed.code == "not_found" ||
                          failed.message.find("not exist") != std::string::npos ||
@@ -48,19 +48,19 @@ state_or_failure null_if_absent(const failure& failed) {
   return raft::unexpected<failure>(failed);
 }
 
-state_or_failure look_at_key(session& s, const watch_arguments& arguments) {
+state_or_failure read_key(session& s, const watch_arguments& arguments) {
   const auto answer = s.client.send({"GET", "/kv/v1/" + percent_encode(arguments.what), {}, {}});
   if (!answer) return null_if_absent(answer.error());
   return json{{"version", answer->etag}, {"value", base64_encode(answer->body)}};
 }
 
-std::vector<std::string> tell_key(const json&, const json& now) {
+std::vector<std::string> describe_key(const json&, const json& now) {
   if (now.is_null()) return {"absent"};
   const auto value = base64_decode(now.at("value").get<std::string>());
   return {"version " + cell(now.at("version")) + ": " + printable(value, value_columns_max)};
 }
 
-state_or_failure look_at_config(session& s, const watch_arguments& arguments) {
+state_or_failure read_config(session& s, const watch_arguments& arguments) {
   const auto query = query_of({{"dataId", arguments.what},
                                {"group", arguments.group_name},
                                {"tenant", arguments.name_space}});
@@ -69,13 +69,13 @@ state_or_failure look_at_config(session& s, const watch_arguments& arguments) {
   return json{{"md5", header_of(*answer, "Content-MD5")}, {"content", answer->body}};
 }
 
-std::vector<std::string> tell_config(const json&, const json& now) {
+std::vector<std::string> describe_config(const json&, const json& now) {
   if (now.is_null()) return {"absent"};
   const auto bytes = now.at("content").get<std::string>().size();
   return {"md5 " + cell(now.at("md5")) + ", " + std::to_string(bytes) + " bytes"};
 }
 
-state_or_failure look_at_service(session& s, const watch_arguments& arguments) {
+state_or_failure read_service(session& s, const watch_arguments& arguments) {
   auto instances = json::object();
   for (std::size_t number = 1;; ++number) {
     const auto query = query_of({{"serviceName", arguments.what},
@@ -98,7 +98,7 @@ state_or_failure look_at_service(session& s, const watch_arguments& arguments) {
   }
 }
 
-std::vector<std::string> tell_service(const json& before, const json& now) {
+std::vector<std::string> describe_service(const json& before, const json& now) {
   if (now.is_null()) return {"absent"};
   std::vector<std::string> lines;
   const auto known = before.is_object() ? before : json::object();
@@ -113,7 +113,7 @@ std::vector<std::string> tell_service(const json& before, const json& now) {
   return lines;
 }
 
-void print_change(const session& s, const json& before, const json& now, change_teller how) {
+void print_change(const session& s, const json& before, const json& now, change_describer how) {
   const auto time = time_now();
   if (s.output == output_format::json) {
     std::cout << json{{"time", time}, {"now", now}} << std::endl;
@@ -123,22 +123,22 @@ void print_change(const session& s, const json& before, const json& now, change_
   std::cout << std::flush;
 }
 
-outcome watch(session& s, const watch_arguments& arguments, state_reader at, change_teller how) {
+outcome watch(session& s, const watch_arguments& arguments, state_reader at, change_describer how) {
   json before;
   bool is_first = true;
   bool is_waiting = false;
-  for (std::uint64_t told = 0; std::cout.good();) {
+  for (std::uint64_t printed = 0; std::cout.good();) {
     const auto now = at(s, arguments);
     const bool may_pass = !now && now.error().exit_code == exit_unreachable;
     if (!now && !may_pass) return raft::unexpected<failure>(now.error());
     if (may_pass && !std::exchange(is_waiting, true)) {
-      std::cerr << "troupectl: waits: " << now.error().message << '\n';
+      std::cerr << "troupectl: waiting: " << now.error().message << '\n';
     }
-    if (now && std::exchange(is_waiting, false)) std::cerr << "troupectl: goes on\n";
+    if (now && std::exchange(is_waiting, false)) std::cerr << "troupectl: resumed\n";
     if (now && (std::exchange(is_first, false) || *now != before)) {
       print_change(s, before, *now, how);
       before = *now;
-      if (++told == arguments.changes) break;
+      if (++printed == arguments.changes) break;
     }
     std::this_thread::sleep_for(std::chrono::duration<double>(arguments.interval_s));
   }
@@ -146,45 +146,45 @@ outcome watch(session& s, const watch_arguments& arguments, state_reader at, cha
 }
 
 outcome watch_key(session& s, const watch_arguments& arguments) {
-  return watch(s, arguments, look_at_key, tell_key);
+  return watch(s, arguments, read_key, describe_key);
 }
 
 outcome watch_config(session& s, const watch_arguments& arguments) {
-  return watch(s, arguments, look_at_config, tell_config);
+  return watch(s, arguments, read_config, describe_config);
 }
 
 outcome watch_service(session& s, const watch_arguments& arguments) {
-  return watch(s, arguments, look_at_service, tell_service);
+  return watch(s, arguments, read_service, describe_service);
 }
 
 void add_pace(CLI::App& app, watch_arguments& arguments) {
-  app.add_option("--interval", arguments.interval_s, "seconds between two looks (default 1)")
+  app.add_option("--interval", arguments.interval_s, "seconds between polls (default 1)")
       ->check(CLI::Range(0.1, 3600.0));
   app.add_option("--changes", arguments.changes,
-                 "end after so many, what is there at first included (default: never)");
+                 "exit after this many changes, counting the initial state (default: never)");
 }
 
 void add_place(CLI::App& app, watch_arguments& arguments) {
-  app.add_option("--group-name", arguments.group_name, "its group (default DEFAULT_GROUP)");
+  app.add_option("--group-name", arguments.group_name, "Nacos group (default DEFAULT_GROUP)");
   app.add_option("--namespace", arguments.name_space, "namespace id (default public)");
 }
 
 }  // namespace
 
 void add_watch_commands(CLI::App& app, command& selected) {
-  auto* parent = app.add_subcommand("watch", "tells changes as they happen, until Ctrl-C");
+  auto* parent = app.add_subcommand("watch", "print changes as they happen, until Ctrl-C");
   parent->require_subcommand(1);
   const auto [key, of_key] =
-      add_command(*parent, "key", "a key of the key-value store", selected, watch_key);
+      add_command(*parent, "key", "watch a key in the key-value store", selected, watch_key);
   key->add_option("key", of_key->what, "the key")->required();
   add_pace(*key, *of_key);
   const auto [config, of_config] =
-      add_command(*parent, "config", "a configuration", selected, watch_config);
-  config->add_option("data-id", of_config->what, "its name")->required();
+      add_command(*parent, "config", "watch a Nacos configuration", selected, watch_config);
+  config->add_option("data-id", of_config->what, "data ID")->required();
   add_place(*config, *of_config);
   add_pace(*config, *of_config);
-  const auto [service, of_service] =
-      add_command(*parent, "service", "the instances of a service", selected, watch_service);
+  const auto [service, of_service] = add_command(
+      *parent, "service", "watch the instances of a Nacos service", selected, watch_service);
   service->add_option("name", of_service->what, "name of the service")->required();
   add_place(*service, *of_service);
   add_pace(*service, *of_service);

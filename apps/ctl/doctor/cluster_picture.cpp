@@ -90,14 +90,14 @@ cluster_picture::cluster_picture(const examination& seen) {
 }
 
 /// Nodes of different clusters reject each other, so the direction of a rejection does not show
-/// which one is out of place. A leader that works with only one of the two does.
+/// which one is the outsider. A leader that works with only one of the two does.
 void cluster_picture::find_outsiders(const examination& seen) {
   for (const auto& node : seen.nodes) {
     for (const auto& r : node.rejections) {
       bool is_peer = !r.is_by_peer;
       auto reason = r.reason;
       if (reason != "clone" && works_without(seen, node.id, r.peer)) {
-        // A peer that the cluster has not reached yet knows nothing about this node's data.
+        // A peer that the cluster has not reached yet has no record of this node's data.
         if (r.is_by_peer && reason != "other_cluster") reason = "other";
         is_peer = true;
       } else if (reason != "clone" && works_without(seen, r.peer, node.id)) {

@@ -66,7 +66,7 @@ const nlohmann::json* replica_of(const examined_node& node, const std::string& g
 /// Whether the node has log entries or stored groups.
 bool has_data(const examined_node& node);
 bool is_removed(const examined_node& node);
-/// Whether the node reports that it has no place in its groups yet.
+/// Whether the node reports that it has not been added to its groups yet.
 bool waits_to_be_added(const examined_node& node);
 
 }  // namespace troupe::apps::doctor

@@ -10,9 +10,9 @@ namespace {
 
 constexpr double clocks_apart_s_max = 1;
 constexpr double disk_free_share_min = 0.1;
-constexpr double disk_ample_bytes = 10ULL << 30U;  ///< of however large a disk
+constexpr double disk_ample_bytes = 10ULL << 30U;  ///< enough on a disk of any size
 constexpr double sync_s_max = 0.05;
-constexpr double syncs_min = 100;  ///< the first ones create files, and say little
+constexpr double syncs_min = 100;  ///< the first ones create files and are not typical
 constexpr double open_files_min = 4'096;
 constexpr double used_share_max = 0.8;
 constexpr double certificate_days_min = 30;
@@ -28,15 +28,15 @@ void check_disk(const examined_node& n, findings& out) {
   const auto all = n.metric("troupe_disk_bytes");
   if (free && all && *free < std::min(*all * disk_free_share_min, disk_ample_bytes)) {
     out.push_back({"disk", node_name(n.id) + " has " + rounded(*free / (1U << 20U)) + " MiB left",
-                   "make room beside its data directory; to see what takes it: du -xh -d 2 /"});
+                   "free up space on its data directory's disk; to see the usage: du -xh -d 2 /"});
   }
   const auto syncs = n.metric(R"(troupe_write_stage_seconds_count{stage="sync"})").value_or(0);
   const auto took = n.metric(R"(troupe_write_stage_seconds_sum{stage="sync"})").value_or(0);
   if (syncs >= syncs_min && took / syncs > sync_s_max) {
     out.push_back({"disk",
-                   node_name(n.id) + " has taken " + rounded(1'000 * took / syncs) +
-                       " ms for a sync, on average since its start",
-                   "give it a faster disk, or one of its own; to see who uses it: pidstat -d 1"});
+                   node_name(n.id) + " has averaged " + rounded(1'000 * took / syncs) +
+                       " ms per sync since it started",
+                   "use a faster or dedicated disk; to see what else uses it: pidstat -d 1"});
   }
 }
 
@@ -44,15 +44,17 @@ void check_descriptors(const examined_node& n, findings& out) {
   const auto open = n.metric("process_open_fds");
   const auto most = n.metric("process_max_fds");
   if (open && most && (*most < open_files_min || *open > *most * used_share_max)) {
-    out.push_back({"descriptors",
-                   node_name(n.id) + " has " + rounded(*open) + " of " + rounded(*most) + " open",
-                   "raise LimitNOFILE with systemctl edit troupe, then systemctl restart troupe"});
+    out.push_back(
+        {"descriptors",
+         node_name(n.id) + " has " + rounded(*open) + " of " + rounded(*most) + " files open",
+         "raise LimitNOFILE with systemctl edit troupe, then systemctl restart troupe"});
   }
   const auto clients = n.metric("troupe_http_connections");
-  const auto places = n.metric("troupe_http_connections_max");
-  if (clients && places && *clients > *places * used_share_max) {
+  const auto connections_max = n.metric("troupe_http_connections_max");
+  if (clients && connections_max && *clients > *connections_max * used_share_max) {
     out.push_back({"connections",
-                   node_name(n.id) + " serves " + rounded(*clients) + " of " + rounded(*places),
+                   node_name(n.id) + " has " + rounded(*clients) + " of " +
+                       rounded(*connections_max) + " HTTP connections in use",
                    "raise --http-connections-max and LimitNOFILE, then systemctl restart troupe"});
   }
 }
@@ -63,13 +65,13 @@ void check_certificate(const examined_node& n, findings& out) {
   const auto days = (*end_s - n.answered_s) / (24 * 60 * 60);
   if (days >= certificate_days_min) return;
   const auto when = days < 0 ? " has expired" : " expires in " + rounded(days) + " days";
-  out.push_back({"certificate", "that of " + node_name(n.id) + when,
-                 "make a new one with troupectl certificates, and put it in place of the old"});
+  out.push_back({"certificate", "the certificate of " + node_name(n.id) + when,
+                 "renew it with troupectl certificates and replace the old files"});
 }
 
-// ---- nodes beside each other -------------------------------------------------------------------
+// ---- comparing nodes ---------------------------------------------------------------------------
 
-/// Our own clock cancels out, and the time that an answer took counts in favour of the nodes.
+/// The local clock cancels out, and response times count in favour of the nodes.
 void check_clocks(const std::vector<examined_node>& nodes, findings& out) {
   double widest_s = clocks_apart_s_max;
   std::string fault;
@@ -96,11 +98,12 @@ void check_versions(const std::vector<examined_node>& nodes, findings& out) {
     }
   }
   if (versions.size() < 2) return;
-  out.push_back({"version", first_few(examples),
-                 "install the newer one node by node, each time: systemctl restart troupe"});
+  out.push_back(
+      {"version", first_few(examples),
+       "install the newer version one node at a time, each followed by: systemctl restart troupe"});
 }
 
-/// Only a leader knows how its members are.
+/// Only a leader knows the state of its members.
 void check_leaders_were_asked(const std::vector<examined_node>& nodes, findings& out) {
   std::set<std::uint64_t> leaders;
   for (const auto& n : nodes) {
@@ -112,7 +115,7 @@ void check_leaders_were_asked(const std::vector<examined_node>& nodes, findings&
   for (const auto& n : nodes) leaders.erase(n.id);
   for (const auto id : leaders) {
     out.push_back({"not examined", node_name(id) + " and the groups that it leads",
-                   "name every node: troupectl --endpoints HOST:PORT,HOST:PORT,… doctor"});
+                   "list every node: troupectl --endpoints HOST:PORT,HOST:PORT,… doctor"});
   }
 }
 
@@ -153,11 +156,13 @@ std::vector<finding> diagnose(const examination& seen) {
   using namespace doctor;
   findings out;
   for (const auto& why : seen.unanswered) {
-    out.push_back({"endpoint", why, "correct --endpoints, or there: systemctl start troupe"});
+    out.push_back(
+        {"endpoint", why, "correct --endpoints, or run on that machine: systemctl start troupe"});
   }
   for (const auto& [host, why] : seen.unresolved) {
-    out.push_back({"name", std::string(host).append(" is not found from here: ").append(why),
-                   "see whether the nodes find it with getent hosts; correct DNS or --members"});
+    out.push_back({"name",
+                   std::string(host).append(" cannot be resolved from this machine: ").append(why),
+                   "check on the nodes with getent hosts; correct DNS or --members"});
   }
   for (const auto& why : seen.unexamined) {
     out.push_back({"not examined", why, "once the node is less busy: troupectl doctor"});

@@ -1,5 +1,5 @@
-// diagnosis: from what the nodes told of themselves to what is wrong, and the command that mends
-// it. Asks nobody and reads no clock.
+// diagnosis: turns the nodes' reports into findings, each with a remedy. Pure: sends no requests
+// and reads no clock.
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ struct rejection {
   std::string message;
 };
 
-/// A node that answered. What an older version does not tell is missing, and not judged.
+/// A node that responded. Whatever an older version does not report is absent and not checked.
 struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor allocates
   std::uint64_t id = 0;
   std::string version;
@@ -28,10 +28,10 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
   std::vector<std::string> not_ready;               ///< the reasons
   std::vector<std::string> conflicts;               ///< only from nodes that report no `rejections`
   std::map<std::string, double> metrics;            ///< by series, labels included
-  /// By our own clock, in seconds since the epoch: the node read its clock between the two.
+  /// Local time in seconds since the epoch. The node read its clock between the two.
   double asked_s = 0;
   double answered_s = 0;
-  std::string address;                                    ///< where peers reach it
+  std::string address;                                    ///< its peer address
   nlohmann::json unregistered = nlohmann::json::array();  ///< stored groups without a processor
   std::vector<rejection> rejections;
   std::map<std::string, std::string> settings;      ///< that must match on all nodes, by flag name
@@ -43,7 +43,7 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
 struct examination {
   std::vector<examined_node> nodes;
   std::vector<std::string> unanswered;            ///< why, for each endpoint
-  std::vector<std::string> unexamined;            ///< questions that a node failed, and why
+  std::vector<std::string> unexamined;            ///< requests that failed, and why
   std::map<std::string, std::string> unresolved;  ///< hosts of members, and why
   std::map<std::string, std::string> denied;  ///< endpoints that reject our credentials, and why
 };
@@ -54,7 +54,7 @@ struct finding {
   std::string remedy;
 };
 
-/// Empty when all is well.
+/// Empty if the cluster is healthy.
 std::vector<finding> diagnose(const examination& seen);
 
 }  // namespace troupe::apps

@@ -1,4 +1,4 @@
-// One finding per node that is out of place, with a remedy that works in the diagnosed state.
+// One finding per node with a membership problem, with a remedy that works in the diagnosed state.
 #include <algorithm>
 #include <iterator>
 
@@ -40,7 +40,7 @@ std::string remedy_for_outsider(const outsider& o, const cluster_picture& cluste
   const bool is_member = member != cluster.members().end();
   if (!cluster.is_complete_without(o.id)) {
     return std::string(no_complete_copy) + ". If it has another directory from this cluster, " +
-           "start it with that one, and name all nodes in --endpoints";
+           "start it with that one, and list all nodes in --endpoints";
   }
   const auto address = o.address.empty() && is_member ? member->second.address : o.address;
   const auto admit = admit_command(cluster, o.id, address);
@@ -63,15 +63,15 @@ std::string fault_of_outsider(const outsider& o) {
   if (o.reason == "clone") return who + " is a second process with that node's data";
   if (o.reason == "lost_data") return who + " does not have the data that it had as a member";
   if (o.reason == "other_cluster") return who + " belongs to another cluster of the same name";
-  if (o.reason == "not_member") return who + " is not a member, and tries to connect";
+  if (o.reason == "not_member") return who + " is not a member but keeps connecting";
   return who + " is not connected; " + o.message;
 }
 
-/// An older node reports only texts, and one of them tells either side to discard its data.
+/// An older node reports only texts, one of which advises either side to discard its data.
 void check_older_rejections(const examined_node& node, findings& out) {
   for (const auto& text : node.conflicts) {
     out.push_back({"refused",
-                   node_name(node.id) + " says: " + text.substr(0, text.find(": start it with")),
+                   node_name(node.id) + " reports: " + text.substr(0, text.find(": start it with")),
                    "keep every data directory, and read the logs of both nodes"});
   }
 }
@@ -89,7 +89,8 @@ std::vector<std::string> unexplained(std::vector<std::string> groups, const exam
 }
 
 std::string remedy_for_unresponsive(std::uint64_t id, const cluster_picture& cluster) {
-  if (cluster.find(id) != nullptr) return "it runs: check that the other nodes reach this address";
+  if (cluster.find(id) != nullptr)
+    return "it is running: check that the other nodes can reach this address";
   if (!cluster.is_complete_without(id)) return std::string("start it, and ") + no_complete_copy;
   return "start it. The other nodes have all data, so its disk can be replaced as in "
          "docs/operating.md; if it is permanently lost: " +
@@ -107,7 +108,7 @@ void check_member(std::uint64_t id, const member_report& report, const cluster_p
     return true;
   };
   // A node that does not respond cannot be added or promoted.
-  if (note(" does not answer the leader of ", report.unresponsive,
+  if (note(" does not respond to the leader of ", report.unresponsive,
            remedy_for_unresponsive(id, cluster))) {
     return;
   }
@@ -115,10 +116,10 @@ void check_member(std::uint64_t id, const member_report& report, const cluster_p
   std::ranges::set_difference(cluster.led_groups(), report.groups, std::back_inserter(missing));
   const auto add = add_command_for(id, report.address);
   note(" lags in ", report.lagging,
-       "look at its disk and network if this does not shrink: troupectl top");
-  note(" does not vote in ", report.learner, "if it is meant to: " + add);
-  note(" is no member of ", missing,
-       add + "; or, if it was to leave: " + member_command("remove", id));
+       "check its disk and network if the lag does not shrink: troupectl top");
+  note(" is not a voter in ", report.learner, "if it should be: " + add);
+  note(" is not a member of ", missing,
+       add + "; or, if it was being removed: " + member_command("remove", id));
 }
 
 // ---- readiness ---------------------------------------------------------------------------------
@@ -150,16 +151,17 @@ std::string remedy_for_no_leader(const examined_node& node, const std::vector<st
     return "the other nodes have leaders: check the network between them and this node";
   }
   const auto absent = absent_voters(node, cluster);
-  const auto start = "start " + node_names(absent) + " with the data that they had";
+  const auto start = "start " + node_names(absent) + " with their existing data";
   if (mentions(reasons, "(a copy): no leader")) {
-    return (absent.empty() ? "every voter runs" : start) +
-           ". To go back to earlier data, use troupectl restore on new nodes; to go on with the "
-           "copy, "
-           "giving up later writes: touch DATA-DIR/accept-copy, and restart";
+    return (absent.empty() ? "every voter is running" : start) +
+           ". To go back to earlier data, use troupectl restore on new nodes; to continue with the "
+           "copy "
+           "and lose later writes: touch DATA-DIR/accept-copy, and restart";
   }
-  if (absent.empty()) return "every voter runs: check that they reach each other's addresses";
+  if (absent.empty())
+    return "every voter is running: check that they can reach each other's addresses";
   return start +
-         ", and name all nodes in --endpoints; only if that data is permanently lost, giving up "
+         ", and list all nodes in --endpoints; only if that data is permanently lost, giving up "
          "the writes that no other node has: troupectl rescue";
 }
 
@@ -171,7 +173,8 @@ std::string remedy_for_unready(const examined_node& node, const std::vector<std:
              node.settings.contains("cluster") &&
              other->settings.at("cluster") != node.settings.at("cluster");
     });
-    if (has_other_name) return "it can be added once its --cluster is that of the nodes with data";
+    if (has_other_name)
+      return "it can be added once its --cluster matches that of the nodes with data";
     if (!cluster.is_complete_without(node.id)) {
       return "it can be added only while all groups have leaders among the --endpoints";
     }
@@ -184,7 +187,7 @@ std::string remedy_for_unready(const examined_node& node, const std::vector<std:
   if (mentions(reasons, ": waits for node")) {
     return "start the missing nodes, with the same node ids in --members: systemctl start troupe";
   }
-  return "if it stays so, read its log: journalctl -u troupe";
+  return "if this persists, read its log: journalctl -u troupe";
 }
 
 void check_readiness(const examined_node& node, const cluster_picture& cluster, findings& out) {
@@ -204,7 +207,7 @@ void check_membership(const examination& seen, const cluster_picture& cluster, f
   node_set explained;
   for (const auto& o : cluster.outsiders()) {
     if (o.reason != "clone") explained.insert(o.id);
-    // An empty node needs no new directory, only its place.
+    // An empty node needs no new directory, only to be added.
     const auto empty = std::ranges::find_if(seen.nodes, [&](const examined_node& node) {
       return node.id == o.id && o.reason == "not_member" && waits_to_be_added(node);
     });

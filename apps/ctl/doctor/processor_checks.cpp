@@ -18,7 +18,7 @@ struct shared_problem {
   node_set nodes{};
 };
 
-/// The examined nodes whose programs have a processor for the group, or lack one.
+/// The examined nodes whose programs have, or do not have, a processor for the group.
 node_set nodes_with(const cluster_picture& cluster, const std::string& group, bool has_processor) {
   node_set found;
   for (const auto* node : cluster.nodes()) {
@@ -41,7 +41,7 @@ node_set unexamined_members(const cluster_picture& cluster) {
 }
 
 std::string start_first(const node_set& ids) {
-  return "start " + node_names(ids) + " and name all nodes in --endpoints";
+  return "start " + node_names(ids) + " and list all nodes in --endpoints";
 }
 
 /// Skipping an entry that some replica has applied may undo an acknowledged write.
@@ -65,12 +65,13 @@ std::string remedy_for_suspended(const shared_problem& p, const cluster_picture&
 std::string remedy_for_conflict(const shared_problem& p, const cluster_picture& cluster) {
   const auto id = *p.nodes.begin();
   if (p.nodes.size() > 1 || !cluster.is_complete_without(id)) {
-    return "keep every data directory: each side may have writes that the other lacks. Compare "
+    return "keep every data directory: each side may have writes that the other is missing. "
+           "Compare "
            "the nodes' logs, then see docs/rescue.md";
   }
-  return "the other nodes go on, but " + node_name(id) +
-         " may have writes that they lack: " + restart_empty + ", then: troupectl member replace " +
-         std::to_string(id);
+  return "the other nodes keep working, but " + node_name(id) +
+         " may have writes that they are missing: " + restart_empty +
+         ", then: troupectl member replace " + std::to_string(id);
 }
 
 std::string remedy_for_no_majority(const shared_problem& p, const cluster_picture& cluster) {
@@ -104,14 +105,14 @@ std::string remedy_for_unregistered(const shared_problem& p, const cluster_pictu
 std::string remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   const auto nodes = node_names(p.nodes);
   if (p.kind == "not_founded") {
-    const auto lacking = nodes_with(cluster, p.group, false);
-    if (lacking.empty()) return "start every node, with the program that has this processor";
-    return "run the program that has this processor on " + node_names(lacking);
+    const auto missing = nodes_with(cluster, p.group, false);
+    if (missing.empty()) return "start every node, with the program that has this processor";
+    return "run the program that has this processor on " + node_names(missing);
   }
   if (p.kind == "conflict") return remedy_for_conflict(p, cluster);
   if (p.kind == "diverged") {
     if (p.nodes == nodes_with(cluster, p.group, true)) return remedy_for_no_majority(p, cluster);
-    return "the replica is rebuilt from the majority by itself; if this recurs, make the "
+    return "the replica is rebuilt from the majority automatically; if this recurs, make the "
            "processor deterministic";
   }
   if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);

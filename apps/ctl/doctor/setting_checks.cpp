@@ -10,7 +10,7 @@ namespace {
 
 using nodes_by_value = std::map<std::string, node_set>;
 
-/// The safer value where there is one, else that of most nodes.
+/// The safer value if there is one, otherwise the most common one.
 std::string value_to_adopt(const std::string& name, const nodes_by_value& values) {
   if (name == "auth" || name == "auth-clients") return "true";
   if (name == "level-max") return values.rbegin()->first;

@@ -1,6 +1,6 @@
 #include "apps/ctl/import/accounts.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
 inventory read_namespaces(const server& from) {
   inventory out;
@@ -32,7 +32,7 @@ inventory read_accounts(const server& from) {
     if (hashes.contains(user)) {
       out.items[role].other["hash"] = hashes[user];
     } else {
-      out.notes[role] = "is left out: Nacos has no such user";
+      out.notes[role] = "was skipped: Nacos has no such user";
     }
   }
   for (const auto& row : rows_of("permissions")) {
@@ -45,16 +45,16 @@ inventory read_accounts(const server& from) {
 void write_namespace(const server& troupe, const difference& d, const record& r) {
   parameters all(r.compared.begin(), r.compared.end());
   all.emplace_back("namespaceId", d.which.name[0]);
-  const char* method = d.found == verdict::extra     ? "DELETE"
-                       : d.found == verdict::missing ? "POST"
-                                                     : "PUT";
+  const char* method = d.found == comparison_result::extra     ? "DELETE"
+                       : d.found == comparison_result::missing ? "POST"
+                                                               : "PUT";
   troupe.write(method, "/nacos/v2/console/namespace", all);
 }
 
 void write_account(const server& troupe, const difference& d, const record& r) {
   constexpr const char* user_route = "/admin/v1/import/user";
   const auto& [what, name] = d.which;
-  const bool removes = d.found == verdict::extra;
+  const bool removes = d.found == comparison_result::extra;
   const char* method = removes ? "DELETE" : "POST";
   if (what == kind::user) {
     troupe.write(method, removes ? "/nacos/v1/auth/users" : user_route,
@@ -68,4 +68,4 @@ void write_account(const server& troupe, const difference& d, const record& r) {
   }
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -1,11 +1,11 @@
-// accounts: namespaces, users, roles and permissions: read from either server, written to Troupe.
-// Knows nothing of which ones differ, and sees no password: users move with their hashes.
+// accounts: reads namespaces, users, roles and permissions from either server, and writes them to
+// Troupe. Independent of comparing them. Users are copied with their hashes, never passwords.
 #pragma once
 
 #include "apps/ctl/import/inventory.hpp"
 #include "apps/ctl/import/server.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
 /// Without the default one.
 inventory read_namespaces(const server& from);
@@ -15,4 +15,4 @@ inventory read_accounts(const server& from);
 void write_namespace(const server& troupe, const difference& d, const record& r);
 void write_account(const server& troupe, const difference& d, const record& r);
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

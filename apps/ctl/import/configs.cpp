@@ -8,7 +8,7 @@
 #include "codec/bounded_json.hpp"
 #include "codec/checksum.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
 using nlohmann::json;
@@ -16,7 +16,7 @@ using nlohmann::json;
 constexpr const char* configs_route = "/v1/cs/configs";
 constexpr const char* history_route = "/v1/cs/history";
 constexpr const char* replay_route = "/admin/v1/import/config";
-/// Pages of a search have the contents in them.
+/// Search pages include the contents, so keep them small.
 constexpr server::paging searched{.size = 50};
 
 parameters config_key(const item& which, const std::string& tenant, const fields& more = {}) {
@@ -29,8 +29,8 @@ parameters search_in(const std::string& tenant) {
   return {{"search", "accurate"}, {"dataId", ""}, {"group", ""}, {"tenant", tenant}};
 }
 
-/// Clients of Nacos 2 that name the default namespace "public" write to a tenant of that name,
-/// which its console does not show. In Troupe both are one.
+/// Nacos 2 clients that call the default namespace "public" write to a tenant of that name, which
+/// the Nacos console does not show. In Troupe the two are the same.
 json hidden_public_configs(const server& from) {
   auto first = search_in(default_namespace);
   first.insert(first.end(), {{"pageNo", "1"}, {"pageSize", "1"}});
@@ -64,7 +64,7 @@ fields current_version(const json& shown) {
   return version;
 }
 
-/// Before Nacos 2.5 a row has no details: those of today stand in.
+/// Before Nacos 2.5, a history row has no details, so the current ones are used.
 fields old_version(const json& row, fields version) {
   for (const auto* name : {"content", "md5", "encryptedDataKey", "appName"}) {
     version[name] = text_at(row, name);
@@ -93,9 +93,9 @@ fields beta_of(const server& from, const item& which, const std::string& tenant)
           {"betaIps", CLI::detail::trim_copy(text_at(beta, "betaIps"))}};
 }
 
-/// The last change of Nacos that Troupe has; nothing when it has no history of the configuration.
+/// The last Nacos change that Troupe has replayed; none if it has no history for the configuration.
 std::optional<std::uint64_t> replayed_up_to(const config_copier& copier, const item& which) {
-  // This read is linearizable, so the node has the whole history when it is asked next.
+  // This read is linearizable, so the node has the whole history for the next request.
   (void)copier.troupe.find(configs_route, config_key(which, which.name[0], {{"show", "all"}}));
   const auto rows = copier.troupe
                         .get(history_route, config_key(which, which.name[0],
@@ -103,7 +103,8 @@ std::optional<std::uint64_t> replayed_up_to(const config_copier& copier, const i
                         .at("pageItems");
   if (rows.empty()) return std::nullopt;
   if (const auto change = change_in(text_at(rows[0], "srcIp"))) return change;
-  if (!copier.overwrites) throw refused("was last changed in Troupe; --overwrite replaces that");
+  if (!copier.overwrites)
+    throw refused("was last changed in Troupe; use --overwrite to replace it");
   return UINT64_MAX;
 }
 
@@ -122,7 +123,8 @@ inventory list_configs(const server& from, const std::string& name_space) {
       if (known.other.at("tenant") == tenant) continue;
       which.name[0] = "tenant=public";
       out.unreadable[which] =
-          "Nacos has it with the empty tenant, too, which is the one imported; remove one of them";
+          "also exists in Nacos under the empty tenant, which is the one imported; remove one of "
+          "them";
     }
   };
   const auto tenant = name_space == default_namespace ? std::string() : name_space;
@@ -174,7 +176,7 @@ void config_copier::copy(const item& which, const record& listed) const {
     try {
       replay("POST", c, old_version(row, current));
     } catch (const invalid&) {
-      // Trimmed since it was listed, or beyond a limit: that must not keep today's version out.
+      // Trimmed since it was listed, or over a limit: the current version must still be imported.
     }
   }
   replay("POST", plan.last, current);
@@ -189,8 +191,9 @@ void config_copier::remove(const item& which) const {
 void config_copier::copy_beta(const item& which, const record& listed) const {
   replayed_up_to(*this, which);
   const auto beta = beta_of(nacos, which, listed.other.at("tenant"));
-  // Without addresses it would be published to everybody.
-  if (beta.empty() || beta.at("betaIps").empty()) throw refused("is released to nobody");
+  // Without addresses, it would be published to all clients.
+  if (beta.empty() || beta.at("betaIps").empty())
+    throw refused("is a beta release without client addresses");
   if (which.name[2].starts_with("cipher-")) throw refused("is encrypted; publish it with a client");
   troupe.write("POST", "/nacos/v1/cs/configs",
                config_key(which, which.name[0], {{"content", beta.at("content")}}),
@@ -202,4 +205,4 @@ void config_copier::remove_beta(const item& which) const {
                config_key(which, which.name[0], {{"beta", "true"}}));
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -1,8 +1,8 @@
-// configs: configurations and their betas: read from either server, and copied by replaying their
-// history. Knows nothing of which ones differ.
+// configs: reads configurations and their betas from either server, and copies them by replaying
+// their history. Independent of comparing them.
 //
-// The import keeps no state. Each row that it adds to Troupe's history names the change of Nacos
-// that it stands for, so the newest row says where to go on, or that somebody else has written.
+// The import keeps no state. Each row that it adds to Troupe's history names the Nacos change that
+// it replays, so the newest row shows where to resume, or that another client has written since.
 #pragma once
 
 #include <string>
@@ -10,17 +10,17 @@
 #include "apps/ctl/import/inventory.hpp"
 #include "apps/ctl/import/server.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
 /// Their names, in records that read_config() completes.
 inventory list_configs(const server& from, const std::string& name_space);
-/// With its beta, and checksums for contents. Empty when it was removed since it was listed.
+/// Includes its beta, with checksums instead of contents. Empty if removed since it was listed.
 inventory read_config(const server& from, const item& which, const record& listed);
 
 struct config_copier {
   const server& nacos;
   const server& troupe;
-  bool overwrites = false;  ///< else what was last changed in Troupe itself is refused
+  bool overwrites = false;  ///< otherwise a configuration last changed in Troupe is rejected
 
   void copy(const item& which, const record& listed) const;
   void remove(const item& which) const;
@@ -28,4 +28,4 @@ struct config_copier {
   void remove_beta(const item& which) const;
 };
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -7,7 +7,7 @@
 
 #include "apps/ctl/import/inventory.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
 using nlohmann::json;
@@ -20,7 +20,7 @@ std::uint64_t leading_number(std::string_view text) {
   return number;
 }
 
-/// Milliseconds, or "2024-05-06T07:08:09.123+08:00", by the server's version and settings.
+/// Milliseconds or "2024-05-06T07:08:09.123+08:00", depending on the server's version and settings.
 std::int64_t time_at(const json& object, const char* name) {
   const auto value = object.value(name, json());
   if (value.is_number_unsigned() && value != 0) return value.get<std::int64_t>();
@@ -45,7 +45,7 @@ struct history_row {
   char operation = 'U';
 };
 
-/// Without those of betas and tags; each once, though pages may overlap.
+/// Excludes beta and tag rows, and duplicates from overlapping pages.
 std::map<std::uint64_t, history_row> rows_by_id(const json& rows) {
   std::map<std::uint64_t, history_row> all;
   for (const auto& row : rows) {
@@ -63,7 +63,7 @@ std::map<std::uint64_t, history_row> rows_by_id(const json& rows) {
 replay_plan plan_replay(const json& rows, const json& current, std::optional<std::uint64_t> known) {
   const auto all = rows_by_id(rows);
   replay_plan plan;
-  // A change whose content is still to be found. At first that is one which Nacos has forgotten.
+  // A change whose content is not known yet. Initially, one that Nacos has trimmed.
   std::optional<change> open;
   if (!known && !all.empty()) {
     open = change{0, std::min(time_at(current, "createTime"), all.begin()->second.made.time_ms)};
@@ -93,4 +93,4 @@ std::optional<std::uint64_t> change_in(std::string_view address) {
   return leading_number(address.substr(at + change_mark.size()));
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

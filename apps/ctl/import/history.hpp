@@ -1,8 +1,8 @@
-// history: which writes give a configuration in Troupe the history that it has in Nacos. Knows
-// nothing of servers and contents.
+// history: plans the writes that reproduce a configuration's Nacos history in Troupe. Independent
+// of servers and contents.
 //
-// A row of an update or a removal holds the content before it, so what a change wrote is found in
-// the next row, or is what stands today.
+// An update or removal row holds the previous content, so the content that a change wrote is in the
+// next row, or is the current content.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
-/// Nodes put their own time in the place of a later one.
+/// Nodes replace a future time with their own.
 constexpr std::int64_t unknown_time_ms = INT64_MAX;
 
 struct change {
@@ -26,12 +26,12 @@ struct change {
 
 struct replay_step {
   change made;
-  std::optional<std::uint64_t> content_row;  ///< has what was written; nothing: a removal
+  std::optional<std::uint64_t> content_row;  ///< the row with the content; none for a removal
 };
 
 struct replay_plan {
   std::vector<replay_step> earlier;  ///< oldest first
-  change last;                       ///< wrote what stands today
+  change last;                       ///< wrote the current content
 };
 
 /// `rows` and `current` are as Nacos serves them. Changes up to `known` were replayed before.
@@ -42,4 +42,4 @@ replay_plan plan_replay(const nlohmann::json& rows, const nlohmann::json& curren
 std::string marked_address(const change& c);
 std::optional<std::uint64_t> change_in(std::string_view address);
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -6,16 +6,16 @@
 
 #include "apps/ctl/import/accounts.hpp"
 #include "apps/ctl/import/configs.hpp"
-#include "apps/ctl/import/crew.hpp"
 #include "apps/ctl/import/services.hpp"
+#include "apps/ctl/import/worker_pool.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
-/// A further round finishes what a change of leader interrupted, or what a follower refused because
-/// it had not yet applied an earlier write.
+/// Another round completes writes that a leader change interrupted, or that a follower rejected
+/// because it had not yet applied an earlier write.
 constexpr int rounds_max = 3;
-/// Lists come from the asked node, which may be a heartbeat behind its leader.
+/// Lists come from the endpoint's local state, which may be a heartbeat behind the leader.
 constexpr std::chrono::milliseconds follower_delay{250};
 
 class importer {
@@ -24,12 +24,12 @@ class importer {
       : nacos_(nacos),
         troupe_(troupe),
         options_(options),
-        crew_{options.jobs},
+        workers_{options.jobs},
         configs_{nacos, troupe, options.overwrites} {}
 
   import_result run() {
     choose_namespaces();
-    // Troupe first: a missing token shows before the long read of Nacos.
+    // Troupe first, so that a missing token is reported before the long read of Nacos.
     found_ = read(troupe_);
     wanted_ = read(nacos_);
     import_result result{compare(wanted_, found_), {}};
@@ -40,7 +40,7 @@ class importer {
       result.after = compare(wanted_, found_);
     }
     for (auto& d : result.after.differences) {
-      if (refusals_.contains(d.which)) d.why = refusals_.at(d.which);
+      if (rejections_.contains(d.which)) d.why = rejections_.at(d.which);
     }
     for (const auto& which : written_) ++result.written[which.what];
     return result;
@@ -74,28 +74,28 @@ class importer {
     all.unreadable.merge(listed.unreadable);
     const std::vector<std::pair<item, record>> names(listed.items.begin(), listed.items.end());
     std::mutex guard;
-    crew_.each(std::string("reading configurations and services of ") + from.name(), names.size(),
-               [&](std::size_t n) {
-                 const auto& [which, r] = names[n];
-                 auto part = which.what == kind::config ? read_config(from, which, r)
-                                                        : read_service(from, which);
-                 const std::lock_guard lock(guard);
-                 all.merge(std::move(part));
-               });
+    workers_.each(std::string("reading configurations and services of ") + from.name(),
+                  names.size(), [&](std::size_t n) {
+                    const auto& [which, r] = names[n];
+                    auto part = which.what == kind::config ? read_config(from, which, r)
+                                                           : read_service(from, which);
+                    const std::lock_guard lock(guard);
+                    all.merge(std::move(part));
+                  });
     return all;
   }
 
-  /// Whether there was anything to try. Removals come last, and in the opposite order.
+  /// Returns whether there was anything to write. Removals come last, in reverse order.
   bool write_all(const std::vector<difference>& differences) {
     std::map<kind, std::vector<difference>> writes;
     std::map<kind, std::vector<difference>, std::greater<>> removals;
     for (const auto& d : differences) {
-      if (d.found != verdict::extra) {
+      if (d.found != comparison_result::extra) {
         if (wanted_.items.contains(d.which)) writes[d.which.what].push_back(d);
       } else if (options_.prunes && wanted_.unreadable.empty()) {
         removals[d.which.what].push_back(d);
       } else if (options_.prunes) {
-        refusals_[d.which] = "is kept, because not all of Nacos could be read";
+        rejections_[d.which] = "was not deleted, because some Nacos data could not be read";
       }
     }
     for (const auto& [what, all] : writes) write_each("writing ", what, all);
@@ -105,22 +105,22 @@ class importer {
 
   void write_each(const std::string& verb, kind what, const std::vector<difference>& all) {
     std::mutex guard;
-    crew_.each(verb + name_of(what) + 's', all.size(), [&](std::size_t n) {
+    workers_.each(verb + name_of(what) + 's', all.size(), [&](std::size_t n) {
       const auto& which = all[n].which;
       try {
         write(all[n]);
         const std::lock_guard lock(guard);
         written_.insert(which);
-        refusals_.erase(which);
+        rejections_.erase(which);
       } catch (const refused& why) {
         const std::lock_guard lock(guard);
-        refusals_[which] = why.what();
+        rejections_[which] = why.what();
       }
     });
   }
 
   void write(const difference& d) const {
-    const bool removes = d.found == verdict::extra;
+    const bool removes = d.found == comparison_result::extra;
     const auto& r = (removes ? found_ : wanted_).items.at(d.which);
     switch (d.which.what) {
       case kind::name_space:
@@ -143,13 +143,13 @@ class importer {
   const server& nacos_;
   const server& troupe_;
   const import_options& options_;
-  const crew crew_;
+  const worker_pool workers_;
   const config_copier configs_;
   std::set<std::string> namespaces_;
   inventory wanted_;  ///< of Nacos
   inventory found_;   ///< of Troupe
   std::set<item> written_;
-  std::map<item, std::string> refusals_;
+  std::map<item, std::string> rejections_;
 };
 
 }  // namespace
@@ -166,4 +166,4 @@ raft::expected<import_result, failure> import_from(const source& from, const clu
   }
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

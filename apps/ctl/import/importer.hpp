@@ -1,5 +1,5 @@
-// importer: reads Nacos and Troupe, writes what differs, and reads Troupe again to see that it is
-// there. Changes nothing in Nacos. Knows nothing of the command line and of how results are shown.
+// importer: reads Nacos and Troupe, writes the differences, and reads Troupe again to verify. Never
+// changes Nacos. Independent of the command line and of output.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,12 @@
 #include "apps/ctl/cluster_client.hpp"
 #include "apps/ctl/import/inventory.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
 struct source {
   cluster_client client;
   std::string root;    ///< "/nacos"
-  std::string user{};  ///< empty: nobody signs in
+  std::string user{};  ///< empty: no login
   std::string password{};
 };
 
@@ -33,8 +33,8 @@ struct import_result {
   std::map<kind, std::size_t> written;
 };
 
-/// What is wrong with single items is in the result. After a failure a new run goes on.
+/// Problems with single items are part of the result. After a failure, a new run resumes.
 raft::expected<import_result, failure> import_from(const source& from, const cluster_client& into,
                                                    const import_options& options);
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

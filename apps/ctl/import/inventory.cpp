@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
 std::string differing_fields(const fields& wanted, const fields& found) {
@@ -46,22 +46,22 @@ void inventory::merge(inventory part) {
 
 comparison compare(const inventory& nacos, const inventory& troupe) {
   comparison out{{}, {}, nacos.notes};
-  const auto count = [&out](const item& which, verdict found, std::string why = {}) {
+  const auto count = [&out](const item& which, comparison_result found, std::string why = {}) {
     ++out.counts[which.what].at(static_cast<std::size_t>(found));
-    if (found != verdict::same) out.differences.push_back({which, found, std::move(why)});
+    if (found != comparison_result::same) out.differences.push_back({which, found, std::move(why)});
   };
-  for (const auto& [which, why] : nacos.unreadable) count(which, verdict::missing, why);
+  for (const auto& [which, why] : nacos.unreadable) count(which, comparison_result::missing, why);
   for (const auto& [which, wanted] : nacos.items) {
     const auto found = troupe.items.find(which);
     if (found != troupe.items.end()) {
       const auto names = differing_fields(wanted.compared, found->second.compared);
       if (!names.empty() && is_administrator(troupe, which)) {
-        out.notes[which] = "Troupe's administrator keeps the password that it has in Troupe";
+        out.notes[which] = "Troupe's administrator keeps its current password";
       } else {
-        count(which, names.empty() ? verdict::same : verdict::different, names);
+        count(which, names.empty() ? comparison_result::same : comparison_result::different, names);
       }
     } else if (!is_ephemeral_service(which, wanted)) {
-      count(which, verdict::missing);
+      count(which, comparison_result::missing);
     } else if (has_settings(wanted)) {
       out.notes[which] =
           "is ephemeral; import its settings once a client has registered it in Troupe";
@@ -72,7 +72,7 @@ comparison compare(const inventory& nacos, const inventory& troupe) {
     // Nacos does not show the settings of a cluster without instances.
     if (which.what == kind::cluster) continue;
     if (is_ephemeral_service(which, found) || is_administrator(troupe, which)) continue;
-    count(which, verdict::extra);
+    count(which, comparison_result::extra);
   }
   return out;
 }
@@ -83,4 +83,4 @@ std::string text_at(const nlohmann::json& object, const char* name) {
   return at->is_string() ? at->get<std::string>() : at->dump();
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -1,5 +1,5 @@
-// inventory: what a server holds, in one form for Nacos and for Troupe, and how two inventories
-// differ. Knows nothing of requests.
+// inventory: a server's contents in a form common to Nacos and Troupe, and the differences between
+// two inventories. Independent of requests.
 #pragma once
 
 #include <array>
@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
-/// In the order in which they are written: each needs only kinds before it.
+/// In write order: each kind depends only on earlier ones.
 enum class kind : std::uint8_t {
   name_space,  ///< named by its id
   config,      ///< namespace, group, data id
@@ -42,41 +42,41 @@ struct item {
 /// "public/DEFAULT_GROUP/app.yaml"
 std::string path_of(const item& which);
 
-/// By the names of the parameters that set them.
+/// Keyed by the names of the parameters that set them.
 using fields = std::map<std::string, std::string>;
 
 struct record {
   fields compared{};
-  fields other{};  ///< needed to write it, and free to differ: the health of a probed instance
+  fields other{};  ///< needed to write it but not compared, such as probed health
 };
 
 struct inventory {
   std::map<item, record> items;
   std::map<item, std::string> unreadable;  ///< listed by the server, and why there is no record
-  std::map<item, std::string> notes;       ///< for the operator: left out on purpose, and why
+  std::map<item, std::string> notes;       ///< for the operator: skipped on purpose, and why
   void merge(inventory part);
 };
 
-enum class verdict : std::uint8_t { same, missing, different, extra };
-constexpr std::array verdict_names{"same", "missing", "different", "extra"};
+enum class comparison_result : std::uint8_t { same, missing, different, extra };
+constexpr std::array result_names{"same", "missing", "different", "extra"};
 
 struct difference {
   item which;
-  verdict found;
+  comparison_result found;
   std::string why{};  ///< the fields that differ, or why it was not written
 };
 
 struct comparison {
-  std::map<kind, std::array<std::size_t, verdict_names.size()>> counts;
+  std::map<kind, std::array<std::size_t, result_names.size()>> counts;
   std::vector<difference> differences;
   std::map<item, std::string> notes;
 };
 
-/// Ephemeral services count only where both servers have them: their clients bring them. Nor does
-/// the password of Troupe's administrator count, whose token the import runs with.
+/// Ephemeral services are compared only if both servers have them, because their clients create
+/// them. The password of Troupe's administrator, whose token the import uses, is not compared.
 comparison compare(const inventory& nacos, const inventory& troupe);
 
-/// A member of an answer as text; empty when it is absent or null.
+/// A field of a response as text; empty if it is absent or null.
 std::string text_at(const nlohmann::json& object, const char* name);
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -5,7 +5,7 @@
 #include "apps/ctl/shown_text.hpp"
 #include "codec/bounded_json.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
 using nlohmann::json;
@@ -17,7 +17,7 @@ bool denies(const http_answer& answer) {
   return answer.status == 401 || answer.status == 403;
 }
 
-/// Rate limits, and what proxies say of a server that restarts.
+/// Transient errors: rate limits, and proxy errors while a server restarts.
 bool may_pass(const http_request& request, const http_answer& answer) {
   if (answer.status < 400) return false;
   if (answer.status == 429 || failure_of(request, answer).may_pass) return true;
@@ -39,10 +39,10 @@ http_answer server::exchange(http_request request) const {
     const auto failed = answer ? failure_of(request, *answer) : answer.error();
     const bool is_unknown = failed.exit_code == exit_outcome_unknown;
     const auto why = name() + (": " + printable(failed.message, reason_columns_max));
-    // Troupe has other endpoints, and one of them has answered before the import began.
+    // Troupe has other endpoints, and one of them responded before the import started.
     if (failed.is_untrusted && which_ == product::nacos) {
       throw stopped(exit_unreachable, why +
-                                          "; check the host in --from, and name the authority that "
+                                          "; check the host in --from, and pass the CA that "
                                           "signed the certificate with --from-authority");
     }
     if (cluster_client::clock::now() >= deadline) {
@@ -58,7 +58,7 @@ void server::refuse(const http_request& request, const http_answer& answer) cons
     throw stopped(exit_refused, which_ == product::nacos
                                     ? "Nacos denies access to " +
                                           request.target.substr(0, request.target.find('?')) +
-                                          ": name its administrator with --from-user"
+                                          ": pass its administrator with --from-user"
                                     : "Troupe denies access: an import needs the administrator's "
                                       "token; see troupectl login");
   }
@@ -73,7 +73,7 @@ void server::sign_in(const std::string& user, const std::string& password) {
   const auto answer = exchange(form("POST", path, {{"username", user}, {"password", password}}));
   const auto said = read_json<json>(answer.body).value;
   if (!said.contains("accessToken")) {
-    throw stopped(exit_refused, name() + (" did not sign " + user) + " in at " + path +
+    throw stopped(exit_refused, name() + (" rejected the login of " + user) + " at " + path +
                                     " (status " + std::to_string(answer.status) +
                                     "): check --from-user and the password");
   }
@@ -87,14 +87,14 @@ json server::find(const std::string& path, const parameters& wanted) const {
   if (answer.status != 200) refuse(request, answer);
   if (answer.body.empty()) return nullptr;
   auto body = read_json<json>(answer.body).value;
-  if (body.is_discarded()) throw refused(name() + (" answers " + root_) + path + " with no JSON");
-  if (!tells_success(body)) refuse(request, answer);
+  if (body.is_discarded()) throw refused(name() + (" did not return JSON for " + root_) + path);
+  if (!reports_success(body)) refuse(request, answer);
   return body;
 }
 
 json server::get(const std::string& path, const parameters& wanted) const {
   auto found = find(path, wanted);
-  if (found.is_null()) throw refused(name() + (" has nothing at " + root_) + path);
+  if (found.is_null()) throw refused(name() + (" returned no data for " + root_) + path);
   return found;
 }
 
@@ -112,7 +112,8 @@ json server::all_pages(const std::string& path, const parameters& wanted,
     }
     if (entries.size() >= page.at(pages.total).get<std::size_t>()) return entries;
     if (page.at(pages.list).empty()) {
-      throw refused(name() + (" lists fewer entries than it counts at " + root_) + path);
+      throw refused(name() + (" returned fewer entries than its reported total for " + root_) +
+                    path);
     }
   }
 }
@@ -125,9 +126,9 @@ void server::write(const char* method, const std::string& path, const parameters
   if (answer.status == 404 && path.starts_with("/admin/")) {
     throw stopped(exit_refused, "the node at --endpoints does not serve " + path + ": upgrade it");
   }
-  if (answer.status != 200 || !tells_success(read_json<json>(answer.body).value)) {
+  if (answer.status != 200 || !reports_success(read_json<json>(answer.body).value)) {
     refuse(request, answer);
   }
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

@@ -1,5 +1,5 @@
-// server: Nacos or Troupe, asked over the interface that they share. Knows nothing of what is read
-// or written.
+// server: a client for the HTTP API that Nacos and Troupe share. Independent of what is read or
+// written.
 #pragma once
 
 #include <atomic>
@@ -11,12 +11,12 @@
 
 #include "apps/ctl/nacos_requests.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
-// An import is many requests deep in loops on several threads, and a failure of any ends an item or
-// all of it. None of these leaves this folder.
+// An import makes requests in nested loops on several threads, and any failure ends one item or the
+// whole import, so it uses exceptions. None of them leaves this folder.
 
-/// The import cannot go on: a server is away, or denies access.
+/// The import cannot continue: a server is down or denies access.
 struct stopped : std::runtime_error {
   stopped(int code, const std::string& why) : std::runtime_error(why), exit_code(code) {}
   int exit_code;
@@ -27,23 +27,23 @@ struct refused : stopped {
   explicit refused(const std::string& why) : stopped(exit_refused, why) {}
 };
 
-/// And no retry will change that.
+/// The same, and retrying will not help.
 struct invalid : refused {
   using refused::refused;
 };
 
 enum class product : std::uint8_t { nacos, troupe };
 
-/// Any thread. Endpoints are tried in turn for the client's timeout, after which it throws stopped.
+/// Thread-safe. Tries the endpoints in turn until the client's timeout, then throws `stopped`.
 class server {
  public:
-  /// `root` is what stands before "/v1".
+  /// `root` is the path prefix before "/v1".
   server(product which, cluster_client client, std::string root = "/nacos")
       : which_(which), client_(std::move(client)), root_(std::move(root)) {}
 
   void sign_in(const std::string& user, const std::string& password);
 
-  /// Null when the server has no such thing. `path` is below the root, as in all that follow.
+  /// Null if the item does not exist. Here and below, `path` is relative to the root.
   [[nodiscard]] nlohmann::json find(const std::string& path, const parameters& wanted) const;
   /// Throws refused instead.
   [[nodiscard]] nlohmann::json get(const std::string& path, const parameters& wanted) const;
@@ -58,8 +58,8 @@ class server {
   [[nodiscard]] nlohmann::json all_pages(const std::string& path, const parameters& wanted,
                                          const paging& pages) const;
 
-  /// `path` is the whole one. Not repeated when its outcome is unknown: that is refused, and the
-  /// next comparison shows what became of it.
+  /// `path` is absolute. A write with an unknown outcome is not retried: it throws `refused`, and
+  /// the next comparison shows whether it was applied.
   void write(const char* method, const std::string& path, const parameters& all,
              const parameters& headers = {}) const;
 
@@ -73,7 +73,7 @@ class server {
   cluster_client client_;
   std::string root_;
   std::string token_;
-  mutable std::atomic<std::size_t> current_{0};  ///< the endpoint that answered last
+  mutable std::atomic<std::size_t> current_{0};  ///< the endpoint that responded last
 };
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

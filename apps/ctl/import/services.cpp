@@ -1,6 +1,6 @@
 #include "apps/ctl/import/services.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 namespace {
 
 using nlohmann::json;
@@ -59,7 +59,7 @@ record instance_record(const json& host, const json& cluster) {
   return r;
 }
 
-/// In doubt it is not: a persistent service refuses the ephemeral instances of its clients.
+/// False when in doubt, because a persistent service rejects ephemeral instances.
 bool is_declared_persistent(const server& from, const item& which) {
   const auto found = from.find("/v2/ns/service", {{"namespaceId", which.name[0]},
                                                   {"groupName", which.name[1]},
@@ -109,7 +109,7 @@ inventory list_services(const server& from, const std::string& name_space) {
 }
 
 inventory read_service(const server& from, const item& which) {
-  // A cluster goes with its last instance, also between two requests.
+  // A cluster disappears with its last instance, possibly between two requests.
   for (int tries = 3;;) {
     try {
       return read_service_once(from, which);
@@ -123,9 +123,10 @@ void write_naming(const server& troupe, const difference& d, const record& r) {
   const auto& name = d.which.name;
   auto all = service_key(d.which, {r.compared.begin(), r.compared.end()});
   all.insert(all.end(), r.other.begin(), r.other.end());
-  const char* method = d.found == verdict::extra ? "DELETE" : "POST";
+  const char* method = d.found == comparison_result::extra ? "DELETE" : "POST";
   if (d.which.what == kind::service) {
-    troupe.write(d.found == verdict::different ? "PUT" : method, "/nacos/v1/ns/service", all);
+    troupe.write(d.found == comparison_result::different ? "PUT" : method, "/nacos/v1/ns/service",
+                 all);
   } else if (d.which.what == kind::cluster) {
     all.emplace_back("clusterName", name[3]);
     troupe.write("PUT", "/nacos/v1/ns/cluster", all);
@@ -135,4 +136,4 @@ void write_naming(const server& troupe, const difference& d, const record& r) {
   }
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

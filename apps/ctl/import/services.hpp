@@ -1,5 +1,5 @@
-// services: services with their clusters and persistent instances: read from either server, written
-// to Troupe. Knows nothing of which ones differ.
+// services: reads services with their clusters and persistent instances from either server, and
+// writes them to Troupe. Independent of comparing them.
 #pragma once
 
 #include <string>
@@ -7,13 +7,13 @@
 #include "apps/ctl/import/inventory.hpp"
 #include "apps/ctl/import/server.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
-/// Their names alone.
+/// Only their names.
 inventory list_services(const server& from, const std::string& name_space);
 /// Empty when it was removed since it was listed.
 inventory read_service(const server& from, const item& which);
 /// Adds, changes or removes a service, a cluster or an instance.
 void write_naming(const server& troupe, const difference& d, const record& r);
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing

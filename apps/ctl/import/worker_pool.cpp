@@ -1,4 +1,4 @@
-#include "apps/ctl/import/crew.hpp"
+#include "apps/ctl/import/worker_pool.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -8,10 +8,10 @@
 
 #include "apps/ctl/backup_report.hpp"
 
-namespace troupe::apps::moving {
+namespace troupe::apps::importing {
 
-void crew::each(const std::string& title, std::size_t count,
-                const std::function<void(std::size_t)>& step) const {
+void worker_pool::each(const std::string& title, std::size_t count,
+                       const std::function<void(std::size_t)>& step) const {
   if (count == 0) return;
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
@@ -35,4 +35,4 @@ void crew::each(const std::string& title, std::size_t count,
   std::cerr << title << ": " << count << '\n';
 }
 
-}  // namespace troupe::apps::moving
+}  // namespace troupe::apps::importing
