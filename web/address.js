@@ -1,8 +1,8 @@
-// The page's address: "#/service/public/DEFAULT_GROUP/orders?page=2". Knows no page.
+// The page's URL fragment, such as "#/service/public/DEFAULT_GROUP/orders?page=2".
 
 /** @typedef {{name: string, parts: string[], query: URLSearchParams}} Address */
 
-/** @param {string} text a '%' that begins no escape stands for itself */
+/** @param {string} text a '%' that does not start an escape is kept as it is */
 function decode(text) {
   try {
     return decodeURIComponent(text);
@@ -21,17 +21,17 @@ export function readAddress() {
 /**
  * @param {string} name
  * @param {string[]} [parts]
- * @param {Record<string, string>} [query] what is empty is left out
+ * @param {Record<string, string>} [query] empty values are omitted
  */
 export function linkTo(name, parts = [], query = {}) {
-  const said = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
-  const end = said.size > 0 ? `?${said}` : "";
+  const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
+  const end = parameters.size > 0 ? `?${parameters}` : "";
   return `#/${[name, ...parts.map(encodeURIComponent)].join("/")}${end}`;
 }
 
 /**
- * Puts what the page shows into its address: a reload, a bookmark or a colleague sees the same.
- * @param {Record<string, string>} changes an empty text takes the parameter away
+ * Stores the page's state in the URL, so that a reload, bookmark or shared link shows the same.
+ * @param {Record<string, string>} changes an empty value removes the parameter
  */
 export function keepInAddress(changes) {
   const { name, parts, query } = readAddress();

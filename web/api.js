@@ -1,4 +1,4 @@
-// What the console asks the node that served it. Failures are Refusals with the server's own words.
+// The console's requests to the node that served it. A failure is a Rejection with the node's text.
 import { t } from "./language.js";
 
 /** @typedef {{namespace: string, group: string, name: string}} Service */
@@ -12,54 +12,51 @@ import { t } from "./language.js";
 /** @typedef {{headers?: Record<string, string>, body?: BodyInit, once?: boolean}} Options */
 
 const TOKEN = "troupe.token";
-/**
- * What a server says to somebody whom it does not know; whom it knows and refuses hears something
- * else.
- */
+/** The errors for an unauthenticated client. A user without permission gets a different one. */
 const UNKNOWN_USER = /user not found|token invalid|token expired|invalid signature/i;
 
 /** @type {(isChange: boolean) => Promise<boolean>} */
 let signIn = async () => false;
 
 /**
- * Called when nobody is signed in, or no longer; says whether somebody is now.
+ * Sets the handler for requests that need a login. It resolves with whether the user signed in.
  * @param {(isChange: boolean) => Promise<boolean>} callback
  */
 export function onUnknownUser(callback) {
   signIn = callback;
 }
 
-export class Refusal extends Error {
+export class Rejection extends Error {
   /**
    * @param {number} status
-   * @param {string} words
+   * @param {string} message
    */
-  constructor(status, words) {
-    super(words || t("error.status", { status }));
+  constructor(status, message) {
+    super(message || t("error.status", { status }));
     this.status = status;
-    /** Nobody is signed in. */
-    this.unknownUser = status === 403 && UNKNOWN_USER.test(words);
-    /** Who is signed in may not do this. */
-    this.forbidden = status === 403 && /authorization failed/.test(words);
-    /** Somebody else has published since. */
-    this.raced = /server md5 may have changed/.test(words);
+    /** No user is signed in. */
+    this.unknownUser = status === 403 && UNKNOWN_USER.test(message);
+    /** The signed-in user does not have permission. */
+    this.forbidden = status === 403 && /authorization failed/.test(message);
+    /** Another user has published in the meantime. */
+    this.raced = /server md5 may have changed/.test(message);
     if (this.raced) this.message = t("error.raced");
     if (this.forbidden) this.message = t("error.forbidden");
     if (this.unknownUser) this.message = t("error.signedOut");
   }
 }
 
-/** @param {Response} answer */
-async function refusalOf(answer) {
-  const text = await answer.text();
-  let words = text;
+/** @param {Response} response */
+async function rejectionOf(response) {
+  const text = await response.text();
+  let message = text;
   try {
-    const told = JSON.parse(text);
-    words = typeof told.data === "string" ? told.data : told.message;
+    const data = JSON.parse(text);
+    message = typeof data.data === "string" ? data.data : data.message;
   } catch {
-    // Plain words already.
+    // The body is plain text.
   }
-  return new Refusal(answer.status, words);
+  return new Rejection(response.status, message);
 }
 
 /**
@@ -76,17 +73,17 @@ async function request(method, path, parameters, options) {
   const form = new URLSearchParams(given.map(([key, value]) => [key, String(value)]));
   const isForm = method === "POST" && options.body === undefined;
   const token = sessionStorage.getItem(TOKEN);
-  const answer = await fetch(isForm || form.size === 0 ? path : `${path}?${form}`, {
+  const response = await fetch(isForm || form.size === 0 ? path : `${path}?${form}`, {
     method,
     headers: { ...(token ? { accessToken: token } : {}), ...options.headers },
     body: isForm ? form : options.body,
   });
-  if (answer.ok) return answer;
-  const refusal = await refusalOf(answer);
-  if (refusal.unknownUser && !options.once && (await signIn(method !== "GET"))) {
+  if (response.ok) return response;
+  const rejection = await rejectionOf(response);
+  if (rejection.unknownUser && !options.once && (await signIn(method !== "GET"))) {
     return request(method, path, parameters, { ...options, once: true });
   }
-  throw refusal;
+  throw rejection;
 }
 
 /**
@@ -101,7 +98,7 @@ async function json(method, path, parameters = {}, options = {}) {
 }
 
 /**
- * RestResults that say no with status 200.
+ * Sends a write whose failure may come as a RestResult with status 200.
  * @param {string} method
  * @param {string} path
  * @param {Parameters} parameters
@@ -109,11 +106,11 @@ async function json(method, path, parameters = {}, options = {}) {
  */
 async function change(method, path, parameters, headers = {}) {
   const body = await (await request(method, path, parameters, { headers })).text();
-  if (body === "false") throw new Refusal(200, t("error.refused"));
+  if (body === "false") throw new Rejection(200, t("error.refused"));
   if (!body.startsWith("{")) return;
-  const told = JSON.parse(body);
-  if (told.code !== undefined && told.code !== 200 && told.code !== 0) {
-    throw new Refusal(told.code, told.message);
+  const data = JSON.parse(body);
+  if (data.code !== undefined && data.code !== 200 && data.code !== 0) {
+    throw new Rejection(data.code, data.message);
   }
 }
 
@@ -125,7 +122,7 @@ const NAMESPACES = "/nacos/v1/console/namespaces";
 const LISTED_MAX = 10000;
 
 /**
- * Configurations know the default namespace as the empty tenant.
+ * For configurations, the default namespace is the empty tenant.
  * @param {string} namespace
  */
 const tenant = (namespace) => (namespace === "public" ? "" : namespace);
@@ -144,7 +141,7 @@ const instance = (s, host) => ({
   clusterName: host.cluster,
   ephemeral: host.ephemeral,
 });
-/** @param {string} key each byte of it is an escape already, or a character that needs none */
+/** @param {string} key already percent-encoded */
 const keyPath = (key) => `/kv/v1/${key.replace(/\//g, "%2F")}`;
 /** @param {string} group */
 const groupPath = (group) => `/admin/v1/groups/${encodeURIComponent(group)}`;
@@ -157,8 +154,8 @@ export const accounts = {
   async login(username, password) {
     // The end of the token comes as a cookie that scripts cannot read.
     const form = { username, password, token: "split" };
-    const told = await json("POST", `${ACCOUNTS}/login`, form, { once: true });
-    sessionStorage.setItem(TOKEN, told.accessToken);
+    const data = await json("POST", `${ACCOUNTS}/login`, form, { once: true });
+    sessionStorage.setItem(TOKEN, data.accessToken);
   },
   forget: () => sessionStorage.removeItem(TOKEN),
   /** @returns {Promise<Who>} */
@@ -198,7 +195,7 @@ export const accounts = {
 };
 
 export const cluster = {
-  /** Open to everybody: what runs here, and whether users have to sign in. */
+  /** Needs no login: the node's version, and whether users must sign in. */
   state: () => json("GET", "/nacos/v1/console/server/state"),
   node: () => json("GET", "/admin/v1/node"),
   /**
@@ -242,8 +239,8 @@ export const namespaces = {
    * @returns {Promise<{id: string, name: string, description: string, configurations: number}[]>}
    */
   async list() {
-    const told = await json("GET", NAMESPACES);
-    return told.data.map((/** @type {any} */ n) => ({
+    const data = await json("GET", NAMESPACES);
+    return data.data.map((/** @type {any} */ n) => ({
       id: n.namespace || "public",
       name: n.namespaceShowName || n.namespace,
       description: n.namespaceDesc ?? "",
@@ -251,7 +248,7 @@ export const namespaces = {
     }));
   },
   /**
-   * @param {string} id may be empty: the server makes one
+   * @param {string} id may be empty: the server generates one
    * @param {string} name
    * @param {string} description
    */
@@ -291,7 +288,7 @@ export const services = {
       pageSize: 1000,
     }),
   /**
-   * Weight and enabled, laid over what was registered.
+   * Overrides the registered weight or enabled flag.
    * @param {Service} s
    * @param {Host} host
    * @param {Parameters} changed
@@ -323,8 +320,8 @@ export const configurations = {
   /** @param {Configuration} c */
   get: (c) => json("GET", CONFIGS, { show: "all", ...whole(c) }),
   /**
-   * Refused when the content is no longer the one with `md5`; empty: whatever is there. What
-   * `details` does not name stays as it is.
+   * Rejected unless the current content has this `md5`; with an empty one, unless the configuration
+   * is new. Fields that are not in `details` are unchanged.
    * @param {Configuration} c
    * @param {string} content
    * @param {Parameters} details
@@ -335,7 +332,7 @@ export const configurations = {
   /** @param {Configuration} c */
   remove: (c) => change("DELETE", CONFIGS, whole(c)),
   /**
-   * A zip of those that fit.
+   * A zip file of the matching configurations.
    * @param {string} namespace
    * @param {string} dataId a pattern with *, or empty
    * @param {string} group likewise
@@ -347,18 +344,18 @@ export const configurations = {
   /**
    * @param {string} namespace
    * @param {FormData} form with `file`
-   * @param {string} policy what becomes of those that exist: ABORT, SKIP or OVERWRITE
+   * @param {string} policy for existing configurations: ABORT, SKIP or OVERWRITE
    * @returns {Promise<{succCount?: number, skipCount?: number,
    *   failData?: {group: string, dataId: string, reason: string}[]}>}
    */
   async import(namespace, form, policy) {
     const wanted = { import: true, namespace: tenant(namespace), policy };
-    const told = await json("POST", CONFIGS, wanted, { body: form });
-    if (told.code !== 200) throw new Refusal(told.code, told.message);
-    return told.data;
+    const data = await json("POST", CONFIGS, wanted, { body: form });
+    if (data.code !== 200) throw new Rejection(data.code, data.message);
+    return data.data;
   },
   /**
-   * Who waits for its changes on this node: MD5 by address.
+   * The configuration's listeners on this node: MD5 by client address.
    * @param {Configuration} c
    * @returns {Promise<Record<string, string>>}
    */
@@ -382,7 +379,7 @@ export const keys = {
   /**
    * One page of keys.
    * @param {string} prefix
-   * @param {string} from the `next` of the page before: percent-encoded, as keys may be no text
+   * @param {string} from the `next` of the previous page; percent-encoded, as keys may be binary
    * @param {number} limit
    */
   list: (prefix, from, limit) =>

@@ -1,5 +1,5 @@
-// What differs between two texts, for people: white space that changed is seen, and so are
-// characters that hide.
+// Renders the differences between two texts, making changed white space and invisible characters
+// visible.
 import { diff } from "./diff.js";
 import { t } from "./language.js";
 import { h } from "./page.js";
@@ -9,8 +9,8 @@ import { h } from "./page.js";
 const CONTEXT_LINES = 3;
 const SIGNS = { same: "  ", added: "+ ", removed: "- " };
 const LINES = /[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+$/g;
-// Spaces, tabs, carriage returns; then what has no width, turns the direction of text or looks like
-// a space.
+// Spaces, tabs and carriage returns; then zero-width characters, bidirectional controls and other
+// characters that look like a space.
 const HIDDEN = /( +|\t|\r|[\p{Cc}\p{Cf}\p{Z}])/u;
 
 /** @param {string} text of one kind, as HIDDEN finds it */
@@ -20,7 +20,7 @@ function marked(text) {
   }
   if (text === "\t") return h("span", { class: "blank", "data-marks": "→" }, text);
   const code = (text.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
-  // The character itself might turn what follows.
+  // The character itself could change the direction of the following text.
   return h("span", { class: "odd", "data-marks": text === "\r" ? "␍" : `U+${code}` });
 }
 
@@ -39,7 +39,7 @@ function rowOf({ kind, line }) {
 }
 
 /**
- * What differs, with a few lines around it.
+ * The changed lines, with a few lines of context.
  * @param {string} before
  * @param {string} after
  */

@@ -1,6 +1,6 @@
-// The console: finds the page for the address, keeps it fresh, and remembers namespace and theme.
+// The console: routes the URL to a page, refreshes it, and remembers the namespace and theme.
 import { linkTo, readAddress } from "./address.js";
-import { namespaces, Refusal } from "./api.js";
+import { namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
 import { button, h, nodesOf, notice } from "./page.js";
@@ -77,7 +77,7 @@ function showLive(failure) {
 }
 
 /**
- * Puts new content in place, and the focus back to where it was.
+ * Replaces a region's content and restores the focus.
  * @param {HTMLElement} region
  * @param {import("./page.js").Child} content
  */
@@ -92,10 +92,10 @@ function replace(region, content) {
   found?.focus({ preventScroll: true });
 }
 
-/** @param {Refusal} refusal */
-const refused = (refusal) => [
-  notice(refusal.message, true),
-  refusal.unknownUser &&
+/** @param {Rejection} rejection */
+const rejectionNotice = (rejection) => [
+  notice(rejection.message, true),
+  rejection.unknownUser &&
     button(
       t("signIn"),
       async () => {
@@ -106,7 +106,7 @@ const refused = (refusal) => [
 ];
 
 /**
- * Asks and shows; answers of a page that was left, or that were overtaken, are dropped.
+ * Loads and renders a page. Responses for a closed page, and outdated ones, are dropped.
  * @param {Open} page
  */
 async function refresh(page) {
@@ -114,22 +114,22 @@ async function refresh(page) {
   const isOver = () => page !== current || asked !== page.asked;
   clearTimeout(page.timer);
   try {
-    const told = await page.load();
+    const data = await page.load();
     if (isOver()) return;
     showLive("");
-    const text = JSON.stringify(told);
+    const text = JSON.stringify(data);
     if (text !== page.shown) {
-      replace(page.region, page.show(told));
+      replace(page.region, page.show(data));
       page.shown = text;
     }
   } catch (failure) {
     if (isOver()) return;
-    if (failure instanceof Refusal) {
+    if (failure instanceof Rejection) {
       showLive("");
-      const text = `refused: ${failure.message}`;
-      if (text !== page.shown) replace(page.region, refused(failure));
+      const text = `rejected: ${failure.message}`;
+      if (text !== page.shown) replace(page.region, rejectionNotice(failure));
       page.shown = text;
-      // Asking again would change nothing before somebody else signs in.
+      // Retrying is pointless until another user signs in.
       if (failure.status === 403) return;
     } else {
       showLive(t("live.lost"));
@@ -163,7 +163,7 @@ function open() {
 }
 
 /**
- * The default one is not named: an address means the same for everybody.
+ * The default namespace is omitted from URLs, so that a URL means the same for every user.
  * @param {string} namespace
  */
 const inNamespace = (namespace) => ({ namespace: namespace === "public" ? "" : namespace });
@@ -196,8 +196,8 @@ function showNavigation(section, namespace) {
 function chooseNamespace() {
   localStorage.setItem(NAMESPACE, namespaceField.value);
   const { name, query } = readAddress();
-  const said = { ...Object.fromEntries(query), ...inNamespace(namespaceField.value), page: "" };
-  const next = linkTo(SECTION[name] ?? (name || "start"), [], said);
+  const parameters = { ...Object.fromEntries(query), ...inNamespace(namespaceField.value), page: "" };
+  const next = linkTo(SECTION[name] ?? (name || "start"), [], parameters);
   if (next === location.hash) open();
   else location.hash = next;
 }
@@ -207,7 +207,7 @@ async function showNamespaces() {
   try {
     if (session.who) known = await namespaces.list();
   } catch {
-    // The page itself says what is wrong.
+    // The page itself shows the error.
   }
   const chosen = namespaceField.value;
   namespaceField.replaceChildren(...known.map((n) => h("option", { value: n.id }, n.name)));
@@ -286,7 +286,7 @@ window.addEventListener("hashchange", () => {
   open();
   main.focus({ preventScroll: true });
 });
-// A page that nobody looks at asks nothing.
+// A hidden tab does not poll.
 document.addEventListener("visibilitychange", () => {
   if (!current) return;
   if (document.hidden) clearTimeout(current.timer);

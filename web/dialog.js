@@ -1,4 +1,4 @@
-// Dialogs, one over the other. A failure is shown and the dialog stays; leaving one does nothing.
+// Stackable modal dialogs. On failure a dialog shows the error and stays open.
 import { t } from "./language.js";
 import { h, wordsOf } from "./page.js";
 
@@ -13,9 +13,9 @@ function focusAgain(key) {
 }
 
 /**
- * Asks in a dialog; resolves with what `act` gives once it succeeded, or undefined when it was
- * left. `closing` hears what the form held, however it was left; `cancel` is what leaving is
- * called. Another page ends it without a result, unless it is not `ofPage`.
+ * Opens a dialog. Resolves with the result of `act` once it succeeds, or with undefined if the
+ * dialog is cancelled. `closing` receives the form's data in either case; `cancel` labels the
+ * cancel button. Navigating to another page cancels the dialog, unless `ofPage` is false.
  * @template T
  * @param {{title: string, body: Child, action: string, danger?: boolean, cancel?: string,
  *   ofPage?: boolean, act: (form: FormData) => Promise<T> | T,
@@ -89,7 +89,7 @@ export function ask({
 }
 
 /**
- * Asks before something is done; resolves with whether it was.
+ * Asks for confirmation, and resolves with whether the action was done.
  * @param {string} title
  * @param {string} body
  * @param {string} action
@@ -114,7 +114,7 @@ export const field = (label, name, properties = {}) =>
   );
 
 /**
- * Keeps what is typed as it is typed.
+ * Calls `keep` with the form's data on every input.
  * @param {Child} fields
  * @param {(form: FormData) => void} keep
  */
@@ -132,7 +132,7 @@ export function watched(fields, keep) {
   return region;
 }
 
-/** Another page was opened: what was asked about the last one is over. */
+/** Closes the previous page's dialogs after navigation. */
 export function closeDialogs() {
   /** @type {NodeListOf<HTMLDialogElement>} */
   const open = document.querySelectorAll("dialog.of-page");

@@ -1,12 +1,12 @@
 // The difference of two lists of lines: Myers' greedy algorithm (An O(ND) Difference Algorithm,
-// 1986). Knows no page.
+// 1986). Independent of pages.
 
 /** @typedef {{kind: "same" | "added" | "removed", line: string}} Line */
 
 const EDITS_MAX = 2000;
 
 /**
- * Beyond EDITS_MAX edits: all of both.
+ * Beyond EDITS_MAX edits, all old lines count as removed and all new ones as added.
  * @param {string[]} before
  * @param {string[]} after
  * @returns {Line[]}

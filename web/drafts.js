@@ -1,10 +1,10 @@
-// Texts that were typed and not published yet: kept by the tab through cancel, reload and a lost
-// login. Knows nothing of what they are for.
+// Unpublished drafts, kept per tab across a cancel, a reload or an expired login. Independent of
+// their content.
 
 const PREFIX = "troupe.draft.";
 /**
- * @type {Map<string, string>} what the browser has no room for; gone with the page, which is said
- * before
+ * @type {Map<string, string>} drafts that do not fit in the browser's storage; they are lost when
+ * the page closes, so the user is warned first
  */
 const unkept = new Map();
 

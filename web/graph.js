@@ -1,9 +1,9 @@
-// A small graph of the last minutes. It keeps its points while the console is open, whichever page
-// shows it. Knows nothing of what they measure.
+// A small graph of the last minutes. It keeps its points across pages while the console is open.
+// Independent of what they measure.
 import { h, number } from "./page.js";
 
 const POINTS_MAX = 150;
-/** Fewer do not fill the width. */
+/** With fewer points, the graph does not fill its width. */
 const POINTS_MIN = 20;
 const WIDTH = 150;
 const HEIGHT = 36;

@@ -1,4 +1,4 @@
-// The console's texts in the reader's language: one table a language in texts/. Knows no page.
+// The console's texts in the user's language, from one table per language in texts/.
 import { chinese } from "./texts/chinese.js";
 import { english } from "./texts/english.js";
 
@@ -9,7 +9,7 @@ const TABLES = { en: english, zh: chinese };
 const CHOSEN = "troupe.language";
 
 /**
- * @returns {Language} what was chosen here, else the first of the browser's languages that there is
+ * @returns {Language} the stored choice, or else the browser's first supported language
  */
 function find() {
   const wanted = [localStorage.getItem(CHOSEN) ?? "", ...navigator.languages];
@@ -21,10 +21,10 @@ function find() {
 }
 
 export const language = find();
-/** As dates and numbers are written. */
+/** For formatting dates and numbers. */
 export const locale = language === "zh" ? "zh-CN" : "en-GB";
 
-/** The page has to be loaded again. */
+/** Takes effect after a reload. */
 export function chooseOtherLanguage() {
   localStorage.setItem(CHOSEN, language === "zh" ? "en" : "zh");
 }

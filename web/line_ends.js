@@ -1,19 +1,18 @@
-// What a field of a page loses of a text: browsers know one kind of line end there, and hide a byte
-// order mark.
+// Preserves what a text field loses: browsers normalize line endings and hide a byte order mark.
 import { diff } from "./diff.js";
 
 const LINE_END = /\r\n|\r|\n/;
 const BYTE_ORDER_MARK = "\uFEFF";
 
 /**
- * What the field shows of a text.
+ * The text as a field shows it.
  * @param {string} text
  */
 export const withoutMark = (text) => (text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text);
 
 /**
- * The edited text with its line ends as they were: a line that stood there keeps its own, others
- * get the commonest. The byte order mark stays, too.
+ * The edited text with its original line endings: an existing line keeps its own, and new lines
+ * get the most common one. The byte order mark is kept too.
  * @param {string} before
  * @param {string} edited
  * @returns {string}

@@ -1,16 +1,16 @@
-// Elements, tables, tags and dates: what all pages are made of. Texts become text nodes only.
+// The building blocks of pages: elements, tables, tags and dates. Strings become text nodes only.
 import { locale, t } from "./language.js";
 
 /**
  * @typedef {string | number | Node | null | undefined | false | any[]} Child lists of children, too
  */
 /**
- * What console.js shows: `frame` is made once, `show` whenever `load` tells something new.
+ * A page for console.js: `frame` is called once, and `show` whenever `load` returns new data.
  * @typedef {object} Page
  * @property {string} title
  * @property {() => Child[]} frame
  * @property {() => Promise<any>} load
- * @property {(told: any) => Child} show
+ * @property {(data: any) => Child} show
  */
 /** @typedef {{namespace: string, query: URLSearchParams, refresh: () => void}} Context */
 
@@ -46,21 +46,21 @@ export function h(name, properties = {}, ...children) {
     else if (key !== "value") element.setAttribute(key, value === true ? "" : String(value));
   }
   element.append(...nodesOf(children));
-  // A choice among options is made once they are there.
+  // A select's value can be set only after its options exist.
   if ("value" in properties && "value" in element) element.value = properties.value;
   return element;
 }
 
 /**
- * A text of any length: it wraps, and beyond three lines shortens to what points at it shows whole.
+ * A text of any length: it wraps, is truncated after three lines, and has a full tooltip.
  * @param {string} text
  */
 export const long = (text) =>
   text && h("span", { class: "long", title: text.length > 40 && text }, text);
 
 /**
- * A table; "#…" heads a column of numbers. On a narrow screen each row stands by itself, its cells
- * beside their heads.
+ * A table; a header that starts with "#" marks a numeric column. On a narrow screen, each row
+ * becomes a block with its cells beside their headers.
  * @param {string} caption
  * @param {string[]} heads
  * @param {{cells: Child[], class?: string | false}[]} rows
@@ -124,7 +124,7 @@ export const notice = (text, bad) =>
   h("p", { class: bad ? "notice bad" : "notice", role: bad && "alert" }, text);
 
 /**
- * In words for people; browsers have their own for a server that does not answer.
+ * A readable error message. Replaces the browser's own text for an unreachable server.
  * @param {unknown} failure
  */
 export function wordsOf(failure) {
@@ -133,7 +133,7 @@ export function wordsOf(failure) {
 }
 
 /**
- * Says on the page what did not work.
+ * Shows an error on the page.
  * @param {unknown} failure
  */
 function showFailure(failure) {
@@ -147,7 +147,7 @@ function showFailure(failure) {
  * @param {string} text
  * @param {() => unknown} act
  * @param {{key?: string, quiet?: boolean, disabled?: boolean}} [options] `key` finds the button
- *   again when the page was made anew
+ *   again after the page is rendered again
  */
 export function button(text, act, { key = text, quiet = true, disabled = false } = {}) {
   const click = async () => {
@@ -175,7 +175,7 @@ export function date(ms) {
 }
 
 /**
- * How long ago, in words that change slowly.
+ * The elapsed time, in coarse units so that the text rarely changes.
  * @param {number} ms
  */
 export function ago(ms, now = Date.now()) {

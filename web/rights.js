@@ -1,5 +1,5 @@
-// What permissions allow, as servers judge it: pages offer nothing that would be refused. Knows no
-// page and no server.
+// Evaluates permissions as the server does, so that pages offer nothing that would be rejected.
+// Independent of pages and requests.
 
 /** @typedef {{resource: string, action: string}} Permission */
 /**
@@ -18,7 +18,7 @@ export function placeOf(resource) {
 }
 
 /**
- * @param {string} pattern in which * stands for any characters
+ * @param {string} pattern in which * matches any characters
  * @param {string} text
  */
 const matches = (pattern, text) =>

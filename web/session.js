@@ -1,5 +1,5 @@
-// Who sits before the console: signing in, signing out, and what the user may do. Knows no page.
-import { accounts, cluster, onUnknownUser, Refusal } from "./api.js";
+// The console's user: signing in, signing out, and permissions. Independent of pages.
+import { accounts, cluster, onUnknownUser, Rejection } from "./api.js";
 import { ask, field } from "./dialog.js";
 import { t } from "./language.js";
 import { h } from "./page.js";
@@ -8,24 +8,24 @@ import { permits } from "./rights.js";
 /** @typedef {import("./api.js").Who} Who */
 
 const LAST_USER = "troupe.user";
-/** The asked node hears of a new user a moment after the leader. */
+/** This node may apply a new user a moment after the leader. */
 const MADE_TRIES = 10;
 const MADE_PAUSE_MS = 200;
 
-/** @type {Who | null} nobody, as long as nobody signed in */
+/** @type {Who | null} null until a user signs in */
 let who = null;
 /** @type {(() => void)[]} */
 const watchers = [];
-/** @type {Promise<boolean> | null} one dialog, however many requests were refused meanwhile */
+/** @type {Promise<boolean> | null} one dialog, however many requests were rejected meanwhile */
 let asking = null;
-/** Who has left the dialog is not asked again until he wants something. */
+/** After cancelling the dialog, the user is not prompted again until they try an action. */
 let declined = false;
 
 export const session = {
   get who() {
     return who;
   },
-  /** Whether pages for administrators make sense. */
+  /** Whether to show the pages for administrators. */
   get isAdministrator() {
     return who?.administrator ?? false;
   },
@@ -36,31 +36,31 @@ export const session = {
    */
   may: (action, place) =>
     who !== null && (who.administrator || permits(who.permissions, action, place)),
-  /** Finds out who is there; asks for a name and password when that is needed. */
+  /** Loads the current user, prompting for a name and password if necessary. */
   async begin() {
     try {
       who = await accounts.me();
     } catch {
-      // The page itself says what is wrong.
+      // The page itself shows the error.
     }
-    tell();
+    notifyWatchers();
   },
   signIn: () => signIn(true),
   signOut() {
     accounts.forget();
     who = null;
     declined = true;
-    tell();
+    notifyWatchers();
   },
-  /** @param {() => void} watcher hears when somebody else sits there */
+  /** @param {() => void} watcher called when the user changes */
   watch: (watcher) => watchers.push(watcher),
 };
 
-function tell() {
+function notifyWatchers() {
   for (const watcher of watchers) watcher();
 }
 
-/** While there is no administrator, nobody can sign in: whoever comes first becomes it. */
+/** Whether there is no administrator yet. The first visitor then sets that password. */
 async function isUnclaimed() {
   try {
     return (await cluster.state()).auth_admin_request === "true";
@@ -120,7 +120,7 @@ async function enter(name, password, tries) {
   try {
     await accounts.login(name, password);
   } catch (error) {
-    if (!(error instanceof Refusal) || !error.unknownUser) throw error;
+    if (!(error instanceof Rejection) || !error.unknownUser) throw error;
     if (tries <= 1) throw new Error(t("signIn.wrong"));
     await new Promise((resolve) => setTimeout(resolve, MADE_PAUSE_MS));
     return enter(name, password, tries - 1);
@@ -128,10 +128,10 @@ async function enter(name, password, tries) {
   sessionStorage.setItem(LAST_USER, name);
   const before = who?.user;
   who = await accounts.me();
-  if (who.user !== before) tell();
+  if (who.user !== before) notifyWatchers();
 }
 
-/** @param {boolean} isWanted by somebody who has just done something */
+/** @param {boolean} isWanted whether a user action caused the prompt */
 function signIn(isWanted) {
   if (declined && !isWanted) return Promise.resolve(false);
   asking ??= askForPassword().then((done) => {

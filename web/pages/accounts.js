@@ -1,4 +1,4 @@
-// Users, the roles that they have, and what each role may do.
+// Users, their roles, and each role's permissions.
 import { accounts, cluster } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
@@ -53,7 +53,7 @@ const roleDialog = (user) =>
     act: (form) => accounts.giveRole(String(form.get("role")), user),
   });
 
-/** Of three parts, so that nobody has to know how they are written together. */
+/** Has three fields, so that users need not know the resource syntax. */
 const permissionDialog = () =>
   ask({
     title: t("permission.new"),
@@ -103,7 +103,7 @@ const userRow = (user, roles, refresh) => ({
     long(user),
     roles.map((role) => [
       tag(role === ADMINISTRATOR ? "warn" : "plain", role),
-      // Nobody could give it back.
+      // This role could not be granted again.
       role !== ADMINISTRATOR &&
         button(
           "×",

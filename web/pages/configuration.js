@@ -1,4 +1,4 @@
-// One configuration: its text, who waits for its changes, and its history.
+// One configuration: its content, listeners and history.
 import { linkTo } from "../address.js";
 import { configurations } from "../api.js";
 import { showDifference } from "../comparison.js";
@@ -121,7 +121,7 @@ const listenersTable = (found) => [
  */
 export function configurationPage([namespace, group, dataId], context) {
   const filters = filtersOf(context);
-  /** @type {any} what stands, as long as the history is `seen`: it may have megabytes */
+  /** @type {any} the current version, cached while the history equals `seen`: it may be large */
   let now = null;
   let seen = "";
   const refresh = () => {

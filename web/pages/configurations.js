@@ -1,6 +1,6 @@
-// The configurations of a namespace, as far as the user may read them.
+// The configurations of a namespace that the user may read.
 import { linkTo } from "../address.js";
-import { configurations, Refusal } from "../api.js";
+import { configurations, Rejection } from "../api.js";
 import { t } from "../language.js";
 import { button, h, long, pager, table } from "../page.js";
 import { readableConfigurations } from "../rights.js";
@@ -16,14 +16,14 @@ import { transferButtons } from "./transfer.js";
  */
 
 const PAGE_SIZE = 50;
-/** Of each permission, for users who may not list the whole namespace. */
+/** Per permission, for users who may not list the whole namespace. */
 const READABLE_MAX = 500;
 
 /** @param {string} part */
 const anywhere = (part) => part && `*${part}*`;
 
 /**
- * Who may read some configurations only gets those, by one search a permission.
+ * A user with access to only some configurations gets those, with one search per permission.
  * @param {Query} query
  */
 async function listReadable(query) {
@@ -34,7 +34,7 @@ async function listReadable(query) {
     ),
   );
   /** @type {Map<string, any>} */
-  const all = new Map(found.flatMap((told) => told.pageItems).map((item) => [item.id, item]));
+  const all = new Map(found.flatMap((data) => data.pageItems).map((item) => [item.id, item]));
   const wanted = [...all.values()].filter(
     (item) => item.dataId.includes(query.dataId) && item.group.includes(query.group),
   );
@@ -53,7 +53,7 @@ async function list(query) {
       group: anywhere(query.group),
     });
   } catch (error) {
-    if (error instanceof Refusal && error.forbidden) return listReadable(query);
+    if (error instanceof Rejection && error.forbidden) return listReadable(query);
     throw error;
   }
 }
@@ -110,26 +110,26 @@ export function configurationsPage(_, context) {
         page: filters.page,
         size: PAGE_SIZE,
       };
-      const told = await list(query);
-      // What the page does not show need not be compared either: contents may have megabytes.
+      const data = await list(query);
+      // Drop what the page does not show, so that it is not compared: contents may be megabytes.
       return {
         isSearch: Boolean(query.dataId || query.group || query.text),
-        total: told.totalCount,
-        items: told.pageItems.map((/** @type {any} */ { dataId, group, type }) => ({
+        total: data.totalCount,
+        items: data.pageItems.map((/** @type {any} */ { dataId, group, type }) => ({
           dataId,
           group,
           type,
         })),
       };
     },
-    show: (told) => [
+    show: (data) => [
       table(
         t("configs"),
         [t("config.dataId"), t("config.group"), t("config.type")],
-        told.items.map(row),
-        told.isSearch ? t("configs.notFound") : firstConfiguration(namespace),
+        data.items.map(row),
+        data.isSearch ? t("configs.notFound") : firstConfiguration(namespace),
       ),
-      pager(filters.page, PAGE_SIZE, told.total, filters.go),
+      pager(filters.page, PAGE_SIZE, data.total, filters.go),
     ],
   };
 }

@@ -1,7 +1,7 @@
-// Writing a configuration: the text, then what would change, then the write, which is refused when
-// somebody was faster. What was typed stays in the tab until it is published or thrown away.
+// The configuration editor: edit, review the changes, then publish, which is rejected if another
+// user published first. The draft stays in the tab until it is published or discarded.
 import { linkTo } from "../address.js";
-import { configurations, Refusal } from "../api.js";
+import { configurations, Rejection } from "../api.js";
 import { showDifference } from "../comparison.js";
 import { ask, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
@@ -16,7 +16,7 @@ import { session } from "../session.js";
 const TYPES = ["text", "json", "xml", "yaml", "html", "properties", "toml"];
 const DETAILS = /** @type {const} */ (["type", "desc", "config_tags"]);
 
-/** Of another user nobody sees what was typed. @param {string} what */
+/** Drafts are private to each user. @param {string} what */
 const keyOf = (what) => `${session.who?.user ?? ""}/${what}`;
 /** @param {Configuration} c */
 const draftKey = (c) => keyOf([c.namespace, c.group, c.dataId].map(encodeURIComponent).join("/"));
@@ -30,8 +30,8 @@ const fieldsOf = (form) =>
   );
 
 /**
- * As the fields of the editor have it.
- * @param {any} now what the server tells of a configuration
+ * Converts a configuration to the editor's fields.
+ * @param {any} now a configuration as the server returns it
  * @returns {Text}
  */
 const textOf = (now) => ({
@@ -49,7 +49,7 @@ const changedDetails = (before, after) => DETAILS.filter((name) => before[name] 
 
 /**
  * @param {Record<string, string>} text
- * @param {boolean} isFirst whether the text is what one comes for
+ * @param {boolean} isFirst whether the content field gets the focus
  */
 function textFields(text, isFirst) {
   const types = TYPES.includes(text.type) ? TYPES : [...TYPES, text.type];
@@ -86,7 +86,7 @@ function textFields(text, isFirst) {
 }
 
 /**
- * What was typed about a configuration and is not published.
+ * The unpublished draft of a configuration.
  * @param {Configuration} c
  */
 export const unpublished = (c) => draftOf(draftKey(c));
@@ -94,7 +94,7 @@ export const unpublished = (c) => draftOf(draftKey(c));
 export const throwAway = (c) => dropDraft(draftKey(c));
 
 /**
- * Both texts, once somebody else has published; resolves with whether the user goes on.
+ * Shows both texts after a conflicting publish; resolves with whether the user continues.
  * @param {Configuration} c
  * @param {any} theirs
  * @param {string} mine
@@ -138,8 +138,8 @@ function showBoth(c, theirs, mine) {
 function publishDialog(c, before, edited, text) {
   const content = withLineEndsOf(before.content, edited.content);
   const changed = changedDetails(text, edited);
-  // Fields of a page cannot hold everything that a description may: what nobody changed is not
-  // sent, and stays.
+  // Form fields cannot hold every possible description, so unchanged fields are not sent and keep
+  // their values.
   const details = Object.fromEntries(changed.map((name) => [name, edited[name]]));
   return ask({
     title: t("publish.title", { dataId: c.dataId }),
@@ -158,8 +158,8 @@ function publishDialog(c, before, edited, text) {
           before.md5,
         );
       } catch (error) {
-        if (!(error instanceof Refusal) || !error.raced) throw error;
-        // The answer to an earlier try may have been lost.
+        if (!(error instanceof Rejection) || !error.raced) throw error;
+        // The response to an earlier attempt may have been lost.
         if ((await configurations.get(c))?.content !== content) return "raced";
       }
       return true;
@@ -169,7 +169,7 @@ function publishDialog(c, before, edited, text) {
 
 /**
  * @param {Configuration} c
- * @param {any} now what the server tells of it
+ * @param {any} now the configuration as the server returns it
  */
 export async function editConfiguration(c, now) {
   const key = draftKey(c);
@@ -177,7 +177,7 @@ export async function editConfiguration(c, now) {
   for (;;) {
     const text = textOf(now);
     const draft = draftOf(key);
-    // While the text lay here somebody else has published.
+    // Another user has published since the draft was saved.
     if (draft && draft.md5 !== now.md5) {
       if (!(await showBoth(c, now.md5 ? now : null, draft.content))) return;
       keepDraft(key, { ...draft, md5: now.md5 });
@@ -275,21 +275,21 @@ export async function createConfiguration(namespace) {
 }
 
 /**
- * Publishes a version of the history again: with its type, description and tags; what it had none
- * of stays.
+ * Republishes a version from the history with its type, description and tags. Fields that it did
+ * not have are unchanged.
  * @param {Configuration} c
  * @param {any} old
  * @param {any} now null when it was removed
  */
 export function restore(c, old, now) {
-  const told = JSON.parse(old.extInfo || "{}");
+  const data = JSON.parse(old.extInfo || "{}");
   const details = {
-    type: told.type,
-    desc: told.desc,
-    config_tags: told.config_tags,
-    use: told.use,
-    effect: told.effect,
-    schema: told.schema,
+    type: data.type,
+    desc: data.desc,
+    config_tags: data.config_tags,
+    use: data.use,
+    effect: data.effect,
+    schema: data.schema,
     appName: old.appName || undefined,
     encryptedDataKey: old.encryptedDataKey,
   };

@@ -1,4 +1,4 @@
-// Searching a list: its fields and its page stand in the address. Knows nothing of what is listed.
+// Search fields and pagination for a list, stored in the URL. Independent of what is listed.
 import { keepInAddress, linkTo, readAddress } from "../address.js";
 import { h } from "../page.js";
 
@@ -55,11 +55,11 @@ export function filtersOf({ query, refresh }) {
         }),
         ` ${label}`,
       ),
-    /** @param {number} to a page of its own in the browser's history */
+    /** @param {number} to the page number; adds an entry to the browser's history */
     go(to) {
-      const { name, parts, query: said } = readAddress();
+      const { name, parts, query: parameters } = readAddress();
       location.hash = linkTo(name, parts, {
-        ...Object.fromEntries(said),
+        ...Object.fromEntries(parameters),
         page: to === 1 ? "" : String(to),
       });
     },

@@ -1,4 +1,4 @@
-// What somebody does next before whom nothing stands yet: commands that work as they are copied.
+// First steps on an empty cluster: commands that work as pasted.
 import { t } from "../language.js";
 import { command, h } from "../page.js";
 import { session } from "../session.js";
@@ -7,7 +7,7 @@ import { session } from "../session.js";
 const quoted = (text) => (/^[\w.:/=-]+$/.test(text) ? text : `'${text.replace(/'/g, "'\\''")}'`);
 
 /**
- * A request with curl, one field a line.
+ * A curl command, with one field per line.
  * @param {string} path
  * @param {string[]} fields
  */
@@ -61,7 +61,7 @@ export const firstConfiguration = (namespace) =>
     ...inNamespace("tenant", namespace),
   ]);
 
-/** For commands that have TOKEN in them. */
+/** For commands that contain TOKEN. */
 export const tokenHint = () => h("p", { class: "dim" }, t("first.token"));
 
 export function firstKey() {

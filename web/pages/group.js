@@ -1,4 +1,4 @@
-// One Raft group: how far each member is, and handing over its leadership.
+// One Raft group: each member's progress, and leadership transfer.
 import { linkTo } from "../address.js";
 import { cluster } from "../api.js";
 import { confirm } from "../dialog.js";
@@ -78,11 +78,11 @@ export function groupPage([name], { refresh }) {
       calls.element,
     ],
     load: async () => {
-      const told = await cluster.groups();
-      record(told.groups);
-      // Not awaited: without a leader a query waits, and that is when the rest matters most.
+      const data = await cluster.groups();
+      record(data.groups);
+      // Not awaited: without a leader a query blocks, and that is when the rest matters most.
       calls.refresh();
-      return allGroups(told).find((/** @type {any} */ group) => group.name === name) ?? null;
+      return allGroups(data).find((/** @type {any} */ group) => group.name === name) ?? null;
     },
     show: (group) => {
       if (group === null) return notice(t("group.none"));

@@ -1,10 +1,10 @@
-// A group whose processor takes text: its state, and a field for commands and queries.
+// For a group whose processor accepts text: its state, and a field for commands and queries.
 import { cluster } from "../api.js";
 import { t } from "../language.js";
 import { button, h, wordsOf } from "../page.js";
 
 /**
- * Stays hidden for any other group. It is made once, so what is typed outlasts a refresh.
+ * Stays hidden for any other group. It is created once, so typed text survives a refresh.
  * @param {string} name
  * @returns {{element: HTMLElement, refresh: () => Promise<void>}}
  */

@@ -1,4 +1,4 @@
-// What becomes of each Raft group while the console looks: writes, latency, lag. Knows no page.
+// Live graphs for each Raft group: writes, latency and lag. Independent of pages.
 import { Graph } from "../graph.js";
 import { t } from "../language.js";
 
@@ -8,7 +8,7 @@ import { t } from "../language.js";
 const groups = new Map();
 
 /**
- * The entries that the slowest member lacks, as the leader sees it; elsewhere what this node has
+ * On the leader, how many entries the slowest member is behind; elsewhere, how many this node has
  * not applied.
  * @param {any} group
  */
@@ -20,11 +20,11 @@ export function lagOf(group) {
 }
 
 /**
- * @param {any[]} told by the node, now
+ * @param {any[]} data as the node reports them now
  * @param {number} [now]
  */
-export function record(told, now = performance.now()) {
-  for (const group of told) {
+export function record(data, now = performance.now()) {
+  for (const group of data) {
     let watched = groups.get(group.name);
     if (!watched) {
       watched = {

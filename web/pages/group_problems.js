@@ -1,4 +1,4 @@
-// The problems that the asked node reports for its groups, registered or not.
+// The problems that this node reports for its groups, registered or not.
 import { linkTo } from "../address.js";
 import { t } from "../language.js";
 import { h, long, table, tag } from "../page.js";
@@ -33,10 +33,10 @@ export const problemsOf = (groups) =>
 
 /**
  * Registered groups, then unregistered ones.
- * @param {any} told what GET /admin/v1/groups returns
+ * @param {any} data what GET /admin/v1/groups returns
  * @returns {any[]}
  */
-export const allGroups = (told) => [...told.groups, ...(told.unregistered ?? [])];
+export const allGroups = (data) => [...data.groups, ...(data.unregistered ?? [])];
 
 /**
  * A group that has yet to be founded has no leader to lose.

@@ -1,4 +1,4 @@
-// Raft groups as the asked node sees them: leaders, terms, how busy they are.
+// Raft groups as this node sees them: leaders, terms and activity.
 import { linkTo } from "../address.js";
 import { cluster } from "../api.js";
 import { t } from "../language.js";
@@ -23,7 +23,7 @@ function leaderOf(group) {
 }
 
 /**
- * What changes with each write is left to the graphs.
+ * Omits the values that change with every write; the graphs show those.
  * @param {any} group
  */
 const shownOf = ({ name, available, leader, term, role, members, problems }) => ({
@@ -58,12 +58,12 @@ export function groupsPage() {
     title: t("groups"),
     frame: () => [h("h1", {}, t("groups"))],
     load: async () => {
-      const told = await cluster.groups();
-      record(told.groups);
+      const data = await cluster.groups();
+      record(data.groups);
       return {
-        node: told.node,
-        groups: told.groups.map(shownOf),
-        problems: problemsOf(allGroups(told)),
+        node: data.node,
+        groups: data.groups.map(shownOf),
+        problems: problemsOf(allGroups(data)),
       };
     },
     show: ({ node, groups, problems }) => {

@@ -1,6 +1,6 @@
 // The key-value store, key by key.
 import { linkTo } from "../address.js";
-import { keys, Refusal } from "../api.js";
+import { keys, Rejection } from "../api.js";
 import { ask, confirm, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { t } from "../language.js";
@@ -22,7 +22,7 @@ const SHOWN_CHARACTERS = 200;
 const bytesOf = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 
 /**
- * Null when the bytes are no text.
+ * Null when the bytes are not text.
  * @param {Uint8Array<ArrayBuffer>} value
  */
 function textOf(value) {
@@ -93,8 +93,8 @@ function keyDialog(item) {
           seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" },
         );
       } catch (error) {
-        if (!item || !(error instanceof Refusal) || error.status !== 412) throw error;
-        // The next try replaces what is shown now.
+        if (!item || !(error instanceof Rejection) || error.status !== 412) throw error;
+        // The next attempt replaces the version shown now.
         seen = await keys.get(item.key);
         showTheirs(seen ? (textOf(bytesOf(seen.value)) ?? t("key.binary")) : t("race.removed"));
         throw new Error(t("race.why"));
@@ -160,21 +160,21 @@ export function keysPage(_, context) {
       ),
     ],
     load: () => keys.list(query.get("prefix") ?? "", query.get("from") ?? "", PAGE_SIZE),
-    show: (told) => [
+    show: (data) => [
       table(
         t("keys"),
         [t("key"), t("value"), `#${t("size")}`, `#${t("version")}`, t("actions")],
-        told.items.map((/** @type {Item} */ item) => rowOf(item, refresh)),
+        data.items.map((/** @type {Item} */ item) => rowOf(item, refresh)),
         query.get("prefix") ? t("keys.notFound") : firstKey(),
       ),
-      told.next &&
+      data.next &&
         h(
           "p",
           { class: "bar small" },
           h(
             "a",
             {
-              href: linkTo("keys", [], { prefix: query.get("prefix") ?? "", from: told.next }),
+              href: linkTo("keys", [], { prefix: query.get("prefix") ?? "", from: data.next }),
               "data-focus": "next",
             },
             t("page.next"),

@@ -1,5 +1,5 @@
-// What the asked node tells Prometheus, read for people; and graphs of the writes that it takes as
-// a leader. Knows no page.
+// Reads this node's Prometheus metrics, and graphs the writes that it handles as a leader.
+// Independent of pages.
 import { Graph } from "../graph.js";
 import { t } from "../language.js";
 
@@ -13,12 +13,12 @@ const graphs = {
 let before = { at: 0, writes: 0, seconds: 0 };
 
 /**
- * The sum over all labels, or of one line that is named with them; null when the node does not tell
- * it.
+ * The sum over all labels, or the value of one series if the name includes labels. Null if the node
+ * does not report it.
  * @param {string} metrics
  * @param {string} name
  */
-export function figureOf(metrics, name) {
+export function metricValue(metrics, name) {
   const values = metrics
     .split("\n")
     .filter((line) => line.startsWith(name) && " {".includes(line[name.length]))
@@ -33,10 +33,10 @@ export function figureOf(metrics, name) {
 export function writeGraphs(metrics, at = performance.now()) {
   const now = {
     at,
-    writes: figureOf(metrics, WRITES) ?? 0,
-    seconds: figureOf(metrics, SECONDS) ?? 0,
+    writes: metricValue(metrics, WRITES) ?? 0,
+    seconds: metricValue(metrics, SECONDS) ?? 0,
   };
-  // A node that was started again counts from 0.
+  // A restarted node counts from 0.
   const writes = now.writes - before.writes;
   if (before.at > 0 && writes >= 0) {
     graphs.writes.add(writes / ((at - before.at) / 1000));

@@ -1,4 +1,4 @@
-// Namespaces: places that keep services and configurations of the same names apart.
+// Nacos namespaces, which isolate services and configurations.
 import { linkTo } from "../address.js";
 import { namespaces } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
@@ -110,11 +110,11 @@ export function namespacesPage(_, { refresh }) {
         ),
     ],
     load: namespaces.list,
-    show: (told) =>
+    show: (data) =>
       table(
         t("namespaces"),
         session.isAdministrator ? [...heads, t("actions")] : heads,
-        told.map(row),
+        data.map(row),
         "",
       ),
   };

@@ -1,14 +1,14 @@
-// The nodes of the cluster, and what the asked one has to do.
+// The nodes of the cluster, and this node's metrics.
 import { cluster } from "../api.js";
 import { t } from "../language.js";
 import { bytes, card, date, h, long, number, table, tag } from "../page.js";
-import { figureOf, writeGraphs } from "./metrics.js";
+import { metricValue, writeGraphs } from "./metrics.js";
 
 /** @type {Record<string, string>} */
 const STATES = { UP: "good", DOWN: "bad", SUSPICIOUS: "warn", STARTING: "warn" };
 
 /** @type {[string, import("../language.js").TextKey, (value: number) => string][]} */
-const FIGURES = [
+const METRICS = [
   ["troupe_client_memory_bytes", "figure.clients", bytes],
   ["troupe_http_connections", "figure.connections", number],
   ["troupe_group_pending_proposals", "figure.pending", number],
@@ -49,18 +49,18 @@ export function nodesPage() {
                 free: bytes(room.disk_free_bytes),
                 all: bytes(room.disk_bytes ?? 0),
               }),
-        figures: FIGURES.map(([name]) => figureOf(metrics, name)),
+        figures: METRICS.map(([name]) => metricValue(metrics, name)),
       };
     },
-    show: (told) => [
+    show: (data) => [
       table(
         t("nodes"),
         [t("state"), t("node.head"), t("node.http"), t("node.peer"), t("node.heard")],
-        told.nodes.map((/** @type {any} */ node) => ({
+        data.nodes.map((/** @type {any} */ node) => ({
           class: node.state === "DOWN" && "bad",
           cells: [
             tag(STATES[node.state] ?? "plain", node.state),
-            node.id === told.own ? t("node.this", { id: node.id }) : t("node", { id: node.id }),
+            node.id === data.own ? t("node.this", { id: node.id }) : t("node", { id: node.id }),
             h(
               "a",
               { href: `//${node.address}/console/#/nodes`, class: "mono" },
@@ -72,20 +72,20 @@ export function nodesPage() {
         })),
         "",
       ),
-      told.nodes.length > 1 && h("p", { class: "dim" }, t("nodes.others")),
-      h("h2", {}, t("node.figures", { id: told.own, version: told.version })),
+      data.nodes.length > 1 && h("p", { class: "dim" }, t("nodes.others")),
+      h("h2", {}, t("node.figures", { id: data.own, version: data.version })),
       h(
         "div",
         { class: "cards" },
-        card(t("figure.memory"), told.memory),
-        card(t("figure.disk"), told.disk),
+        card(t("figure.memory"), data.memory),
+        card(t("figure.disk"), data.disk),
         graphs.map((graph) => h("div", { class: "card" }, graph)),
       ),
       table(
         t("nodes"),
         [t("figure"), `#${t("value")}`],
-        FIGURES.flatMap(([, label, shape], at) =>
-          told.figures[at] === null ? [] : [{ cells: [t(label), shape(told.figures[at])] }],
+        METRICS.flatMap(([, label, shape], at) =>
+          data.figures[at] === null ? [] : [{ cells: [t(label), shape(data.figures[at])] }],
         ),
         "",
       ),

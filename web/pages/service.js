@@ -1,4 +1,4 @@
-// One service: its instances, who is told of changes, and its settings.
+// One service: its instances, subscribers and settings.
 import { linkTo } from "../address.js";
 import { services } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
@@ -107,16 +107,16 @@ function actionsOf(s, host, refresh) {
   );
 }
 
-/** @param {any} told */
-function settingsOf(told) {
-  const rows = [{ cells: [t("settings.protection"), String(told.protect_threshold)] }];
-  for (const c of told.clusters) {
+/** @param {any} data */
+function settingsOf(data) {
+  const rows = [{ cells: [t("settings.protection"), String(data.protect_threshold)] }];
+  for (const c of data.clusters) {
     const port = c.use_instance_port
       ? t("settings.ownPort")
       : t("settings.port", { port: c.check_port });
     rows.push({ cells: [t("settings.check", { cluster: c.name }), `${c.checker}, ${port}`] });
   }
-  for (const [key, value] of Object.entries(told.metadata)) {
+  for (const [key, value] of Object.entries(data.metadata)) {
     rows.push({ cells: [`${t("metadata")} ${key}`, value] });
   }
   return table(t("settings"), [t("setting"), t("value")], rows, "");
@@ -180,20 +180,20 @@ export function servicePage([namespace, group, name], context) {
       h("h1", {}, name),
     ],
     load: async () => {
-      const [told, subscribers] = await Promise.all([services.get(s), services.subscribers(s)]);
-      return { told, subscribers: subscribers.subscribers };
+      const [data, subscribers] = await Promise.all([services.get(s), services.subscribers(s)]);
+      return { data, subscribers: subscribers.subscribers };
     },
-    show: ({ told, subscribers }) => {
-      const sick = told.hosts.filter((/** @type {any} */ host) => !host.healthy);
-      // Those that need somebody come first, and do not hide on a later page.
-      const hosts = [...sick, ...told.hosts.filter((/** @type {any} */ host) => host.healthy)];
+    show: ({ data, subscribers }) => {
+      const sick = data.hosts.filter((/** @type {any} */ host) => !host.healthy);
+      // Instances that need attention come first, so that they are not hidden on a later page.
+      const hosts = [...sick, ...data.hosts.filter((/** @type {any} */ host) => host.healthy)];
       return [
         h(
           "div",
           { class: "cards" },
-          card(t("instances.count"), number(told.hosts.length)),
+          card(t("instances.count"), number(data.hosts.length)),
           card(t("instances.unhealthy"), number(sick.length), sick.length > 0),
-          card(t("kind"), told.ephemeral ? t("ephemeral") : t("persistent")),
+          card(t("kind"), data.ephemeral ? t("ephemeral") : t("persistent")),
         ),
         table(
           t("instances"),
@@ -205,7 +205,7 @@ export function servicePage([namespace, group, name], context) {
         h("h2", {}, t("subscribers")),
         subscribersTable(subscribers),
         h("h2", {}, t("settings")),
-        settingsOf(told),
+        settingsOf(data),
       ];
     },
   };

@@ -1,4 +1,4 @@
-// The services of a namespace, those that need somebody first to see.
+// The services of a namespace, highlighting those that need attention.
 import { linkTo } from "../address.js";
 import { services } from "../api.js";
 import { t } from "../language.js";
@@ -84,20 +84,20 @@ export function servicesPage(_, context) {
         page: filters.page,
         size: PAGE_SIZE,
       }),
-    show: (told) => [
+    show: (data) => [
       h(
         "div",
         { class: "cards" },
-        card(t("services.count"), number(told.total)),
-        card(t("instances.count"), number(told.instances)),
-        card(t("instances.unhealthy"), number(told.unhealthy), told.unhealthy > 0),
+        card(t("services.count"), number(data.total)),
+        card(t("instances.count"), number(data.instances)),
+        card(t("instances.unhealthy"), number(data.unhealthy), data.unhealthy > 0),
       ),
       servicesTable(
         namespace,
-        told.services,
-        told.total > 0 ? t("services.notFound") : firstService(namespace),
+        data.services,
+        data.total > 0 ? t("services.notFound") : firstService(namespace),
       ),
-      pager(filters.page, PAGE_SIZE, told.matching, filters.go),
+      pager(filters.page, PAGE_SIZE, data.matching, filters.go),
     ],
   };
 }

@@ -1,5 +1,4 @@
-// Where everybody begins: how the cluster is, what the user may do, and what to do next when
-// nothing stands yet.
+// The overview: cluster health, the user's permissions, and first steps on an empty cluster.
 import { linkTo } from "../address.js";
 import { cluster, services } from "../api.js";
 import { t } from "../language.js";
@@ -12,7 +11,7 @@ import { servicesTable } from "./services.js";
 
 const UNHEALTHY_SHOWN = 10;
 
-/** @param {any} told */
+/** @param {any} data */
 function clusterCards({ nodes, lost, problems }) {
   const up = nodes.filter((/** @type {string} */ state) => state === "UP").length;
   return [
@@ -26,7 +25,7 @@ function clusterCards({ nodes, lost, problems }) {
   ];
 }
 
-/** For somebody who may do nothing: what an administrator does about it. */
+/** For a user without permissions: how an administrator can grant some. */
 function noRights() {
   const user = session.who?.user ?? "";
   const accounts = "/nacos/v1/auth";
@@ -88,19 +87,19 @@ export function startPage(_, { namespace }) {
         services: seen.total,
         instances: seen.instances,
         unhealthy: seen.unhealthy,
-        sick: seen.services,
+        unhealthyServices: seen.services,
         nodes: nodes.map((/** @type {any} */ node) => node.state),
         lost: groups.groups.filter(hasLostLeader).length,
         problems: problemsOf(allGroups(groups)).length,
       };
     },
-    show: (told) => [
+    show: (data) => [
       h(
         "div",
         { class: "cards" },
         card(
           t("services.count"),
-          h("a", { href: linkTo("services", [], { namespace }) }, number(told.services)),
+          h("a", { href: linkTo("services", [], { namespace }) }, number(data.services)),
         ),
         card(
           t("instances.unhealthy"),
@@ -109,23 +108,23 @@ export function startPage(_, { namespace }) {
             {
               href: linkTo("services", [], {
                 namespace,
-                unhealthy: told.unhealthy > 0 ? "true" : "",
+                unhealthy: data.unhealthy > 0 ? "true" : "",
               }),
             },
-            t("start.ofAll", { count: told.unhealthy, all: told.instances }),
+            t("start.ofAll", { count: data.unhealthy, all: data.instances }),
           ),
-          told.unhealthy > 0,
+          data.unhealthy > 0,
         ),
-        told.isAdministrator && clusterCards(told),
-        card(t("start.version"), told.version),
+        data.isAdministrator && clusterCards(data),
+        card(t("start.version"), data.version),
       ),
-      told.sick.length > 0 && [
+      data.unhealthyServices.length > 0 && [
         h("h2", {}, t("start.unhealthy")),
-        servicesTable(namespace, told.sick, ""),
+        servicesTable(namespace, data.unhealthyServices, ""),
       ],
-      !told.isAdministrator && (session.who?.permissions.length === 0 ? noRights() : rights()),
-      told.services === 0 &&
-        (told.isAdministrator || session.who?.permissions.length !== 0) &&
+      !data.isAdministrator && (session.who?.permissions.length === 0 ? noRights() : rights()),
+      data.services === 0 &&
+        (data.isAdministrator || session.who?.permissions.length !== 0) &&
         firstSteps(namespace),
     ],
   };

@@ -1,4 +1,4 @@
-// Configurations as a file: the zip that consoles of Nacos write and read.
+// Exports and imports configurations as a zip file in the format of the Nacos console.
 import { configurations } from "../api.js";
 import { ask, field } from "../dialog.js";
 import { t } from "../language.js";
@@ -83,8 +83,8 @@ export function transferButtons(namespace, refresh) {
     session.may("r", everything) && button(t("export"), () => exportDialog(namespace)),
     session.may("w", everything) &&
       button(t("import"), async () => {
-        const told = await importDialog(namespace);
-        if (typeof told === "string") done.textContent = told;
+        const data = await importDialog(namespace);
+        if (typeof data === "string") done.textContent = data;
         refresh();
       }),
     done,
