@@ -1,6 +1,7 @@
-# Three nodes: kubectl apply -f troupe.yml, with the image of ../Containerfile in your registry.
-# Clients use troupe:8101. Every pod may read and change everything until you set TLS and --auth.
-# Do not scale it: members change by troupectl (docs/operating.md).
+# A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
+# kubectl apply -f troupe.yml
+# Clients use troupe:8101. Every pod has full access until you enable TLS and --auth.
+# Do not scale the StatefulSet: change membership with troupectl (docs/how-to/change-membership.md).
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
@@ -15,7 +16,7 @@ kind: Service
 metadata: {name: troupe-nodes}
 spec:
   clusterIP: None
-  # No node is ready before it has found the others.
+  # Nodes must resolve each other before they can become ready.
   publishNotReadyAddresses: true
   selector: {app: troupe}
   ports:
@@ -40,7 +41,7 @@ spec:
   template:
     metadata: {labels: {app: troupe}}
     spec:
-      # They would be variables such as TROUPE_PORT, which look like misspelt settings.
+      # Service links would set variables such as TROUPE_PORT, which look like misspelt settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext: {runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}

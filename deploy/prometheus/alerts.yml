@@ -1,5 +1,5 @@
-# Alerts for a Troupe cluster: `rule_files` of Prometheus takes this file. docs/operating.md says what
-# to do. The job is called "troupe" here.
+# Prometheus alerts for a Troupe cluster: add this file to `rule_files`. The scrape job must be named
+# "troupe". For what to do about each alert, see docs/how-to/monitor.md.
 groups:
   - name: troupe
     rules:
@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is down"
       - alert: TroupeGroupWithoutLeader
         expr: >
           sum by (group) (troupe_group_leader) == 0
@@ -16,13 +16,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "group {{ $labels.group }} has no leader: nothing is written"
+          summary: "group {{ $labels.group }} has no leader and cannot accept writes"
       - alert: TroupeGroupUnavailable
         expr: troupe_group_available == 0 unless on (group, instance) troupe_group_problem
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} does not run on {{ $labels.instance }}: see its log"
+          summary: "group {{ $labels.group }} is not running on {{ $labels.instance }}: see its log"
       - alert: TroupeReplicaFaulty
         expr: troupe_group_problem{kind=~"conflict|diverged|no_majority|suspended|unsupported_version"}
         labels: {severity: critical}
@@ -50,7 +50,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "new group {{ $labels.group }} still waits until every node has its processor"
+          summary: "new group {{ $labels.group }} is still waiting for every node to register its processor"
       - alert: TroupeGroupUnregistered
         expr: max by (group) (troupe_group_problem{kind="unregistered"})
         for: 1h
@@ -81,13 +81,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is slow: each write waits for it"
+          summary: "the disk of {{ $labels.instance }} is slow and delays every write"
       - alert: TroupeClientMemoryShort
         expr: troupe_client_memory_bytes / troupe_client_memory_bytes_max > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "clients of {{ $labels.instance }} send or read more than it has memory for"
+          summary: "{{ $labels.instance }} has used over 80% of its client memory budget"
       - alert: TroupeReplicasDiffer
         expr: troupe_group_replicas_differ == 1
         labels: {severity: critical}
@@ -98,7 +98,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "less than a tenth of the disk of {{ $labels.instance }} is free"
+          summary: "{{ $labels.instance }} has less than 10% free disk space"
       - alert: TroupeConnectionsShort
         expr: >
           troupe_http_connections / troupe_http_connections_max > 0.8
@@ -106,13 +106,13 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is about to refuse connections"
+          summary: "{{ $labels.instance }} has used over 80% of its connections or open files"
       - alert: TroupeQueueFilling
         expr: troupe_queue_used / troupe_queue_limit > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.queue }} of {{ $labels.instance }} is near its limit"
+          summary: "queue {{ $labels.queue }} on {{ $labels.instance }} is near its limit"
       - alert: TroupeRequestsFail
         expr: >
           sum by (instance) (rate(troupe_requests_total{outcome=~"overloaded|unavailable|failed"}[5m]))
@@ -120,7 +120,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} fails more than one request in twenty"
+          summary: "{{ $labels.instance }} fails more than 5% of its requests"
       - alert: TroupeCertificateExpires
         expr: troupe_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -2,7 +2,7 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: a group without a leader, on a node that is otherwise well
+  - name: a group without a leader, on a node that is otherwise healthy
     interval: 1m
     input_series:
       - {series: 'up{job="troupe",instance="a"}', values: "1x10"}
@@ -16,7 +16,7 @@ tests:
         alertname: TroupeGroupWithoutLeader
         exp_alerts:
           - exp_labels: {severity: critical, group: kv}
-            exp_annotations: {summary: "group kv has no leader: nothing is written"}
+            exp_annotations: {summary: "group kv has no leader and cannot accept writes"}
       - {eval_time: 8m, alertname: TroupeNodeDown, exp_alerts: []}
   - name: a replica that lags behind
     interval: 1m
@@ -31,7 +31,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, group: kv, instance: b}
             exp_annotations: {summary: "b is 49900 entries behind in group kv"}
-  - name: requests that the node fails count, and those that are wrong do not
+  - name: server errors count as failed requests, and client errors do not
     interval: 1m
     input_series:
       - {series: 'troupe_requests_total{outcome="ok",instance="a"}', values: "0+90x12"}
@@ -43,7 +43,7 @@ tests:
         alertname: TroupeRequestsFail
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a fails more than one request in twenty"}
+            exp_annotations: {summary: "a fails more than 5% of its requests"}
   - name: each queue is compared with its own limit
     interval: 1m
     input_series:
@@ -56,7 +56,7 @@ tests:
         alertname: TroupeQueueFilling
         exp_alerts:
           - exp_labels: {severity: warning, queue: passwords, instance: a}
-            exp_annotations: {summary: "passwords of a is near its limit"}
+            exp_annotations: {summary: "queue passwords on a is near its limit"}
   - name: a faulty replica alerts at once, and a stuck processor after a minute
     interval: 1m
     input_series:
@@ -114,7 +114,7 @@ tests:
         alertname: TroupeGroupNotFounded
         exp_alerts:
           - exp_labels: {severity: warning, group: new}
-            exp_annotations: {summary: "new group new still waits until every node has its processor"}
+            exp_annotations: {summary: "new group new is still waiting for every node to register its processor"}
       - eval_time: 65m
         alertname: TroupeGroupUnregistered
         exp_alerts:
