@@ -1,5 +1,5 @@
-# What troupe-bench's main stands on. The load on etcd is built by compare_etcd itself: the build of
-# this project needs nothing of it.
+# The library behind troupe-bench. compare_etcd builds the etcd load generator itself, so this build
+# does not depend on it.
 find_package(nlohmann_json 3.11 REQUIRED)
 file(GLOB programs CONFIGURE_DEPENDS programs/*.cpp)
 troupe_folder(bench DEPENDS troupe::processors

@@ -298,7 +298,7 @@ std::vector<std::string> targets(const load_options& options) {
 raft::expected<load_result, std::string> load_http(const load_options& options) {
   const auto endpoints = targets(options);
   if (endpoints.empty()) {
-    return raft::unexpected("no endpoint says that it leads group '" + options.group + "'");
+    return raft::unexpected("no endpoint is the leader of group '" + options.group + "'");
   }
   asio::io_context io(1);
   shared_load load(io, options);

@@ -21,24 +21,24 @@ std::vector<std::string> group_names(const load_options& options) {
 std::string complaint(const std::string& target, const load_options& options) {
   const bool is_remote = target == "native" || target == "http";
   if (is_remote && options.endpoints.empty())
-    return "--endpoints: --target " + target + " needs it";
+    return "--endpoints: --target " + target + " requires it";
   if (!is_remote && !options.endpoints.empty()) {
-    return "--endpoints: --target " + target + " starts nodes of its own";
+    return "--endpoints: --target " + target + " starts its own nodes";
   }
   if (target == "http" && options.groups > 1) {
     return "--groups: /kv/v1 has one group; --target native loads many";
   }
   if (target == "http" && options.depth > 1) {
-    return "--depth: a connection has one request under way; ask for more --clients";
+    return "--depth: a connection has one request in flight; use more --clients";
   }
   if (target == "http" && options.fill) {
-    return "--fill: is done through handles of groups; --target native can do it before";
+    return "--fill: needs group handles; fill with --target native first";
   }
   if (options.outstanding_max() > outstanding_limit) {
     return "--depth: times --clients must not exceed " + std::to_string(outstanding_limit);
   }
   if (options.local_reads && options.reads == 0) {
-    return "--consistency: is about reads, and --reads is 0";
+    return "--consistency: applies only to reads, but --reads is 0";
   }
   return {};
 }

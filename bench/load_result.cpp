@@ -71,12 +71,12 @@ std::string as_text(const std::string& target, const load_options& options,
            target.c_str(), options.clients, result.per_second(), milliseconds(l.percentile(0.5)),
            milliseconds(l.percentile(0.9)), milliseconds(l.percentile(0.99)),
            milliseconds(l.percentile(0.999)), milliseconds(l.max()));
-  text += line("\n  own CPU %.1f us each", cpu_microseconds_each(result));
+  text += line("\n  own CPU %.1f us per operation", cpu_microseconds_each(result));
   if (options.reads < 1) {
     text += line("; longest time without a write %.1f ms", milliseconds(result.longest_gap));
   }
   if (options.rate > 0) {
-    text += line("\n  of %.0f/s wanted: %llu late, %llu unsent", options.rate,
+    text += line("\n  of %.0f/s requested: %llu late, %llu unsent", options.rate,
                  static_cast<unsigned long long>(result.late),
                  static_cast<unsigned long long>(result.unsent));
   }

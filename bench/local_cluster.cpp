@@ -58,7 +58,7 @@ raft::expected<std::unique_ptr<local_cluster>, std::string> local_cluster::start
     const std::string& directory, const std::vector<std::string>& groups) {
   auto path = directory + "/troupe-bench-XXXXXX";
   if (mkdtemp(path.data()) == nullptr) {
-    return raft::unexpected("cannot make a directory below " + directory);
+    return raft::unexpected("cannot create a directory under " + directory);
   }
   std::unique_ptr<local_cluster> cluster(new local_cluster(path, groups));
   std::uint64_t number = 0;
@@ -72,7 +72,7 @@ raft::expected<std::unique_ptr<local_cluster>, std::string> local_cluster::start
   for (auto& [id, n] : cluster->nodes_) {
     while (!is_ready(*n)) {
       if (std::chrono::steady_clock::now() > end) {
-        return raft::unexpected("node " + to_string(id) + " does not become ready");
+        return raft::unexpected("node " + to_string(id) + " did not become ready");
       }
       std::this_thread::sleep_for(pause);
     }

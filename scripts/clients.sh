@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2046
-# clients.sh: tries the public clients of Nacos. Sourced by test, after test.sh.
+# clients.sh: tests the public Nacos clients. Sourced by test, after test.sh.
 
 # The Go client needs 1.21; Debian 12 has 1.19.
 has_go() { go version 2>/dev/null | grep -qE 'go(1\.(2[1-9]|[3-9][0-9])|[2-9])'; }
 
-# backported_go: puts the Go of Debian's backports on the PATH. It is unpacked under build/, so the
-# machine's sources of packages stay as they are.
+# backported_go: puts Go from Debian's backports on the PATH. It is unpacked under build/, so the
+# machine's apt sources do not change.
 backported_go() {
   local where=$TROUPE_ROOT/build/go version=1.23 mirror
   local apt=(apt-get -qq -o "Dir::Etc::SourceList=$where/sources.list" -o Dir::Etc::SourceParts=-
@@ -24,7 +24,7 @@ backported_go() {
   PATH=$GOROOT/bin:$PATH
 }
 
-# test_clients [NAME…]: all, or those whose names begin so.
+# test_clients [NAME…]: all clients, or those whose names start with a NAME.
 test_clients() {
   local counts=$TROUPE_ROOT/build/clients-counts
   install_packages packages-clients.txt python3-venv openssl

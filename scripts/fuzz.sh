@@ -34,14 +34,14 @@ fuzz_one() {
     "$work/findings" >"$work/log" 2>&1; then
     rate=$(sed -n 's/^stat::average_exec_per_sec: *//p' "$work/log")
     say "ok $name: $(sed -n 's/^stat::number_of_executed_units: *//p' "$work/log") inputs," \
-      "$rate a second"
+      "$rate per second"
     echo passed >"$work/result"
     return
   fi
   finding=$(sed -n 's/.*Test unit written to //p' "$work/log" | tail -n 1)
   say "failed $name: $(grep -m 1 -E 'broken demand|ERROR|runtime error' "$work/log")"
-  say "  the input: ${finding:-none kept, see $work/log}"
-  [ -z "$finding" ] || say "  once more: $program ${finding#"$TROUPE_ROOT"/}"
+  say "  input: ${finding:-none kept, see $work/log}"
+  [ -z "$finding" ] || say "  to reproduce: $program ${finding#"$TROUPE_ROOT"/}"
 }
 
 # fuzz_every STEP FIRST SECONDS NAME…: every STEP-th of the names, one after the other.

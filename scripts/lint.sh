@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2046
-# lint.sh: checks new files, and installs the tools for the kinds that there are. Sourced by test,
-# after test.sh.
+# lint.sh: lints the files that are not exempt, and installs the tools that they need. Sourced by
+# test, after test.sh.
 
 prepare_tool() {
   case $1 in
@@ -9,7 +9,7 @@ prepare_tool() {
       install_packages packages-lint.txt "$1"
       # It needs the flags of the build, not the build.
       [ -s build/release/compile_commands.json ] || cmake --preset release >build/lint.log 2>&1 ||
-        say "cmake fails: see build/lint.log"
+        say "cmake failed: see build/lint.log"
       ;;
     *) install_packages packages-lint.txt "$1" ;;
   esac

@@ -25,7 +25,7 @@ as_root() {
   elif command -v sudo >/dev/null; then
     sudo "$@"
   else
-    die "packages are missing ($*), and this is neither root nor is there sudo"
+    die "packages are missing ($*), and installing them needs root or sudo"
   fi
 }
 
@@ -34,7 +34,7 @@ install_packages() {
   local missing
   missing=$(missing_packages "${1:-packages.txt}" "${@:2}")
   [ -n "$missing" ] || return 0
-  command -v apt-get >/dev/null || die "no apt-get here; install by hand:" $missing
+  command -v apt-get >/dev/null || die "apt-get not found; install these manually:" $missing
   say "installing" $missing
   as_root env DEBIAN_FRONTEND=noninteractive apt-get update -qq
   # A fresh machine may be installing its updates: wait for it.

@@ -141,7 +141,7 @@ class Cluster:
         while not all(self.is_ready(node) for node in NODES):
             for node, process in self.processes.items():
                 if process.poll() is not None:
-                    raise SystemExit(f"node {node} ended:\n{self.last_words(node)}")
+                    raise SystemExit(f"node {node} exited:\n{self.last_words(node)}")
             if time.monotonic() > end:
                 raise SystemExit(f"not ready within {READY_SECONDS} s:\n{self.last_words(1)}")
             time.sleep(0.05)

@@ -61,7 +61,7 @@ class GroupNode:
         self.process.stdin.flush()
         line = self.line(time.monotonic() + ANSWER_SECONDS)
         if line is None:
-            raise SystemExit(f"process {self.pid} does not answer")
+            raise SystemExit(f"process {self.pid} does not respond")
         return json.loads(line)
 
     def kill(self):

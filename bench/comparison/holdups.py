@@ -1,12 +1,11 @@
-"""holdups: three nodes that note for how long the thread that applies is kept from its next round.
+"""holdups: three nodes that record how long the apply thread is delayed between loop rounds.
 
-With --threads 1 one thread serves the sockets and runs the actors, the processors among them. So
-whatever holds up apply on that thread makes one of its rounds long. holdups.c records the rounds,
-and rounds.py says where their time went.
+With --threads 1, one thread serves the sockets and runs the actors, including the processors.
+Anything that delays apply on that thread therefore makes one of its rounds long. holdups.c records
+the rounds, and rounds.py attributes their time.
 
-A batch may also wait for the state store while the thread is free. The node's own figure of the
-longest batch covers that. It is wall time, looks back ten seconds, and needs a quiet machine.
-"""
+A batch may also wait for the state store while the thread is free. The node's longest-batch metric
+covers that. It is wall time over the last ten seconds, and needs an idle machine."""
 
 import collections
 import contextlib
@@ -31,7 +30,7 @@ class Watched(clusters.Troupe):
     def __init__(self, programs: build.Programs, directory: pathlib.Path) -> None:
         super().__init__(programs, directory, ["--threads=1"])
         self.library = directory.with_suffix(".so").resolve()
-        # In memory: writing to the disk would hold up the thread that is watched.
+        # In memory, because writing to disk would delay the observed thread.
         self.records = {node: tempfile.NamedTemporaryFile(dir="/dev/shm")
                         for node in clusters.NODES}
         self.phases: list[tuple[str, float, float]] = []
@@ -88,7 +87,7 @@ class Watched(clusters.Troupe):
         return dict(json.loads(subprocess.check_output([str(part) for part in command])))
 
     def hashes(self) -> set[str]:
-        """Of the key-value group at each node, once all have applied the same."""
+        """The key-value group's hash on each node, once all have applied the same index."""
         end = time.monotonic() + 60
         while len({self.group(node)["applied"] for node in clusters.NODES}) > 1:
             if time.monotonic() > end:
@@ -103,7 +102,7 @@ class Watched(clusters.Troupe):
 
 
 class Writers:
-    """Runs a load of a few seconds again and again, and counts."""
+    """Repeats a load of a few seconds, and counts writes and errors."""
 
     def __init__(self, command: list[str]) -> None:
         self.command = command

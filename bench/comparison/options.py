@@ -21,9 +21,9 @@ def parser_for(description):
     add = parser.add_argument
     add("--etcd-program", default="etcd", help="the etcd to start (default: the one in PATH)")
     add("--preset", default="release", help="CMake preset to build and measure (default release)")
-    add("--directory", default=str(ROOT / "build"), help="where data goes (default build/)")
+    add("--directory", default=str(ROOT / "build"), help="data location (default build/)")
     add("--no-install", action="store_true", help="fail rather than install packages")
-    add("--no-build", action="store_true", help="measure what is built already")
+    add("--no-build", action="store_true", help="use the existing build")
     add("--output", choices=("text", "json"), default="text")
     return parser
 

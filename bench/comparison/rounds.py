@@ -16,8 +16,8 @@ from typing import Any
 
 LIMIT_MS = 10
 SAMPLE_MS = 4
-# Functions that work for snapshots, backups and cutting the log. Their bytes pass through the same
-# socket code as all others, so that part shows only in the running time.
+# Functions for snapshots, backups and log compaction. Their bytes pass through the common socket
+# code, so that part shows only in the running time.
 SNAPSHOT_WORK = re.compile(r"troupe::.*(snapshot|compact|export|install|backup|offered_copies)")
 Stack = list[str]
 
@@ -49,7 +49,7 @@ class Round:
 
     def cause(self) -> str:
         if self.running_ms > self.blocked_ms:
-            # Fewer samples than the time calls for suggest that the core itself stood still.
+            # Fewer samples than expected for the time suggest that the core itself stalled.
             places = "; ".join(sorted(set(map(place_of, self.samples))))
             return f"running ({len(self.samples)} samples, {self.faults} page faults) in {places}"
         if self.wait_ms > self.blocked_ms / 2:
@@ -66,7 +66,7 @@ def place_of(stack: Stack) -> str:
 
 
 def functions_at(frames: Iterable[str], program: pathlib.Path) -> dict[str, str]:
-    """A frame is FILE+OFFSET. Libraries have few symbols, so their file's name stands for them."""
+    """A frame is FILE+OFFSET. Libraries have few symbols, so the file name is used instead."""
     names = {frame: pathlib.Path(frame).name.partition(".")[0] for frame in set(frames)}
     own = [frame for frame in names if frame.startswith("+")]
     lines = subprocess.check_output(["addr2line", "-Cfe", program], text=True,

@@ -1,5 +1,5 @@
-// etcd_load: the same load as troupe-bench makes, on etcd, through etcd's own Go client. Same
-// options, same JSON. Built by ../compare_etcd with Debian's packages of Go and of the client.
+// etcd_load: runs troupe-bench's load on etcd through etcd's Go client, with the same options and
+// JSON output. Built by ../compare_etcd from Debian's Go and client packages.
 package main
 
 import (
@@ -30,7 +30,7 @@ type options struct {
 	leader      bool
 }
 
-// window is the time whose answers count.
+// window is the period in which responses are counted.
 type window struct {
 	from, until time.Time
 }
@@ -49,14 +49,14 @@ type measured struct {
 func parse() options {
 	var o options
 	endpoints := flag.String("endpoints", "127.0.0.1:2379", "host:port,...")
-	flag.IntVar(&o.clients, "clients", 64, "callers with one request each")
+	flag.IntVar(&o.clients, "clients", 64, "concurrent clients, each with one request in flight")
 	flag.IntVar(&o.connections, "connections", 1, "gRPC clients that the callers share")
 	flag.Float64Var(&o.seconds, "seconds", 5, "measured time")
-	flag.Float64Var(&o.warmup, "warmup", 1, "time before it")
+	flag.Float64Var(&o.warmup, "warmup", 1, "warm-up time")
 	flag.IntVar(&o.valueBytes, "value-bytes", 256, "size of a value")
 	flag.Int64Var(&o.keys, "keys", 10000, "number of keys")
 	flag.Float64Var(&o.reads, "reads", 0, "fraction of reads")
-	flag.BoolVar(&o.leader, "leader", false, "only to the leader, instead of all nodes in turn")
+	flag.BoolVar(&o.leader, "leader", false, "send only to the leader instead of round-robin")
 	flag.String("output", "json", "json")
 	flag.Parse()
 	o.endpoints = strings.Split(*endpoints, ",")
@@ -88,7 +88,7 @@ func leaders(endpoints []string) []string {
 			return []string{endpoint}
 		}
 	}
-	fail(fmt.Errorf("no endpoint leads"))
+	fail(fmt.Errorf("no endpoint is the leader"))
 	return nil
 }
 
@@ -101,7 +101,7 @@ func sampleValue(bytes int) string {
 	return string(value)
 }
 
-// call makes one request and tells whether it was a read.
+// call makes one request and reports whether it was a read.
 func call(c *clientv3.Client, o options, random *rand.Rand, value string) (bool, error) {
 	key := fmt.Sprintf("bench-%010d", random.Int63n(o.keys))
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

@@ -1,4 +1,4 @@
-"""Many gRPC clients of Nacos in one thread, each with at most one request under way."""
+"""Many Nacos gRPC clients in one thread, each with at most one request in flight."""
 
 import pathlib
 import select
@@ -19,7 +19,7 @@ SETUP = {"clientVersion": "Nacos-Java-Client:v2.5.1",
 
 Body = dict[str, Any]
 Request = tuple[str, Body]
-# What a client does: it yields requests and gets their answers.
+# A client's behaviour: it yields requests and receives their responses.
 Script = Generator[Request, Body, None]
 
 
@@ -55,7 +55,7 @@ class Client:
 class Crowd:
     def __init__(self) -> None:
         self.clients: dict[int, Client] = {}
-        self.calls: dict[Client, tuple[int, Script]] = {}  # under way
+        self.calls: dict[Client, tuple[int, Script]] = {}  # in flight
         self.dropped = 0
         self.sockets = select.epoll()
 
@@ -71,14 +71,14 @@ class Crowd:
         client.link.close()
 
     def run(self, client: Client, script: Script, answer: Any = None) -> None:
-        """Begins the script, or goes on with the answer that it waits for."""
+        """Starts the script, or resumes it with the response that it is waiting for."""
         try:
             self.calls[client] = client.link.begin(*script.send(answer)), script
         except StopIteration:
             self.calls.pop(client, None)
 
     def serve(self, wait_s: float = 0.01) -> None:
-        """Answers pings and pushes, and gives scripts their answers."""
+        """Replies to pings and pushes, and passes responses to their scripts."""
         for number, _ in self.sockets.poll(wait_s):
             client = self.clients[number]
             try:

@@ -36,34 +36,34 @@ constexpr double overload_share_min = 0.8;
 void describe_pace(CLI::App& app, arguments& given) {
   app.add_option(
          "--rate", given.load.rate,
-         "requests a second, due at fixed times from which latencies count; those that find "
-         "no free caller wait (default: each answer makes the next request)")
+         "requests per second on a fixed schedule, with latency measured from the scheduled "
+         "time; a request waits if no client is free (default: closed loop)")
       ->check(CLI::Range(0.1, 1e8));
   app.add_flag("--overload", given.overload,
-               "measure, then ask for four times as much; fails when less than 0.8 of it is done");
-  app.add_flag("--progress", given.load.progress, "a line a second on stderr");
+               "measure the peak, then offer 4 times that load; fail below 80% of the peak");
+  app.add_flag("--progress", given.load.progress, "print a line per second to stderr");
 }
 
 void describe(CLI::App& app, arguments& given) {
-  app.description("Loads key-value groups of a cluster and prints throughput and latencies.");
+  app.description("Benchmarks a cluster's key-value groups and prints throughput and latency.");
   app.add_option("--target", given.target,
                  "native: the client library; http: /kv/v1; local: three nodes in this process, "
                  "through the client library; inprocess: the same without a client")
       ->check(CLI::IsMember({"native", "http", "local", "inprocess"}));
   app.add_option("--endpoints", given.load.endpoints, "host:port,… of the nodes")->delimiter(',');
   app.add_option("--tls-authority", given.tls_authority,
-                 "native: connect with TLS, trusting the authorities in this file");
+                 "native: connect with TLS, trusting the CAs in this file");
   app.add_option("--group", given.load.group, "group (default kv)");
   app.add_option("--groups", given.load.groups,
-                 "load NAME-0 to NAME-(N-1) in turn, NAME being that of --group (default 1: NAME)")
+                 "load NAME-0 to NAME-(N-1) round-robin, where NAME is --group (default 1: NAME)")
       ->check(CLI::Range(1, 100'000));
-  app.add_option("--clients", given.load.clients, "callers (default 64)")
+  app.add_option("--clients", given.load.clients, "concurrent clients (default 64)")
       ->check(CLI::Range(1, 100'000));
-  app.add_option("--depth", given.load.depth, "requests that each keeps under way (default 1)")
+  app.add_option("--depth", given.load.depth, "requests in flight per client (default 1)")
       ->check(CLI::Range(1, 100'000));
   app.add_option("--seconds", given.seconds, "measured time (default 5)")
       ->check(CLI::Range(0.1, 86'400.0));
-  app.add_option("--warmup", given.warmup, "time before it (default 1)")
+  app.add_option("--warmup", given.warmup, "warm-up time (default 1)")
       ->check(CLI::Range(0.0, 3'600.0));
   app.add_option("--value-bytes", given.load.value_bytes, "size of a value (default 256)")
       ->check(CLI::Range(0, 4 << 20));
@@ -71,13 +71,14 @@ void describe(CLI::App& app, arguments& given) {
       ->check(CLI::Range(1, 1'000'000'000));
   app.add_option("--reads", given.load.reads, "fraction of reads (default 0)")
       ->check(CLI::Range(0.0, 1.0));
-  app.add_option("--consistency", given.consistency, "of reads: linearizable (default) or local")
+  app.add_option("--consistency", given.consistency,
+                 "read consistency: linearizable (default) or local")
       ->check(CLI::IsMember({"linearizable", "local"}));
-  app.add_flag("--fill", given.load.fill, "write every key before, so that reads find it");
+  app.add_flag("--fill", given.load.fill, "write every key first, so that reads find it");
   describe_pace(app, given);
   app.add_flag("--leader,!--spread", given.load.leader_only,
-               "http: only to the leader's node, instead of all nodes in turn");
-  app.add_option("--threads", given.load.threads, "of the client library (default 1)")
+               "http: send only to the leader's node instead of round-robin");
+  app.add_option("--threads", given.load.threads, "client library threads (default 1)")
       ->check(CLI::Range(1, 64));
   app.add_option("--directory", given.directory,
                  "local, inprocess: where the nodes keep their data");
@@ -147,7 +148,7 @@ std::string overload(arguments given, const load_result& peak) {
     std::cout << at_peak << '\n' << overloaded << '\n';
   }
   if (measured->per_second() >= overload_share_min * peak.per_second()) return {};
-  return "asked for four times its peak, it does less than 0.8 of the peak";
+  return "at 4 times the peak load, throughput fell below 80% of the peak";
 }
 
 /// Empty when the load was measured and came to something.
@@ -171,11 +172,11 @@ int main(int argc, char** argv) {
   given.load.warmup = as_duration(given.warmup);
   given.load.local_reads = given.consistency == "local";
   if (given.overload && given.load.rate > 0) {
-    std::cerr << "troupe-bench: --overload finds its own --rate\n";
+    std::cerr << "troupe-bench: --overload cannot be combined with --rate\n";
     return 2;
   }
   if (!given.tls_authority.empty() && given.target != "native") {
-    std::cerr << "troupe-bench: --tls-authority is for --target native\n";
+    std::cerr << "troupe-bench: --tls-authority requires --target native\n";
     return 2;
   }
   if (const auto wrong = complaint(given.target, given.load); !wrong.empty()) {

@@ -41,25 +41,25 @@ void describe_times(CLI::App& app, troupe::node_options& node) {
            name, [&value](std::int64_t ms) { value = std::chrono::milliseconds(ms); }, what)
         ->default_str(std::to_string(value.count()));
   };
-  milliseconds("--quiesce-after-ms", node.quiesce_after, "groups idle so long fall silent");
-  milliseconds("--heartbeat-ms", node.heartbeat, "between heartbeats of a leader");
-  milliseconds("--election-timeout-ms", node.election_timeout, "silence before an election");
+  milliseconds("--quiesce-after-ms", node.quiesce_after, "idle time before a group quiesces");
+  milliseconds("--heartbeat-ms", node.heartbeat, "heartbeat interval");
+  milliseconds("--election-timeout-ms", node.election_timeout, "election timeout");
 }
 
 void describe(CLI::App& app, arguments& given) {
-  app.description("One node of the library with key-value groups load-0, load-1, …");
+  app.description("Runs one library node with the key-value groups load-0, load-1, …");
   app.add_option("--node-id", given.id, "this node (default 1)");
   app.add_option("--members", given.members, "id=host:port,… of all nodes")
       ->delimiter(',')
       ->required();
-  app.add_option("--data-dir", given.node.data_directory, "where its data is")->required();
+  app.add_option("--data-dir", given.node.data_directory, "data directory")->required();
   app.add_option("--groups", given.groups, "number of groups (default 1)")
       ->check(CLI::Range(1, 1'000'000));
   describe_times(app, given.node);
   app.add_option("--log-entries-max", given.node.log_entries_max,
-                 "a group's log is cut when it is longer");
+                 "compact a group's log beyond this many entries");
   app.add_option("--threads", given.node.threads,
-                 "for sockets and actors (default: half the cores)")
+                 "threads for sockets and actors (default: half the cores)")
       ->check(CLI::Range(0, 64));
   app.add_option("--log-level", given.log_level, "debug, info, warn (default) or error");
 }
@@ -148,7 +148,7 @@ int main(int argc, char** argv) {
   describe(app, given);
   CLI11_PARSE(app, argc, argv);
   if (!take_members(given)) {
-    std::cerr << "troupe-bench-node: --members wants id=host:port,…\n";
+    std::cerr << "troupe-bench-node: --members must be id=host:port,…\n";
     return 2;
   }
   // Its output is for programs.

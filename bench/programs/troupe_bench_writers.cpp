@@ -30,7 +30,8 @@ struct arguments {
 };
 
 void describe(CLI::App& app, arguments& given) {
-  app.description("Writes to the groups of troupe-bench-node, and tells when each takes writes.");
+  app.description(
+      "Writes to the groups of troupe-bench-node, and reports when each accepts writes.");
   app.add_option("--endpoints", given.endpoints, "host:port,… of the nodes")
       ->delimiter(',')
       ->required();
@@ -39,7 +40,7 @@ void describe(CLI::App& app, arguments& given) {
   app.add_option_function<std::int64_t>(
          "--pause-ms",
          [&given](std::int64_t ms) { given.writers.pause = std::chrono::milliseconds(ms); },
-         "between two writes to a group (default 250)")
+         "interval between writes to a group (default 250)")
       ->check(CLI::Range(1, 60'000));
 }
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Checks the files that exempt.txt does not list, each kind with its tools.
+"""Checks the files that exempt.txt does not list, with the tools for each language.
 
-lint.py                  prints what they find, and ends with 1 when that is something
-lint.py --counts FILE    also writes there how many tools passed and failed
+lint.py                  prints the findings; exits with 1 if there are any
+lint.py --counts FILE    also writes the numbers of passed and failed tools to FILE
 lint.py --tools          prints which tools it would run
 """
 
@@ -34,7 +34,7 @@ def of_console(path: str) -> bool:
 
 
 def work(root: pathlib.Path) -> list[Tool]:
-    """Without tools that have nothing to do."""
+    """The tools that have files to check."""
     new = new_files.new_files(root)
     python, javascript = new.get("python", []), new.get("javascript", [])
     every = [
@@ -49,7 +49,7 @@ def work(root: pathlib.Path) -> list[Tool]:
 
 
 def check(root: pathlib.Path) -> tuple[int, int]:
-    """How many passed and failed; that the list fits the tree is one of them."""
+    """Returns (passed, failed). The check that exempt.txt matches the tree counts as one."""
     gone = new_files.gone(root)
     for path in gone:
         print(f"{new_files.EXEMPT}: {path} is gone; if it moved, list its new path")

@@ -1,5 +1,5 @@
-"""Which files the checks are for: sources that exempt.txt does not list. Needs no git: a source
-archive is checked, too."""
+"""Finds the files to lint: sources that exempt.txt does not list. Does not need git, so it also
+works in a source archive."""
 
 import os
 import pathlib
@@ -9,10 +9,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 EXEMPT = "scripts/lint/exempt.txt"
 KINDS = {".cpp": "c++", ".hpp": "c++", ".py": "python", ".js": "javascript", ".mjs": "javascript",
          ".sh": "shell"}
-# What the first line of a file without a suffix names.
+# The shebang line of a file without a suffix.
 INTERPRETER = re.compile(rb"#!.*\b(?:(python)3?|(?:ba|da)?sh)\b")
 NOT_SOURCES = {"build", "node_modules", "__pycache__"}
-# Would bring in the tool for the sake of its own settings.
+# Skipped, so that ESLint is not installed only to check its own configuration.
 SETTINGS = "scripts/lint/npm/eslint.config.mjs"
 
 
@@ -27,7 +27,7 @@ def kind_of(path: pathlib.Path) -> str | None:
 
 
 def all_files(root: pathlib.Path) -> dict[str, str]:
-    """{path: kind} of everything that some check can read."""
+    """{path: kind} for every file that some tool can check."""
     found: dict[str, str] = {}
     for folder, folders, names in os.walk(root):
         folders[:] = [name for name in folders
@@ -57,5 +57,5 @@ def new_files(root: pathlib.Path) -> dict[str, list[str]]:
 
 
 def gone(root: pathlib.Path) -> list[str]:
-    """What is exempt without being there: a file that moved is listed with its new path."""
+    """Exempt paths that do not exist. A moved file must be listed under its new path."""
     return sorted(path for path in exempt(root) if not (root / path).is_file())

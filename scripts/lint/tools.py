@@ -1,5 +1,5 @@
-"""Each function takes the project's folder and paths of files in it, and returns what the
-tool finds, or an empty text."""
+"""Linter wrappers. Each takes the project root and file paths, and returns the findings as text,
+empty if there are none."""
 
 import concurrent.futures
 import os
@@ -17,7 +17,7 @@ CLANG_TIDY_AT_A_TIME = 2
 
 
 def run(root: pathlib.Path, command: list[str]) -> tuple[int, str]:
-    """Debian's tools come first, whichever Python leads the PATH."""
+    """Prefers Debian's tools, whichever Python comes first on the PATH."""
     environment = {**os.environ, "PATH": f"/usr/bin:{os.environ.get('PATH', '')}"}
     done = subprocess.run(command, cwd=root, env=environment, text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -25,9 +25,9 @@ def run(root: pathlib.Path, command: list[str]) -> tuple[int, str]:
 
 
 def findings(root: pathlib.Path, command: list[str]) -> str:
-    """Of a tool that ends with 0 when it finds nothing."""
+    """The findings of a tool that exits with 0 when it has none."""
     code, output = run(root, command)
-    return output or f"{command[0]} ended with {code}\n" if code else ""
+    return output or f"{command[0]} exited with {code}\n" if code else ""
 
 
 def flake8(root: pathlib.Path, files: list[str]) -> str:
@@ -36,8 +36,8 @@ def flake8(root: pathlib.Path, files: list[str]) -> str:
 
 
 def mypy(root: pathlib.Path, files: list[str]) -> str:
-    """Older modules that a new one imports are read, not judged. Folders may have modules of the
-    same name, so that each has a run of its own."""
+    """Imported exempt modules are read but not checked. Each folder is a separate run, because
+    folders may have modules of the same name."""
     folders: dict[str, list[str]] = {}
     for path in files:
         folders.setdefault(os.path.dirname(path), []).append(path)
@@ -63,8 +63,8 @@ def installed_headers(root: pathlib.Path) -> pathlib.Path:
 
 
 def clang_tidy(root: pathlib.Path, files: list[str]) -> str:
-    """The new files of a test program, or of a folder, together: most of the time goes into the
-    headers of libraries. Names differ within a folder, and not among them."""
+    """Groups the files of a test program or folder into one unit, because most of the time goes
+    into library headers. Names are unique within a folder, but not across folders."""
     known = compile_flags.database(root, root / "build/release")
     include = installed_headers(root)
     programs: dict[str, list[str]] = {}
@@ -78,7 +78,7 @@ def clang_tidy(root: pathlib.Path, files: list[str]) -> str:
 
 def clang_tidy_unit(root: pathlib.Path, paths: list[str],
                     known: dict[str, compile_flags.Flags], include: pathlib.Path) -> str:
-    """Files that do not compile together, say for two functions of one name, are taken apart."""
+    """Files that do not compile together, such as two with the same function name, are split."""
     unit = root / "build/lint" / f"{paths[0].replace('/', '_')}_{len(paths)}.cpp"
     unit.write_text("".join(f'#include "{root / path}"\n' for path in paths), encoding="utf-8")
     flags = dict.fromkeys(flag for path in paths for flag in compile_flags.flags_of(path, known))
@@ -96,7 +96,7 @@ def clang_tidy_unit(root: pathlib.Path, paths: list[str],
         return "".join(clang_tidy_unit(root, part, known, include)
                        for part in (paths[:half], paths[half:]))
     found = re.sub(r"^\d+ (?:warning|error).* generated\.\n", "", output, flags=re.M)
-    return found or f"clang-tidy-22 ended with {code}\n" if code else ""
+    return found or f"clang-tidy-22 exited with {code}\n" if code else ""
 
 
 def npm_packages(root: pathlib.Path) -> pathlib.Path:
@@ -122,12 +122,12 @@ def eslint(root: pathlib.Path, files: list[str]) -> str:
 
 
 def typescript(root: pathlib.Path, files: list[str]) -> str:
-    """Older modules that a new one imports are read, not judged."""
+    """Imported exempt modules are read but not checked."""
     where = npm_packages(root)
     _, output = run(root, [f"{where}/node_modules/.bin/tsc", "--noEmit", "--allowJs", "--checkJs",
                            "--strict", "--target", "es2022", "--module", "es2022",
                            "--lib", "es2022,dom,dom.iterable", *files])
-    # A finding begins with its place; what is indented belongs to it.
+    # A finding starts with its location; indented lines continue it.
     found = re.findall(r"^\S.*\n(?:[ \t]+.*\n)*", output, re.M)
     return "".join(one for one in found
                    if one.split("(")[0] in files or not re.match(r"\S+\(\d+,\d+\)", one))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""./test lint finds what it is for. Tests of tools that are not installed are skipped."""
+"""./test lint detects the problems it is meant to. Tests of missing tools are skipped."""
 
 import contextlib
 import io
@@ -78,7 +78,7 @@ class FlagsTest(TreeTest):
 
 class ToolsTest(TreeTest):
     def finds(self, check, path, good, bad, what):
-        """Nothing in the good text, and this in the bad one."""
+        """Expects no findings in the good text, and the given one in the bad text."""
         self.put(path, good)
         self.assertEqual(check(self.root, [path]), "")
         self.put(path, bad)
