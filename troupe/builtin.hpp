@@ -22,15 +22,8 @@
 //                 decode_write_reply: {changed, length}
 //   queries   range{name, from, limit}, length{name}
 //                 decode_range_reply: {length, elements}
-//
-// persistent_instances, group "naming_persistent_service_v2", messages in naming::. The persistent
-// service instances of the Nacos module; examples/three_types shows it without the module.
-//   commands  command{verb, service, instance, stamp}; the proposer puts the time into `stamp`
-//   queries   list_instances{service}
-//                 decode_instances_reply: {instances}
 #pragma once
 
-#include "nacos/state/persistent_instances.hpp"
 #include "processors/key_value.hpp"
 #include "processors/string_list.hpp"
 #include "troupe/processor.hpp"

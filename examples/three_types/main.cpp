@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <troupe/builtin.hpp>
+#include <troupe/nacos.hpp>
 #include <troupe/node.hpp>
 #include <vector>
 
