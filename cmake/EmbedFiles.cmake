@@ -1,5 +1,5 @@
 # Run as a script: cmake -DOUT=file.cpp -DFOLDER=web -P EmbedFiles.cmake
-# Writes the files of a folder into one source file that defines troupe::http::console_files().
+# Embeds a folder's files in one source file that defines troupe::http::console_files().
 set(types_html "text/html;charset=UTF-8")
 set(types_css "text/css;charset=UTF-8")
 set(types_js "text/javascript;charset=UTF-8")

@@ -1,9 +1,9 @@
-option(TROUPE_TOGETHER "Compile the sources of a folder together: builds take a third of the time" ON)
-set(TROUPE_TOGETHER_MAX 24)  # more sources that lie beside each other become several units
+option(TROUPE_TOGETHER "Compile each folder as a unity build, which is three times as fast" ON)
+set(TROUPE_TOGETHER_MAX 24)  # a larger folder is split into several units
 
-# troupe_unit(NAME [COLD] patterns...): these sources are a unit of their own, instead of part of
-# their folder's or of one named before. COLD is for code that is not on the path of clients' reads and
-# writes: -O1 takes a third less time.
+# troupe_unit(NAME [COLD] patterns...): compiles these sources as a separate unit, overriding any
+# earlier assignment. COLD is for code outside the read and write paths: it uses -O1, which compiles
+# a third faster.
 function(troupe_unit name)
   cmake_parse_arguments(arg "COLD" "" "" ${ARGN})
   foreach(pattern IN LISTS arg_UNPARSED_ARGUMENTS)
@@ -15,15 +15,14 @@ function(troupe_unit name)
   endforeach()
 endfunction()
 
-# troupe_compile_together(TARGET sources...): the sources of a folder become units that include them,
-# so the compiler reads the headers once for all. Names without linkage have to differ within a
-# unit, therefore. (CMake's own UNITY_BUILD writes absolute paths, by which a compiler cache would
-# miss in every other checkout.)
+# troupe_compile_together(TARGET sources...): generates unity files that include the sources, so
+# headers are parsed once per unit. Names with internal linkage must therefore be unique within a
+# unit. CMake's UNITY_BUILD is not used: its absolute paths defeat ccache across checkouts.
 function(troupe_compile_together target)
   if(NOT TROUPE_TOGETHER)
     return()
   endif()
-  # GCC takes an included source for a header, in which unnamed namespaces are suspect.
+  # GCC treats an included source as a header and warns about its unnamed namespaces.
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   set(units "")
   foreach(source IN LISTS ARGN)
@@ -56,7 +55,7 @@ function(troupe_compile_together target)
 endfunction()
 
 # troupe_folder(NAME [DEPENDS targets...] [PRIVATE_DEPENDS targets...] [WITHOUT sources...])
-# One static library for one folder of the design, from every .cpp in it.
+# Builds one static library from every .cpp file in the current folder and its subfolders.
 function(troupe_folder name)
   cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE_DEPENDS;WITHOUT" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp")

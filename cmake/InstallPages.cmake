@@ -1,5 +1,5 @@
-# Runs at installation: manual pages and completions, as the troupectl that was built writes them.
-# Takes `troupectl` and `share`, the directory for them.
+# Runs at install time and generates man pages and shell completions. Inputs: `troupectl`, the built
+# program, and `share`, the destination.
 function(troupe_install_page path)
   set(file "$ENV{DESTDIR}${share}/${path}")
   cmake_path(GET file PARENT_PATH folder)

@@ -1,5 +1,5 @@
-# troupe_install_moved_headers(LIST DESTINATION): installs a header at each path that an earlier
-# version had, which includes the one that took its place. LIST has lines `old new`.
+# troupe_install_moved_headers(LIST DESTINATION): generates and installs a forwarding header at each
+# path of an earlier release. LIST has lines of the form `old new`.
 function(troupe_install_moved_headers list destination)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${list}")
   file(STRINGS "${list}" lines REGEX "^[^#]")

@@ -1,17 +1,20 @@
-# Debian packages: `cpack` in a build directory makes troupe_….deb, the programs as a service, and
-# troupe-dev_….deb, what find_package and pkg-config need. deploy/ has the files that only a machine
-# of its own needs.
+# Debian packages. `cpack` in a build directory creates troupe_….deb, with the programs and their
+# services, and troupe-dev_….deb, with the library. Either can be installed alone, so both have the
+# manual, laid out as in the sources to keep its links working.
+install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev)
+install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
+        PATTERN build EXCLUDE)
 if(TARGET trouped)
-  install(FILES README.md LICENSE docs/backup.md docs/configuration.md docs/doctor.md docs/operating.md
-          docs/rescue.md docs/tls.md
-          DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
+  install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
+          COMPONENT programs)
+  install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
   install(DIRECTORY deploy/grafana deploy/prometheus
           DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
   install(CODE "
     set(troupectl \"$<TARGET_FILE:troupectl>\")
     set(share \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}\")
     include(\"${PROJECT_SOURCE_DIR}/cmake/InstallPages.cmake\")" COMPONENT programs)
-  # Only below a DESTDIR, as packages are made: `cmake --install --prefix` writes nowhere else.
+  # Only with a DESTDIR, as in packaging: `cmake --install --prefix` must stay inside its prefix.
   install(CODE "
     if(NOT \"\$ENV{DESTDIR}\" STREQUAL \"\")
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/node.toml\" DESTINATION /etc/troupe)
@@ -42,11 +45,12 @@ set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME troupe)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS adduser)
-# For troupectl with an https:// address and no authority of its own.
+# For troupectl with an https:// endpoint and no --tls-authority.
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_COMPONENT_PROGRAMS_DESCRIPTION
-    "Key-value store, service registry and configuration centre on Raft groups;
- trouped is the server, troupectl its command line.")
+    "Runs replicated actors, each in its own Raft group. Includes a key-value store
+and a Nacos-compatible service registry and configuration service.
+trouped is the server, and troupectl is its command-line client.")
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA
     "${PROJECT_SOURCE_DIR}/deploy/debian/conffiles"
     "${PROJECT_SOURCE_DIR}/deploy/debian/postinst"
@@ -59,7 +63,8 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
     "libboost-dev, libcaf-dev, libmsgpack-cxx-dev, librocksdb-dev, libspdlog-dev, libssl-dev, libxxhash-dev, pkg-config")
 # For troupe::server.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
-    "libcli11-dev, libcrypt-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
+    "libcli11-dev, libcrypt-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, libyaml-dev, libzip-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION
-    "Headers and static libraries for programs with Raft groups of their own.")
+    "Headers, static libraries, the manual and examples for writing your own
+processors, servers and clients in C++.")
 include(CPack)

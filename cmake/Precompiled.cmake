@@ -1,5 +1,4 @@
-# The headers of libraries, read once for all targets that use them: that is a third of what a unit
-# takes.
+# Precompiled library headers, shared between targets. They save a third of each unit's build time.
 set(troupe_standard_headers <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem>
     <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <thread> <unordered_map>
     <variant> <vector>)
@@ -7,8 +6,8 @@ set(troupe_socket_headers <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <b
     <boost/asio/steady_timer.hpp> <boost/asio/strand.hpp>)
 
 # troupe_precompile(NAME [HEADERS headers...] [DEPENDS targets...] [OPTIONS flags...])
-# For targets that have the definitions of DEPENDS and the same optimization: GCC 12 ignores them
-# for other definitions, and may crash at another level.
+# For targets with the definitions of DEPENDS and the same optimization level. GCC 12 ignores a
+# precompiled header if the definitions differ, and may crash if the level differs.
 function(troupe_precompile name)
   cmake_parse_arguments(arg "" "" "HEADERS;DEPENDS;OPTIONS" ${ARGN})
   set(target troupe_headers_${name})
@@ -24,6 +23,6 @@ endfunction()
 function(troupe_use_precompiled name)
   foreach(target IN LISTS ARGN)
     target_precompile_headers(${target} REUSE_FROM troupe_headers_${name})
-    target_compile_options(${target} PRIVATE -Wpedantic)  # it changes a macro, so both have it
+    target_compile_options(${target} PRIVATE -Wpedantic)  # changes a macro, so both sides need it
   endforeach()
 endfunction()

@@ -4,9 +4,9 @@ if(TROUPE_SANITIZE)
   if(TROUPE_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=undefined)
   endif()
-  # Compiles no slower than -O0 -g (over CAF 15.0 against 17.6 s) and runs faster; a report prints
-  # line numbers and nothing more.
+  # Compiles no slower than -O0 -g (15.0 s against 17.6 s for a unit with CAF) and runs faster.
+  # Sanitizer reports need only line numbers.
   set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1")
-  # Its always_inline functions are too large for -Og.
+  # xxHash's always_inline functions are too large for -Og.
   add_compile_definitions($<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS>)
 endif()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# containers: three containers of an image of deploy/Containerfile, with the command, restrictions
-# and volumes that deploy/kubernetes/troupe.yml gives its pods. They have a network of their own,
-# and a hosts file for DNS. Not part of ./test. Needs root and podman.
+# containers: runs three containers from an image of deploy/Containerfile, with the command,
+# restrictions and volumes of the pods in deploy/kubernetes/troupe.yml. They use a private network
+# and a hosts file instead of DNS. Not part of ./test. Requires root and podman.
 #
 #   tests/install/containers.sh IMAGE
 set -euo pipefail
@@ -33,14 +33,14 @@ trap finish EXIT
 
 ctl() { podman exec "$NAME-0" troupectl "$@"; }
 
-# A pod gets a new address each time, and its name follows after it has started.
+# A pod gets a new address at each start, and its name is updated afterwards.
 start() {
   local net=$WORK/net-$((++HOST)) volume=$WORK/data-$1 others
   touch "$net"
   unshare --net="$net" sh -ec "ip link add eth0 type veth peer name pod$1 netns $$
     ip address add 192.0.2.$HOST/24 dev eth0; ip link set eth0 up; ip link set lo up"
   ip link set "pod$1" master pods up
-  # What fsGroup does at each mount.
+  # Simulates fsGroup, which applies at each mount.
   mkdir -p "$volume/lost+found"
   chgrp -R 10001 "$volume"
   chmod -R ug+rwX "$volume"
@@ -104,8 +104,8 @@ end() {
 
 step "the image runs a node, and keeps its data over a restart" alone
 step "three pods form a cluster" form
-step "doctor finds nothing" soon ctl doctor
-step "a pod comes back at another address" replace 1
-step "all pods come back at other addresses" replace 0 1 2
-step "a backup leaves a pod and is restored through one" back_up
-step "all stop cleanly, and none took its volume for a copy" end
+step "doctor finds no problem" soon ctl doctor
+step "a pod restarts at a new address" replace 1
+step "all pods restart at new addresses" replace 0 1 2
+step "a backup is streamed out of a pod and restored" back_up
+step "all pods stop cleanly, and none reports its volume as a copy" end

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# fresh_debian: the package from installation to purge, on three new Debian 12 systems that each run
-# systemd in namespaces of their own and share a private loopback network. Takes some minutes, and
-# is not part of ./test. Needs root, cgroup2, a Debian mirror, mmdebstrap and bubblewrap.
-# The package troupe-dev has to be beside PACKAGE.deb, as cpack leaves it.
+# fresh_debian: tests the package from installation to purge on three fresh Debian 12 systems. Each
+# runs systemd in its own namespaces, and they share a private loopback network. Takes a few minutes
+# and is not part of ./test. Requires root, cgroup2, a Debian mirror, mmdebstrap and bubblewrap.
+# troupe-dev must be in the same directory as PACKAGE.deb, where cpack puts it.
 #
-#   tests/install/fresh_debian.sh PACKAGE.deb [ROOT.tar]     ROOT.tar is made if it does not exist
+#   tests/install/fresh_debian.sh PACKAGE.deb [ROOT.tar]     ROOT.tar is created if it is missing
 set -euo pipefail
 PACKAGE=$(realpath "${1:?usage: fresh_debian.sh PACKAGE.deb [ROOT.tar]}")
 SOURCES=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
@@ -33,7 +33,7 @@ finish() {
 trap finish EXIT
 
 CLEAN=(env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive container=bwrap)
-# The kernel's settings stay out of reach.
+# Kernel settings are read-only.
 WALLS=(--dev /dev --proc /proc --ro-bind /proc/sys /proc/sys --ro-bind /sys /sys --tmpfs /run
   --unshare-pid --unshare-ipc --unshare-uts --die-with-parent --chdir /)
 for name in CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP SYS_ADMIN \
@@ -41,7 +41,7 @@ for name in CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID 
   WALLS+=(--cap-add "CAP_$name")
 done
 
-# inside ROOT COMMAND…: without systemd, with this machine's network.
+# inside ROOT COMMAND…: runs the command without systemd, on the host's network.
 inside() {
   bwrap --cap-drop ALL --bind "$WORK/$1" / "${WALLS[@]}" --ro-bind /etc/hosts /etc/hosts \
     "${CLEAN[@]}" "${@:2}"
@@ -147,7 +147,7 @@ back_up() {
   [[ $BACKUP == */000002-*.backup ]]
 }
 
-# The second system has its backups on a disk of their own, from before the installation.
+# The second system keeps backups on a separate disk, mounted before the installation.
 install_package() {
   on 2 mkdir /var/backups/troupe
   on 2 mount -t tmpfs -o mode=755 tmpfs /var/backups/troupe
@@ -199,7 +199,7 @@ purge() {
   [ ! -s "$WORK/left" ]
 }
 
-# build_example NAME MODULE ARGUMENT…: builds it in both ways, and runs both programs.
+# build_example NAME MODULE ARGUMENT…: builds with CMake and with pkg-config, and runs both.
 build_example() {
   inside image sh -ec "cd /opt/examples/$1
     cmake -B build -G Ninja
@@ -227,17 +227,17 @@ purge_library() {
   [ ! -s "$WORK/left" ]
 }
 
-step "a new Debian has what the package depends on" prepare
+step "the package's dependencies are available on a fresh Debian" prepare
 step "three systems boot" each boot
 step "apt installs the package" install_package
 step "three services form a cluster with TLS and authentication" first_start
 step "the service is confined" is_confined
-step "doctor finds nothing" soon ctl doctor
-step "a node outlives an upgrade, stops cleanly, and is restarted after a crash" upgrade
+step "doctor finds no problem" soon ctl doctor
+step "a node survives an upgrade, stops cleanly, and is restarted after a crash" upgrade
 step "the backup service fails visibly until it is configured, then keeps the newest" back_up
-step "the timer fires, into a mounted directory once that is the user's" timer
+step "the timer writes to a mounted directory once the service user owns it" timer
 step "a backup is restored on empty nodes" restore
 step "a purge leaves nothing but backups" each purge
 step "troupe-dev builds an example, with find_package and with pkg-config" library
-step "with what it recommends it builds a server" server
-step "its purge leaves nothing" purge_library
+step "with its recommended packages, troupe-dev builds a server" server
+step "purging troupe-dev leaves nothing" purge_library

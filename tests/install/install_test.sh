@@ -9,7 +9,7 @@ ROOT=$PWD
 BUILD=$(realpath "${1:-build/release}")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-install.XXXXXX")
 PREFIX=$WORK/prefix
-EXAMPLES="counter three_types actor_processor kv_failover own_cluster"
+EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster"
 JOBS=${JOBS:-2}
 FAILED=0
 trap 'rm -rf "$WORK"' EXIT
@@ -51,20 +51,61 @@ link_server_with_pkg_config() {
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe-server) && "$WORK/server_pc" --version
 }
 
-# Each under the path that it had when it was first installed.
-include_first_headers() {
+# The compiler, with the installed package's flags.
+compile() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
-  sed -n 's|^[a-z].*|#include <troupe/&>|p' "$ROOT/tests/install/first_headers.txt" >"$WORK/all.cpp"
   # shellcheck disable=SC2046
-  g++ -std=c++20 -fsyntax-only "$WORK/all.cpp" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe)
+  g++ -std=c++20 "$@" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe)
 }
 
-# A project that has Troupe's sources among its own finds the target and all paths of headers.
+include_released_headers() {
+  sed 's|.*|#include <troupe/&>|' "$ROOT/tests/install/released/headers.txt" >"$WORK/all.cpp"
+  compile -fsyntax-only "$WORK/all.cpp"
+}
+
+# Each compiles alone, and only caf.hpp reaches CAF, Boost or RocksDB.
+public_headers_are_light() {
+  local header heavy=
+  for header in "$PREFIX"/include/troupe/*.hpp; do
+    echo "#include <troupe/${header##*/}>" >"$WORK/one.cpp"
+    compile -fsyntax-only -MD -MF "$WORK/one.d" "$WORK/one.cpp" || return 1
+    grep -qE '/(caf|boost|rocksdb)/' "$WORK/one.d" && heavy+="${header##*/} "
+  done
+  echo "headers that include CAF, Boost or RocksDB: $heavy"
+  [ "$heavy" = "caf.hpp " ]
+}
+
+# A program's own client.hpp must be found before the package's, whatever the order of the flags.
+own_headers_win() {
+  local pc
+  pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
+  mkdir "$WORK/own" && echo 'struct own {};' >"$WORK/own/client.hpp"
+  printf '#include "client.hpp"\nown found;\n' >"$WORK/own.cpp"
+  # shellcheck disable=SC2046
+  g++ -std=c++20 -fsyntax-only "$WORK/own.cpp" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe) \
+    -I"$WORK/own"
+}
+
+# released COMMIT EXAMPLE…: builds that release's examples unchanged, in one parallel build.
+released() {
+  local folder=$WORK/$1
+  mkdir "$folder" && tar -xzf "$ROOT/tests/install/released/$1.tar.gz" -C "$folder" || return 1
+  {
+    printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(released LANGUAGES CXX)'
+    printf 'add_subdirectory(examples/%s)\n' "${@:2}"
+  } >"$folder/CMakeLists.txt"
+  cmake -S "$folder" -B "$folder/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" \
+    -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$folder/bin" && cmake --build "$folder/build" -j "$JOBS"
+}
+
+# Building the programs would compile Troupe again, so only their link commands are checked.
 embed() {
   cmake -S "$ROOT/tests/install/embedding" -B "$WORK/embedding" -G Ninja \
-    -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCOUNTER="$ROOT/examples/counter" -DTROUPE_SOURCE="$ROOT" &&
-    cmake --build "$WORK/embedding" --target paths
+    -DEXAMPLES="$WORK/f076c61/examples" -DTROUPE_SOURCE="$ROOT" &&
+    cmake --build "$WORK/embedding" --target paths &&
+    ninja -C "$WORK/embedding" -t commands -s three_types | grep libtroupe_nacos_state.a &&
+    ninja -C "$WORK/embedding" -t commands -s own_cluster | grep libtroupe_grpc.a
 }
 
 check "install" cmake --install "$BUILD" --prefix "$PREFIX" || exit 1
@@ -73,16 +114,31 @@ for example in $EXAMPLES; do
 done
 check "build counter with pkg-config" build_with_pkg_config
 check "build a server with pkg-config" link_server_with_pkg_config
-check "include every header of the first version" include_first_headers
-check "include headers with add_subdirectory" embed
+check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
+check "every released header can be included" include_released_headers
+check "the public headers do not hide a program's own" own_headers_win
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
-check "the test of counter" timeout 60 "$WORK/counter/build/counter_test"
-check "counter of pkg-config" timeout 60 "$WORK/counter_pc"
+check "counter_test" timeout 60 "$WORK/counter/build/counter_test"
+check "tags_test" timeout 60 "$WORK/tags/build/tags_test"
+check "counter, built with pkg-config" timeout 60 "$WORK/counter_pc"
 check "three_types" timeout 60 "$WORK/three_types/build/three_types"
 check "actor_processor" timeout 60 "$WORK/actor_processor/build/actor_processor"
 check "kv_failover" timeout 120 "$WORK/kv_failover/build/kv_failover"
 check "own_cluster, through troupectl and the console" \
   env TROUPED="$WORK/own_cluster/build/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
   timeout 300 python3 tests/install/own_cluster_test.py
+
+# kv_failover is identical in both releases.
+check "build the examples of d10cef7" released d10cef7 counter three_types actor_processor
+check "build the examples of f076c61" \
+  released f076c61 counter three_types actor_processor kv_failover own_cluster
+for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
+  f076c61/bin/{counter_test,kv_failover}; do
+  check "${program##*/} of ${program%%/*}" timeout 120 "$WORK/$program"
+done
+check "own_cluster of f076c61 still has Nacos" \
+  env TROUPED="$WORK/f076c61/bin/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
+  timeout 120 python3 tests/install/released_server_test.py
+check "an embedding project gets the same headers and libraries" embed
 [ "$FAILED" -eq 0 ]

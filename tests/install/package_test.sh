@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# package_test: makes the Debian packages and looks into them. Nothing is installed: they are
+# package_test: builds the Debian packages and checks their contents. Nothing is installed: they are
 # unpacked into a directory, and the programs run from there.
 #
 #   tests/install/package_test.sh [BUILD DIRECTORY]     default: build/release, which must be built
@@ -16,7 +16,7 @@ finish() {
 }
 trap finish EXIT
 
-# check NAME COMMAND…: one line, and everything the command said when it failed.
+# check NAME COMMAND…: prints one result line, and the command's output if it failed.
 check() {
   local name=$1
   shift
@@ -44,8 +44,15 @@ unpack() {
 has_files() {
   local file
   for file in "$@"; do
-    [ -e "$ROOT/$file" ] || { echo "lacks $file"; return 1; }
+    [ -e "$ROOT/$file" ] || { echo "$file is missing"; return 1; }
   done
+}
+
+cited_pages_exist() {
+  local pages
+  mapfile -t pages < <(grep -rhoE '(usr/)?share/doc/troupe[a-zA-Z/-]*\.md' "$ROOT/etc" "$ROOT/lib" \
+    "$ROOT/usr/include/troupe/README.md" | sed 's|^share|usr/share|' | sort -u)
+  [ "${#pages[@]}" -gt 0 ] && has_files "${pages[@]}"
 }
 
 keeps_settings() {
@@ -53,7 +60,7 @@ keeps_settings() {
     grep -qx /etc/logrotate.d/troupe "$WORK/control/conffiles"
 }
 
-# Libraries come from dpkg-shlibdeps: a program that needs one more has it named.
+# dpkg-shlibdeps generates the library dependencies.
 names_libraries() {
   grep '^Depends:' "$WORK/control/control" | grep librocksdb | grep -q adduser
 }
@@ -65,7 +72,7 @@ has_sound_scripts() {
   done
 }
 
-# It wants the program where the unit names it.
+# systemd-analyze requires the program to exist at the unit's path.
 verify_unit() {
   sed "s|ExecStart=/usr|ExecStart=$ROOT/usr|; s|^User=.*|User=root|; s|^Group=.*|Group=root|" \
     "$ROOT/lib/systemd/system/troupe.service" >"$WORK/troupe.service"
@@ -76,7 +83,7 @@ is_ready() {
   "$ROOT/usr/bin/troupectl" --endpoints "127.0.0.1:$1" --timeout 1 status | grep -q " ready"
 }
 
-# With the settings that come with it, but for ports and directory.
+# Uses the packaged settings, except for the ports and the directory.
 run_node() {
   local port=$((18000 + RANDOM % 10000)) tries
   sed "s|7101|$((port + 1))|; s|8101|$port|; s|/var/lib/troupe|$WORK|" \
@@ -93,26 +100,28 @@ run_node() {
   [ "$code" -eq 0 ] && [ "$tries" -lt 100 ]
 }
 
-check "cpack makes both packages" pack || exit 1
+check "cpack builds both packages" pack || exit 1
 check "they can be unpacked" unpack || exit 1
-check "the programs are a service with settings, logs that are rotated, and pages" \
+check "troupe has the programs, services, settings, log rotation and documentation" \
   has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
   lib/systemd/system/troupe-backup.{service,timer} etc/troupe/backup.env \
-  etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/operating.md \
+  etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/README.md \
   usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json \
   usr/share/man/man1/troupectl.1 usr/share/man/man1/trouped.1 \
   usr/share/bash-completion/completions/troupectl
-# Relative to the root: lib, or what the distribution calls it.
+# The library directory, relative to the root; its name depends on the distribution.
 LIBRARIES=$(cd "$ROOT" && dirname "$(find usr -name pkgconfig)")
-check "developers get headers, libraries and what finds them" \
-  has_files usr/include/troupe/groups/node.hpp usr/include/troupe/raft/machine.hpp \
+check "troupe-dev has headers, libraries, package files, the manual and examples" \
+  has_files usr/include/troupe/{README.md,processor.hpp,groups/node.hpp,raft/machine.hpp} \
+  usr/share/doc/troupe-dev/{docs/reference/cpp.md,examples/tags/tags.hpp} \
   "$LIBRARIES/libtroupe_raft.a" "$LIBRARIES/cmake/troupe/troupeConfig.cmake" \
   "$LIBRARIES/pkgconfig/troupe.pc"
+check "the pages that settings and services refer to are in the packages" cited_pages_exist
 check "changed settings survive an upgrade" keeps_settings
-check "the libraries that the programs need are named" names_libraries
-check "what runs at installation is sound" has_sound_scripts
+check "the package depends on the programs' libraries" names_libraries
+check "the maintainer scripts are executable and parse" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
-check "a node runs with the settings that come with it, and stops on SIGTERM" run_node
+check "a node runs with the settings from the package, and stops on SIGTERM" run_node
 check "the command of the StatefulSet forms a cluster" \
   env TROUPED="$ROOT/usr/bin/trouped" PYTHONPATH=tests/process \
   python3 tests/install/stateful_set_test.py

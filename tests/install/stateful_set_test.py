@@ -11,7 +11,7 @@ from programs import ROOT, program
 
 
 class StatefulSetTest(unittest.TestCase):
-    def test_three_pods_become_ready_and_stop_in_order(self):
+    def test_three_pods_become_ready_and_shut_down_gracefully(self):
         manifest = (ROOT / "deploy" / "kubernetes" / "troupe.yml").read_text()
         script = " ".join(re.search(r"exec trouped.*?(?=env:)", manifest, re.S)[0].split())
         path = os.path.dirname(program("trouped")) + ":" + os.environ["PATH"]

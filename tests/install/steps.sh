@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# steps.sh: for scripts that end at their first failure, with their output in $WORK/output and their
-# results on descriptor 3. Sourced.
+# steps.sh: sourced by scripts that exit at their first failure. They write their output to
+# $WORK/output and their results to descriptor 3.
 
 step() {
   STEP=$1
