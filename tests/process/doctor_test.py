@@ -1,10 +1,11 @@
-"""troupectl doctor against real nodes: its findings, and that its advice mends them."""
+"""troupectl doctor against real nodes: its findings, and that its advice fixes them."""
 
 import json
 import unittest
 
 from cluster import Cluster
 from ctl import ctl
+from fake_node import FakeNode
 from waiting import wait_until
 
 
@@ -16,7 +17,29 @@ def findings(nodes, topic):
     return [each for each in found if each["topic"] == topic]
 
 
+class NodeWithElections(FakeNode):
+    """Each readiness request finds the next of `groups` leaderless; the last one repeats."""
+
+    def __init__(self, groups):
+        super().__init__([(503, json.dumps({"reasons": [f"{name}: no leader"]}).encode())
+                          for name in groups])
+        self.http_address = self.address
+
+    def next_answer(self):
+        target = self.requests[-1][1]
+        if target == "/admin/v1/node":
+            return 200, b'{"id":1,"version":"1"}'
+        return super().next_answer() if target == "/health/ready" else (404, b"")
+
+
 class DoctorTest(unittest.TestCase):
+    def test_a_group_is_reported_as_leaderless_only_if_it_stays_so(self):
+        with NodeWithElections(["kv", "kv", "strings"]) as node:
+            self.assertEqual(findings([node], "not ready"), [])
+        with NodeWithElections(["kv"]) as node:
+            found, = findings([node], "not ready")
+            self.assertIn("kv: no leader", found["fault"])
+
     def test_a_member_that_is_gone_is_found_and_removed_as_advised(self):
         with Cluster(3) as cluster:
             cluster.start()

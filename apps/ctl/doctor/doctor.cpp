@@ -1,4 +1,5 @@
-// troupectl doctor: asks every endpoint how it is, and prints what diagnosis.hpp makes of it.
+// troupectl doctor: reads the state of every endpoint, and prints the findings of diagnosis.hpp.
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <sstream>
@@ -18,7 +19,12 @@ namespace {
 
 using nlohmann::json;
 
-/// What is not answered is noted, lest it pass for health; but an older node lacks some routes.
+/// For states that a healthy node passes through briefly.
+constexpr int looks_max = 10;
+constexpr std::chrono::milliseconds look_interval{130};
+
+/// Records a failed request, so that it is not taken for a healthy result. 404 is no failure: older
+/// nodes do not have all routes.
 std::string body_at(const session& s, const std::string& endpoint, const std::string& target,
                     examination& seen) {
   const http_request request{"GET", target, {}, {}};
@@ -44,26 +50,39 @@ void scrape(const std::function<std::string()>& ask, examined_node& into) {
   }
 }
 
-/// A leader forgets who answered at each check of its quorum, until the next heartbeat: a member is
-/// away only when it is so at every look.
+/// Each quorum check resets the members' `active` flags until the next heartbeat, so a member
+/// counts as unresponsive only if every look shows it so.
 json groups_at_several_looks(const std::function<json()>& look) {
-  constexpr int looks_max = 10;
-  constexpr std::chrono::milliseconds pause{130};
-  std::set<std::pair<std::string, std::string>> heard;
+  std::set<std::pair<std::string, std::string>> responsive;
   for (int looks = 1;; ++looks) {
     auto groups = look();
-    bool is_one_away = false;
+    bool has_unresponsive = false;
     for (auto& g : groups) {
       for (auto& m : g.at("members")) {
-        const std::pair who(cell(g.at("name")), cell(m.at("id")));
-        if (m.at("active") == true) heard.insert(who);
-        if (heard.contains(who)) m["active"] = true;
-        is_one_away = is_one_away || m.at("active") == false;
+        const std::pair member(cell(g.at("name")), cell(m.at("id")));
+        if (m.at("active") == true) responsive.insert(member);
+        if (responsive.contains(member)) m["active"] = true;
+        has_unresponsive = has_unresponsive || m.at("active") == false;
       }
     }
-    if (!is_one_away || looks == looks_max) return groups;
-    std::this_thread::sleep_for(pause);
+    if (!has_unresponsive || looks == looks_max) return groups;
+    std::this_thread::sleep_for(look_interval);
   }
+}
+
+/// Every leadership transfer leaves its group without a leader for a moment, and nodes start such
+/// transfers by themselves. So a group counts as leaderless only if every look shows it so.
+std::vector<std::string> reasons_at_several_looks(const std::function<json()>& look) {
+  const auto is_leaderless = [](const std::string& why) { return why.ends_with(": no leader"); };
+  const auto read = [&look] { return look().value("reasons", std::vector<std::string>{}); };
+  auto reasons = read();
+  for (int looks = 1; looks < looks_max && std::ranges::any_of(reasons, is_leaderless); ++looks) {
+    std::this_thread::sleep_for(look_interval);
+    const std::set<std::string> before(reasons.begin(), reasons.end());
+    reasons = read();
+    std::erase_if(reasons, [&](const auto& r) { return is_leaderless(r) && !before.contains(r); });
+  }
+  return reasons;
 }
 
 json json_at(const session& s, const std::string& endpoint, const char* target, examination& seen) {
@@ -143,13 +162,13 @@ outcome examine(const session& s, const std::string& endpoint, examination& seen
     n.unregistered = shown.value("unregistered", json::array());
     return shown.value("groups", json::array());
   });
-  at("/health/ready").value("reasons", json::array()).get_to(n.not_ready);
+  n.not_ready = reasons_at_several_looks([&] { return at("/health/ready"); });
   read_settings(s, endpoint, n, seen);
   scrape([&] { return body_at(s, endpoint, "/metrics", seen); }, n);
   return {};
 }
 
-/// Only of members that did not answer us: the cluster's own names need not be known outside it.
+/// Only members that did not respond: the cluster's host names need not resolve outside it.
 void look_up_members(examination& seen) {
   std::map<json, std::string> addresses;
   for (const auto& n : seen.nodes) {
