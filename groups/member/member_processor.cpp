@@ -1,4 +1,4 @@
-// What a member does about its processor: it stays out of service while the processor has a fault,
+// The member's handling of its processor: it stays out of service while the processor has a fault,
 // activates versions, and carries out an operator's decisions. docs/processors.md.
 
 #include <utility>
@@ -16,7 +16,7 @@ using codec::control_kind;
 using codec::replica_state;
 
 /// A faulty replica campaigns like any other, because it may be the only one whose log can win.
-/// It then hands over, if there is a replica that can do better.
+/// It then transfers leadership to a healthy replica, if there is one.
 void member::tend_processor(clock::time_point now) {
   const auto state = monitor_->state();
   const bool is_faulty = state != replica_state::healthy && state != replica_state::loading;
@@ -29,7 +29,7 @@ void member::tend_processor(clock::time_point now) {
                             core_->status().transferee.is_none() &&
                             core_->transfer_leadership(successor);
     if (hands_over) {
-      // The successor may be faulty too by now, and hand back until its next report says so.
+      // The successor may be faulty too by now, and transfer back until its next report shows it.
       next_hand_over_ = now + watch_interval;
       actors::log_warning("group {}: this replica is faulty; transferring leadership to node {}",
                           spec_.name, to_string(successor));
@@ -114,14 +114,18 @@ void member::commit_control(control_request&& r) {
   if (level_.level() < codec::group_level::third) {
     return reject("this needs level 2. Upgrade every node, and start it without --level-max");
   }
-  if (wanted.kind == control_kind::activate) return reject("versions become active by themselves");
+  if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
   const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};
   if (wanted.kind == control_kind::skip) {
     const auto facts = monitor_->facts();
     if (facts.to_skip.contains(entry)) return r.done->answer(response{});
-    if (!facts.advice.suspended.contains(entry)) {
-      return reject("no responding replica is suspended at entry " + to_string(entry.index) +
-                    " of term " + to_string(entry.term) + "; see troupectl doctor");
+    // The advice is up to two watch intervals old, but this replica's status is shown at once.
+    const bool is_suspended_here =
+        facts.fault() == actors::replica_fault{replica_state::suspended, entry};
+    if (!is_suspended_here && !facts.advice.suspended.contains(entry)) {
+      return reject("no replica has reported that it is suspended at entry " +
+                    to_string(entry.index) + " of term " + to_string(entry.term) +
+                    "; a report takes up to a second. See troupectl doctor");
     }
   }
   const auto at = propose_control(wanted);
@@ -145,7 +149,7 @@ bool member::keep_replica(actors::promise& done) {
     return false;
   }
   if (state != replica_state::no_majority && !has_lost) {
-    done.fail(error_code::refused, who + " has not stopped because of different data");
+    done.fail(error_code::refused, who + " is not out of service because of diverged data");
     return false;
   }
   if (has_lost && !facts.advice.successor.is_none()) {
@@ -159,7 +163,7 @@ bool member::keep_replica(actors::promise& done) {
   monitor_->update([](actors::replica_facts& f) { f.kept_at = f.applied; });
   monitor_->clear_difference();
   done.answer(response{});
-  return has_lost;  // it has passed over entries
+  return has_lost;  // it has left entries unapplied
 }
 
 }  // namespace troupe::groups

@@ -72,6 +72,11 @@ watched_replica::outcome watched_replica::look(report_table& reports, clock::tim
   const bool rebuilds = monitor_.state() == own.state && rebuild_peers(all, now);
   const auto advice = advise(all, facts.version.pinned);
   monitor_.record([&advice](actors::replica_facts& f) { f.advice = advice; });
+  for (const auto& at : advice.suspended) {
+    if (own.state == replica_state::suspended || facts.advice.suspended.contains(at)) continue;
+    actors::log_warning("group {}: another node's replica is suspended at entry {} of term {}",
+                        entry_->name(), to_string(at.index), to_string(at.term));
+  }
   log_change();
 
   const bool acts = monitor_.state() != replica_state::healthy || advice.version_to_activate != 0;
@@ -82,7 +87,7 @@ watched_replica::outcome watched_replica::look(report_table& reports, clock::tim
 
 bool watched_replica::check_progress(clock::time_point now) {
   const auto before = std::exchange(progress_, monitor_.progress());
-  // While the whole process was paused the processor had no chance either.
+  // Time during which the whole process was paused does not count against the processor.
   const auto passed =
       std::min<clock::duration>(now - std::exchange(sampled_at_, now), 2 * watch_interval);
   const bool is_busy = progress_.busy_with != actors::activity::none;

@@ -47,12 +47,23 @@ class Crashes(FaultyCase):
                 self.restart(node, HEALTHY=1)
                 wait_until(lambda seen=node: read(seen) == "1", "the entry applied")
 
+    def test_an_entry_can_be_skipped_as_soon_as_the_leader_shows_it_as_suspended(self):
+        with Cluster(1) as cluster:
+            node, = cluster.nodes
+            configure(node)
+            cluster.start()
+            wait_until(lambda: node.group(GROUP)["level"] == 2, "level 2")
+            call(node, "abort")
+            supervise([node], all_suspended([node]), "suspended")
+            at = problem(node, "suspended")
+            self.succeed(node, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"])
+
     def test_sigkill_inside_apply_does_not_suspend(self):
         with Cluster(1) as cluster:
             node, = cluster.nodes
             configure(node)
             cluster.start()
-            call(node, "hang", timeout_ms=100)
+            call(node, "hang", timeout_ms=1000)
             for _ in range(3):
                 wait_until(lambda: problem(node, "stuck"), "the entry is applied again")
                 self.restart(node)
@@ -83,6 +94,9 @@ class Crashes(FaultyCase):
         self.assertEqual(call(two, "add").body, b"2")
         one.start()
         self.cluster.wait_ready([one])
+        # The leader accepts the command only once it has received node 3's report.
+        wait_until(lambda: "replica is suspended at entry" in
+                   self.cluster.leader_of(GROUP).log.read_text(), "the report reaches the leader")
         self.skip(one, three)
         self.wait_healthy("1")
 
