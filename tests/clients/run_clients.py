@@ -36,9 +36,10 @@ from trouble_walk import TroubleWalk  # noqa: E402
 
 LOGS = installed.WHERE / "logs"
 LOOK_S = 0.2
-# Python looks every 30 s whether it is registered. With six nodes going in a row one look may find
-# it between two of them, so the two thirds of the grace that a stopping node leaves cover two.
-FLAGS = ("--ephemeral-grace-ms", "120000")
+# The Python client registers again only at a check every 30 s, and each of the six restarts can
+# make it miss one. So the grace period has to outlast all restarts, however slow the machine is.
+# Walk.is_back() checks that the client does register again.
+FLAGS = ("--ephemeral-grace-ms", "600000")
 
 
 class Client(NamedTuple):

@@ -132,7 +132,7 @@ class CopiesTest(unittest.TestCase):
             asked = ",".join(node.http_address for node in cluster.nodes[:3])
             wait_until(lambda: both in ctl(asked, "status").stdout.decode(), "both in the status")
             put(original, 0, WRITES)
-            self.assertTrue(original.is_ready())
+            cluster.wait_ready([original])
             copy.kill()
             wait_until(lambda: "refused: " not in ctl(asked, "status").stdout.decode(),
                        "a status without it")

@@ -153,7 +153,7 @@ class FoundingTest(unittest.TestCase):
             put(first)
             self.assertEqual(get(clone), b"kept")
             self.assertFalse(original.is_ready())
-            self.assertTrue(second.is_ready())
+            cluster.wait_ready([second])
 
     def test_nodes_of_a_release_and_of_this_version_found_a_cluster_together(self):
         archives = [path for path in released_programs() if path.parent.name == "f076c61"]

@@ -42,6 +42,7 @@ class Versions(FaultyCase):
 
     def test_a_node_that_cannot_apply_old_commands_is_rebuilt_from_a_later_state(self):
         one, _, three = self.start(VERSIONS="1 2")
+        self.cluster.transfer(GROUP, one)  # a command sent to a killed leader has no known outcome
         three.kill()
         self.assertEqual(call(one, "add").status, 200)
         before = read(one)
@@ -74,7 +75,7 @@ class Divergence(FaultyCase):
         finally:
             stop.set()
             writer.join()
-        self.wait_healthy(read(two))
+        self.wait_healthy(wait_until(lambda: read(two), "a read"))
         self.assertIsNot(self.cluster.leader_of(GROUP), one)
         self.assertEqual([node.group(GROUP)["processor_exceptions"] for node in self.cluster.nodes],
                          [1, 0, 0])
@@ -104,8 +105,8 @@ class Divergence(FaultyCase):
         for node in nodes:
             node.flags = node.flags[:-2]
             self.restart(node)
-        wait_until(lambda: any(problem(node, "no_majority") for node in nodes), "no_majority")
-        stopped = next(node for node in nodes if problem(node, "no_majority"))
+        stopped, *_ = wait_until(lambda: [node for node in nodes if problem(node, "no_majority")],
+                                 "no_majority")
         self.restart(stopped)
         self.cluster.wait_ready([stopped])
         self.assertIsNone(read(stopped))

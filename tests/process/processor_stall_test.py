@@ -8,7 +8,7 @@ class Stalls(FaultyCase):
     def stall_leader(self, mistake, **settings):
         one, two, _ = self.start(faulty=[1], **settings)
         self.cluster.transfer(GROUP, one)
-        call(two, mistake, timeout_ms=500)
+        call(two, mistake, timeout_ms=1000)
         wait_until(lambda: problem(one, "stuck"), "stuck")
         wait_until(lambda: self.cluster.leader_of(GROUP) is not one, "another leader")
         wait_until(lambda: not one.is_ready(), "node 1 not ready")
@@ -36,7 +36,7 @@ class Stalls(FaultyCase):
 
     def test_a_group_that_hangs_everywhere_leaves_the_nodes_ready(self):
         one, *_ = self.start()
-        call(one, "hang", timeout_ms=500)
+        call(one, "hang", timeout_ms=1000)
         self.wait_all(lambda node: problem(node, "stuck"), "stuck")
         self.cluster.wait_ready()
         self.assert_kv_serves()
@@ -56,4 +56,5 @@ class Stalls(FaultyCase):
     def test_below_level_2_a_proposal_from_apply_is_sent_at_once_as_older_nodes_do(self):
         one, *_ = self.start("--level-max", "1", level=1, GROUPS=f"{GROUP},other")
         self.assertEqual(call(one, "wait other").body, b"applied")
-        self.assertIn("calls propose inside apply", one.log.read_text())
+        # The response may come from another replica, before this one has applied the command.
+        wait_until(lambda: "calls propose inside apply" in one.log.read_text(), "the warning")

@@ -6,7 +6,7 @@ import shutil
 import unittest
 
 from backup_schedule_test import AUTH
-from cluster import KV, Cluster
+from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
 from metrics_test import scraped
 from programs import program
@@ -44,7 +44,7 @@ def unregistered(node):
 
 class UnregisteredTest(unittest.TestCase):
     def start(self, size, has_processor):
-        cluster = self.enterContext(Cluster(size))
+        cluster = self.enterContext(Cluster(size, TAKES_NO_SHARE))
         restart(cluster, cluster.nodes, has_processor)
         return cluster
 
