@@ -1,4 +1,4 @@
-"""The walk of clients that applications call themselves."""
+"""The steps for client libraries that applications call directly."""
 
 import concurrent.futures
 import contextlib
@@ -12,9 +12,9 @@ from proxy import Proxy
 from waiting import wait_until
 from walk import BACK_S, START_S, Walk, instance, ports, same, step, within
 
-# Some clients say less than they were told.
-REFUSALS = ("403", "authorization failed", "user not found", "access token failed",
-            "Request nacos server failed")
+# Some clients hide the details of the server's error.
+REJECTIONS = ("403", "authorization failed", "user not found", "access token failed",
+              "Request nacos server failed")
 
 
 class Connection:
@@ -33,26 +33,26 @@ class Connection:
                 if event["event"] == kind and event.get("as") == self.name
                 and all(event[name] == value for name, value in fields.items())]
 
-    def hosts_heard(self, service):
-        """The ports that its subscriber was told of last; None when it heard nothing."""
-        told = self._events("hosts", service=service)
-        return ports(told[-1]["hosts"]) if told else None
+    def hosts_received(self, service):
+        """The ports in the subscriber's last notification; None if there was none."""
+        received = self._events("hosts", service=service)
+        return ports(received[-1]["hosts"]) if received else None
 
-    def configurations_heard(self):
+    def configurations_received(self):
         return {event["dataId"] for event in self._events("config") if event["content"]}
 
-    def contents_heard(self, name):
+    def contents_received(self, name):
         return [event["content"] for event in self._events("config", dataId=name)]
 
 
 class ClientWalk(Walk):
-    """Of a client that has a driver."""
+    """For a client that has a driver."""
 
     def launch(self):
         self.other = self.cluster.nodes[-1]
         self.client = self.start(Driven(self.command, START_S))
 
-    @step("connects, and says that the server is up")
+    @step("connects, and reports that the server is up")
     def connects(self):
         self.one = Connection(self.client, "one", self.first.http_address)
         self.two = Connection(self.client, "two", self.other.http_address)
@@ -60,7 +60,7 @@ class ClientWalk(Walk):
         for connection in (self.one, self.two, self.all):
             within(1, lambda c=connection: c.call("status") == "UP", "the server is up")
 
-    @step("registers what is to stay, and hears of what will change")
+    @step("registers a lasting instance, and subscribes to later changes")
     def prepares(self):
         service, (port,) = self.kept
         self.all.call("register", service=service, instance=instance(port))
@@ -76,7 +76,7 @@ class ClientWalk(Walk):
         host = self.listed(self.first, service)[0]
         assert host["ephemeral"] and host["healthy"] and host["metadata"]["zone"] == "ä&=", host
 
-    @step("a subscriber on another node hears of each change within 1 s")
+    @step("a subscriber on another node receives each change within 1 s")
     def subscribes(self):
         service = self.named("a")
         third = Connection(self.client, "third", self.first.http_address)
@@ -84,22 +84,22 @@ class ClientWalk(Walk):
         for verb, expected in (("register", [80, 81]), ("deregister", [80]),
                                ("register", [80, 81])):
             third.call(verb, service=service, instance=instance(81))
-            within(1, lambda e=expected: self.two.hosts_heard(service) == e, f"hears {expected}")
+            within(1, lambda e=expected: self.two.hosts_received(service) == e, f"gets {expected}")
         third.call("close")
-        within(1, lambda: self.two.hosts_heard(service) == [80], "hears of the end")
+        within(1, lambda: self.two.hosts_received(service) == [80], "receives the removal")
 
-    @step("hears that the last instance has gone, and nothing after it has unsubscribed")
+    @step("is notified of an empty list, and of nothing after it has unsubscribed")
     def unsubscribes(self):
         left, last = self.named("left"), self.named("emptied")
         for service in (left, last):
             self.two.call("subscribe", service=service)
             self.one.call("register", service=service, instance=instance(80))
-            within(1, lambda s=service: self.two.hosts_heard(s) == [80], f"hears of {service}")
+            within(1, lambda s=service: self.two.hosts_received(s) == [80], f"receives {service}")
         self.two.call("unsubscribe", service=left)
         for service in (left, last):
             self.one.call("deregister", service=service, instance=instance(80))
-        within(1, lambda: self.two.hosts_heard(last) == [], "hears of the empty list")
-        same(self.two.hosts_heard(left), [80])
+        within(1, lambda: self.two.hosts_received(last) == [], "receives the empty list")
+        same(self.two.hosts_received(left), [80])
 
     @step("lists all, healthy ones, and those of a cluster")
     def lists(self):
@@ -121,7 +121,7 @@ class ClientWalk(Walk):
     def selects(self):
         same(self.two.call("one", service=self.named("a"))["port"], 80)
 
-    @step("registers three as one, and takes one away", needs="batch")
+    @step("registers a batch of three, and deregisters one", needs="batch")
     def registers_a_batch(self):
         service = self.named("batch")
         three = [instance(port) for port in (80, 81, 82)]
@@ -148,12 +148,12 @@ class ClientWalk(Walk):
         self.two.call("deregister", service=service, instance=instance(80, ephemeral=False))
         self.shown(service, [])
 
-    @step("names the services", needs="services")
+    @step("lists the services", needs="services")
     def names_services(self):
-        told = self.one.call("services", size=1000)
-        assert self.named("a") in told["names"] and told["count"] >= len(told["names"]), told
+        page = self.one.call("services", size=1000)
+        assert self.named("a") in page["names"] and page["count"] >= len(page["names"]), page
 
-    @step("switches an instance off: it leaves the lists and stays in the catalogue",
+    @step("disables an instance: it leaves the lists and stays in the catalogue",
           needs="update")
     def switches_off(self):
         service = self.named("off")
@@ -167,41 +167,41 @@ class ClientWalk(Walk):
         assert [(host["port"], host["enabled"]) for host in shown["list"]] == [(80, False)], shown
 
     def listen(self, *names):
-        """A connection that hears of these configurations. Some clients look every 5 s only whether
-        there is more to listen to."""
+        """Returns a connection that listens to these configurations. Some clients pick up new
+        listeners only every 5 s."""
         listener = Connection(self.client, f"listener of {names[0]}", self.other.http_address)
         for name in names:
             self.one.call("publish", dataId=name, content="first")
 
-        def hears(name):
-            within(10, lambda: listener.contents_heard(name) == ["first"], f"hears {name}")
+        def receives(name):
+            within(10, lambda: listener.contents_received(name) == ["first"], f"receives {name}")
 
         for name in names:
             listener.call("watch", dataId=name)
-            # Java 2.0.4 may forget one while it takes on another; Go takes on all at its next look.
+            # Java 2.0.4 may lose a listener while it adds another; Go adds all at its next check.
             if "listens at once" not in self.lacks:
-                hears(name)
+                receives(name)
         for name in names:
-            hears(name)
+            receives(name)
         return listener
 
-    @step("a configuration is published, heard of on another node within 1 s, read, and removed")
+    @step("a configuration is published, received on another node within 1 s, read, and removed")
     def configures(self):
         name = self.named("app.yaml")
         assert not self.one.call("get", dataId=self.named("nothing"))
         listener = self.listen(name)
         for content in ("a: 1\r\n", "a: 2 ä %+& \U0001f600"):
             same(self.one.call("publish", dataId=name, content=content), True)
-            within(1, lambda c=content: c in listener.contents_heard(name), f"hears {content!r}")
+            within(1, lambda c=content: c in listener.contents_received(name), f"gets {content!r}")
         same(self.one.call("get", dataId=name), content)
         self.one.call("remove", dataId=name)
         if "hears_removal" not in self.lacks:
-            within(1, lambda: not listener.contents_heard(name)[-1], "hears of the end")
+            within(1, lambda: not listener.contents_received(name)[-1], "receives the removal")
         wait_until(lambda: self.ask(self.other, "GET", f"/nacos/v1/cs/configs?dataId={name}"
                                     "&group=DEFAULT_GROUP").status == 404, "it is gone")
         listener.call("close")
 
-    @step("what nobody listens to any more is not told, and the connection goes on",
+    @step("a removed listener receives nothing, and the connection keeps working",
           needs="unwatch")
     def stops_listening(self):
         name, last = self.named("unheard"), self.named("heard")
@@ -209,21 +209,21 @@ class ClientWalk(Walk):
         listener.call("unwatch", dataId=name)
         for each in (name, last):
             self.one.call("publish", dataId=each, content="second")
-        within(1, lambda: listener.contents_heard(last) == ["first", "second"], "hears the second")
-        same(listener.contents_heard(name), ["first"])
+        within(1, lambda: listener.contents_received(last) == ["first", "second"], "the update")
+        same(listener.contents_received(name), ["first"])
         listener.call("close")
 
-    @step("hears of configurations that change one right after the other")
-    def hears_a_burst(self):
+    @step("receives configurations that change one right after the other")
+    def receives_a_burst(self):
         names = [self.named(f"burst-{number}") for number in range(8)]
         listener = self.listen(*names)
         for name in names:
             self.publish(name, "second")
-        within(3, lambda: all("second" in listener.contents_heard(name) for name in names),
-               "hears of all")
+        within(3, lambda: all("second" in listener.contents_received(name) for name in names),
+               "receives all")
         listener.call("close")
 
-    @step("reads what is released to its tag, and others do not", needs="tag")
+    @step("reads a gray release for its tag, and others do not", needs="tag")
     def reads_a_gray_release(self):
         name = self.named("gray")
         self.publish(name, "for all")
@@ -246,7 +246,7 @@ class ClientWalk(Walk):
         assert self.one.call("cas", dataId=name, content="4", md5="")
         same(self.one.call("get", dataId=name), "4")
 
-    @step("hears of each of 3,100 configurations, which take two connections", needs="3,100",
+    @step("receives each of 3,100 configurations, which take two connections", needs="3,100",
           alone=True)
     def listens_to_many(self):
         names = {self.named(f"many-{number}") for number in range(3100)}
@@ -256,7 +256,7 @@ class ClientWalk(Walk):
             listener.call("watch", dataId=name)
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda name: self.publish(name, "1"), names))
-        wait_until(lambda: listener.configurations_heard() == names, "hears of all", START_S, 0.2)
+        wait_until(lambda: listener.configurations_received() == names, "all updates", START_S, 0.2)
         same(len(proxy.open[GRPC_OFFSET]), 3)  # one is for services
         listener.call("close")
 
@@ -264,17 +264,17 @@ class ClientWalk(Walk):
         name = self.named(f"large-{megabytes}")
         content = "ä\r\n" + "0123456789\n" * (megabytes * 1000 * 1000 // 11)
         if not self.all.call("publish", dataId=name, content=content):
-            # Java waits 3 s, which 2.0.4 has no setting for; a slow machine takes longer.
+            # Java times out after 3 s, which 2.0.4 cannot configure; a slow machine takes longer.
             assert re.search(f"dataId={name},.*TimeoutException", self.client.log()), "refused"
             wait_until(lambda: self.all.call("get", dataId=name), "it is published", poll_s=0.5)
         same(self.all.call("get", dataId=name), content)
         self.all.call("remove", dataId=name)
 
-    @step("a configuration of 3 MB comes back as it was", alone=True)
+    @step("a configuration of 3 MB is read back unchanged", alone=True)
     def keeps_three_megabytes(self):
         self.keeps(3)
 
-    @step("a configuration of 9 MB comes back as it was", needs="9 MB", alone=True)
+    @step("a configuration of 9 MB is read back unchanged", needs="9 MB", alone=True)
     def keeps_nine_megabytes(self):
         self.keeps(9)
 
@@ -284,8 +284,8 @@ class ClientWalk(Walk):
         assert self.one.call("publish", dataId=name, content="1")
         within(1, lambda: self.one.call("search", dataId=name) == [name], "finds it")
 
-    # Alone: nodes check passwords at a low priority, and clients give a login a few seconds.
-    @step("with authentication a reader reads, the administrator writes, a stranger does neither",
+    # Runs alone: nodes check passwords at a low priority, and a login times out within seconds.
+    @step("with authentication a reader reads, the administrator writes, a wrong password fails",
           alone=True)
     def signs_in(self):
         for user, password, reads, writes in ((guarded.READER, guarded.PASSWORD, True, False),
@@ -301,16 +301,16 @@ class ClientWalk(Walk):
     def is_allowed(self, expected, connection, verb, **arguments):
         try:
             allowed = connection.call(verb, **arguments) is not False
-        except AssertionError as refusal:
-            assert any(text in str(refusal) for text in REFUSALS), refusal
+        except AssertionError as rejection:
+            assert any(text in str(rejection) for text in REJECTIONS), rejection
             allowed = False
         assert allowed == expected, f"{connection.name}: {verb} is {allowed}"
 
-    def names_heard(self, name):
+    def names_received(self, name):
         return [event["change"] for event in list(self.client.heard)
                 if event["event"] == "fuzzy" and event["name"] == name]
 
-    @step("knows the services under a pattern, and hears of new ones and of those that go",
+    @step("lists the services that match a pattern, and receives additions and removals",
           needs="since 3")
     def watches_services(self):
         old, new = self.named("watched-old"), self.named("watched-new")
@@ -318,9 +318,9 @@ class ClientWalk(Walk):
         known = self.one.call("fuzzy_services", pattern=self.named("watched-*"))
         assert old in str(known), known
         self.one.call("register", service=new, instance=instance(80))
-        within(1, lambda: "ADD_SERVICE" in self.names_heard(new), "hears of the new one")
+        within(1, lambda: "ADD_SERVICE" in self.names_received(new), "receives the new one")
         self.one.call("deregister", service=new, instance=instance(80))
-        within(1, lambda: "DELETE_SERVICE" in self.names_heard(new), "hears of its end")
+        within(1, lambda: "DELETE_SERVICE" in self.names_received(new), "receives the removal")
 
     @step("the same for configurations", needs="since 3")
     def watches_configurations(self):
@@ -329,26 +329,26 @@ class ClientWalk(Walk):
         known = self.one.call("fuzzy_configurations", pattern=self.named("watched-*"))
         assert old in str(known), known
         self.one.call("publish", dataId=new, content="1")
-        within(1, lambda: "ADD_CONFIG" in self.names_heard(new), "hears of the new one")
+        within(1, lambda: "ADD_CONFIG" in self.names_received(new), "receives the new one")
         self.one.call("remove", dataId=new)
-        within(1, lambda: "DELETE_CONFIG" in self.names_heard(new), "hears of its end")
+        within(1, lambda: "DELETE_CONFIG" in self.names_received(new), "receives the removal")
 
-    @step("a lock is held by one at a time", needs="since 3")
+    @step("a lock has one holder at a time", needs="since 3")
     def locks(self):
         key = self.named("lock")
         same([each.call("lock", key=key) for each in (self.one, self.two)], [True, False])
 
-    @step("AI services are refused at once, and nothing else suffers", needs="since 3")
+    @step("AI services are rejected at once, and the connection keeps working", needs="since 3")
     def asks_for_agents(self):
         try:
             self.one.call("agents")
-        except AssertionError as refusal:
-            assert "501" in str(refusal), refusal
+        except AssertionError as rejection:
+            assert "501" in str(rejection), rejection
         else:
-            raise AssertionError("the call was not refused")
+            raise AssertionError("the call was not rejected")
         same(self.one.call("status"), "UP")
 
-    @step("what it registered is gone from every node 1 s after its end")
+    @step("its instances are gone from every node 1 s after it closes")
     def ends(self):
         self.one.call("close")
         self.shown(self.named("a"), [])
@@ -361,22 +361,22 @@ class ClientWalk(Walk):
         for log in logs:
             assert "validation error" not in log.read_text(errors="replace"), log.name
 
-    def goes_on(self, change):
-        """While a node is away: hears of instances and configurations that change elsewhere."""
+    def check_while_down(self, change):
+        """While a node is down, the client receives changes that are made at other nodes."""
         name, port = self.named("changing"), 8000 + change
         self.register(name, port)
         self.publish(name, change)
         if "soon" not in self.lacks:
-            within(5, lambda: port in (self.all.hosts_heard(name) or []), f"hears of {port}")
-        within(5, lambda: str(change) in self.all.contents_heard(name), f"hears {change}")
+            within(5, lambda: port in (self.all.hosts_received(name) or []), f"receives {port}")
+        within(5, lambda: str(change) in self.all.contents_received(name), f"receives {change}")
 
     def is_back(self):
         super().is_back()
         name = self.named("changing")
         self.register(name, 9000)
-        wait_until(lambda: 9000 in (self.all.hosts_heard(name) or []), "hears of 9000", BACK_S)
+        wait_until(lambda: 9000 in (self.all.hosts_received(name) or []), "receives 9000", BACK_S)
 
-    end_claim = "killed: what it registered is gone within 2 s"
+    end_claim = "killed: its instances are gone within 2 s"
 
     def end(self):
         self.client.kill()

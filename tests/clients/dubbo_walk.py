@@ -1,4 +1,4 @@
-"""The walk of applications of Dubbo: two providers of an interface, and a consumer."""
+"""The steps for Dubbo applications: two providers of an interface, and a consumer."""
 
 import concurrent.futures
 
@@ -30,13 +30,13 @@ class DubboWalk(Walk):
                       ports=self.ports[name])
 
     def called(self):
-        """Who answers; None when nobody does."""
+        """The provider that responded; None if the call failed."""
         try:
             return self.consumer.call("call")
         except AssertionError:
             return None
 
-    @step("a consumer that is there first is served as soon as providers come")
+    @step("a consumer that starts first is served as soon as providers start")
     def serves(self):
         self.consumer.call("consume", application=self.named("buyer"), registry=self.registry())
         assert self.called() is None
@@ -45,7 +45,7 @@ class DubboWalk(Walk):
         both = {self.named("one"), self.named("other")}
         wait_until(lambda: {self.called() for _ in range(CALLS)} == both, "both are called")
 
-    @step("providers that start at once are both named for their interface")
+    @step("providers that start at once are both mapped to their interface")
     def maps(self):
         target = f"/nacos/v1/cs/configs?dataId={INTERFACE}&group=mapping"
         names = self.ask(self.first, "GET", target).body.decode().split(",")
@@ -80,7 +80,7 @@ class DubboWalk(Walk):
         for versions in modules:
             self.consumer.call("consume_versions", versions=versions)
 
-    def goes_on(self, _):
+    def check_while_down(self, _):
         for _ in range(CALLS):
             assert self.called(), "a call is not answered"
 

@@ -1,4 +1,4 @@
-"""A node that asks who somebody is."""
+"""A node with authentication."""
 
 import contextlib
 import urllib.parse

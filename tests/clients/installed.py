@@ -1,6 +1,6 @@
-"""The public clients of Nacos in pinned versions, and the commands that start their drivers.
+"""The public Nacos clients in pinned versions, and the commands that start their drivers.
 
-What is downloaded stays under the build directory: a second run needs no registry.
+Downloads are kept in the build directory, so a second run needs no registry.
 """
 
 import os
@@ -20,12 +20,12 @@ MAVEN = WHERE / "maven"
 TIMEOUT_S = 900
 # The drivers are compiled against the newest.
 JAVA_NEWEST = "3.1.1"
-# Instead of a name server, which knows nothing of loopback.
+# Replaces DNS, which does not resolve this host's name to loopback.
 HOSTS = WHERE / "hosts"
 # Clients keep caches there, which must not reach the next run.
 HOME = WHERE / "home"
 CLOCK_AHEAD = WHERE / "clock_ahead.so"
-# Threads, compilers and checks for minutes of work cost more than they bring.
+# For short-lived JVMs: GC threads, the optimizing compiler and verification do not pay off.
 BRIEF = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xverify:none",
          "-XX:+DisplayVMOutputToStderr"]
 JAVA = ["java", *BRIEF, "-Xmx1g", f"-Duser.home={HOME}", f"-Djava.io.tmpdir={HOME}",
@@ -45,16 +45,16 @@ def run(command, **settings):
         subprocess.run([str(part) for part in command], check=True, timeout=TIMEOUT_S,
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **settings)
     except subprocess.CalledProcessError as failure:
-        told = [line for line in failure.stdout.splitlines() if line.strip()]
+        lines = [line for line in failure.stdout.splitlines() if line.strip()]
         # Maven ends with advice that is always the same.
-        told = [line for line in told if "ERROR" in line][:1] or told
-        raise Unavailable(f"{command[0]}: {told[-1] if told else failure.returncode}") from None
+        lines = [line for line in lines if "ERROR" in line][:1] or lines
+        raise Unavailable(f"{command[0]}: {lines[-1] if lines else failure.returncode}") from None
     except (OSError, subprocess.TimeoutExpired) as failure:
         raise Unavailable(str(failure)) from None
 
 
 def once(where, what, install):
-    """Calls `install` unless `where` holds this already: what is half there is made anew."""
+    """Calls `install` unless `where` already holds `what`. A partial installation is redone."""
     stamp = where / "installed"
     if stamp.exists() and stamp.read_text(encoding="utf-8") == what:
         return
@@ -104,7 +104,7 @@ def java(version):
 
 
 def application(project, program, *settings):
-    """One that its folder has the source of."""
+    """Builds an application from the sources in its folder."""
     libraries = jars(project, project)
     return [*JAVA, *settings, "-cp", f"{classes(project, libraries)}:{libraries}/*", program]
 
@@ -114,9 +114,9 @@ def spring():
 
 
 def dubbo():
-    # It would look whether this host's own address answers, and logs a stack trace for each
-    # line of its log when it may not. It reads one and the same configuration for each service,
-    # which the client does five times a second unless limitTime allows more.
+    # By default Dubbo probes this host's own address, and adds a stack trace to each log line if it
+    # may not. It also reads the same configuration once per service, which the client limits to
+    # five times a second unless limitTime allows more.
     return application("dubbo", "shop.DubboDriver", "-Ddubbo.network.interface.ignored=.*",
                        "-Dorg.slf4j.simpleLogger.log.org.apache.dubbo=error", "-DlimitTime=10000")
 
@@ -137,7 +137,7 @@ def npm():
 
 
 def interpreter(version):
-    """One that has the client, and nothing of what others installed."""
+    """A Python that has the client and no other installed packages."""
     shared, own = WHERE / "python", WHERE / f"python-{version}"
     needed = SOURCE / "python" / "requirements.txt"
     pip = [shared / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
@@ -145,7 +145,7 @@ def interpreter(version):
 
     def install():
         run([sys.executable, "-m", "venv", shared])
-        run([*pip, "setuptools==75.8.0", "wheel==0.45.1"])  # for those that come as sources
+        run([*pip, "setuptools==75.8.0", "wheel==0.45.1"])  # for source distributions
         run([*pip, "-r", needed])
 
     with _pip:

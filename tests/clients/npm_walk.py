@@ -1,5 +1,5 @@
-"""The walk of the npm client, whose instances live by heartbeats to any node. Its other calls are
-in tests/process/npm_client_test.py."""
+"""The steps for the npm client, which keeps its instances alive with heartbeats to any node. Its
+other calls are tested in tests/process/npm_client_test.py."""
 
 from client_walk import Connection
 from driven import Driven
@@ -20,15 +20,15 @@ class NpmWalk(Walk):
         self.all.call("subscribe", service=self.named("changing"))
         self.all.call("watch", dataId=self.named("changing"), group="DEFAULT_GROUP")
 
-    def goes_on(self, change):
+    def check_while_down(self, change):
         name = self.named("changing")
         self.publish(name, change)
-        within(5, lambda: str(change) in self.all.contents_heard(name), f"hears {change}")
+        within(5, lambda: str(change) in self.all.contents_received(name), f"receives {change}")
 
     def is_back(self):
         name = self.named("changing")
         self.register(name, 9000)
-        wait_until(lambda: self.all.hosts_heard(name) == [9000], "hears of 9000", BACK_S)
+        wait_until(lambda: self.all.hosts_received(name) == [9000], "receives 9000", BACK_S)
         service, (port,) = self.kept
         self.all.call("register", service=service, instance=instance(port, weight=2))
         within(1, lambda: all(self.listed(node, service)[0]["weight"] == 2

@@ -1,5 +1,5 @@
-"""A TCP proxy in front of both ports of a node. It shows what a client sends, moves it to another
-node, and stands in for a network that fails."""
+"""A TCP proxy in front of both ports of a node. It records what a client sends, moves the client to
+another node, and simulates network failures."""
 
 import contextlib
 import re
@@ -22,7 +22,7 @@ def in_background(function, *arguments):
 
 
 class Proxy:
-    """with Proxy(node) as proxy: clients take proxy.address for the node's."""
+    """with Proxy(node) as proxy: clients connect to proxy.address instead of the node."""
 
     def __init__(self, node):
         self.node = node
@@ -31,7 +31,7 @@ class Proxy:
         self.attempts = 0  # to connect to the gRPC port
         self.open = {0: set(), GRPC_OFFSET: set()}  # clients' sockets, by the port's offset
         self.paths = []  # of HTTP requests
-        self.passing = threading.Event()  # while it is clear nothing passes, not even an end
+        self.passing = threading.Event()  # while clear, nothing passes, not even a close
         self.passing.set()
         self.listeners = []
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Public clients of Nacos, unmodified, side by side against three nodes.
+"""Runs the public Nacos clients, unmodified and in parallel, against three nodes.
 
-run_clients.py [--counts FILE] [NAME…]   NAME begins the name of a client: java, or "java 2.5.1"
+run_clients.py [--counts FILE] [NAME…]   NAME is a prefix of a client's name: java, or "java 2.5.1"
 
-Each walks through what its users do; then every node is killed and started again, then each is
-stopped in order. Prints one line a check; writes "passed failed" to FILE. A client that cannot be
-installed is skipped, and with CI=true a failure.
+Each client takes the steps that its users take; then every node is killed and restarted, then each
+is shut down gracefully and restarted. Prints one line per check; writes "passed failed" to FILE. A
+client that cannot be installed is skipped, or fails with CI=true.
 """
 
 import argparse
@@ -44,9 +44,9 @@ FLAGS = ("--ephemeral-grace-ms", "600000")
 
 class Client(NamedTuple):
     name: str
-    install: object  # gives the command that starts a program with it
+    install: object  # returns the command that starts a program with it
     walk: type
-    lacks: tuple = ()  # what it has no call for, or does not promise
+    lacks: tuple = ()  # features that it does not have or does not guarantee
     troubled: bool = False  # takes the TroubleWalk, too
 
 
@@ -54,7 +54,7 @@ JAVA_LACKS = ("search", "python", "moves at once")
 # One version is enough for the longest steps.
 OLD_JAVA_LACKS = ("since 3", "3,100", *JAVA_LACKS)
 NOT_JAVA = ("java", "crowd", "update", "listens at once", "3,100", "since 3")
-# Python promises to read 100 MB, and reads 4. It looks every 30 s whether it is subscribed.
+# Python claims to read 100 MB, but reads only 4. It checks its subscriptions every 30 s.
 PYTHON_LACKS = ("one", "search", "9 MB", "soon", "moves at once", *NOT_JAVA)
 CLIENTS = (
     Client("java 2.0.4", lambda: installed.java("2.0.4"), ClientWalk,
@@ -73,7 +73,7 @@ CLIENTS = (
 
 
 class Report:
-    """One line a check, from all threads."""
+    """Prints one line per check; thread-safe."""
 
     def __init__(self):
         self.passed = 0
@@ -81,30 +81,30 @@ class Report:
         self.failing = set()  # names of clients
         self.writing = threading.Lock()
 
-    def tell(self, verdict, client, claim, seconds=None):
+    def record(self, result, client, claim, seconds=None):
         took = "" if seconds is None else f" ({seconds:.1f} s)"
         with self.writing:
-            self.passed += verdict == "ok"
-            if verdict == "failed":
+            self.passed += result == "ok"
+            if result == "failed":
                 self.failed += 1
                 self.failing.add(client)
-            print(f"{verdict:8}{client:15}{claim}{took}", flush=True)
+            print(f"{result:8}{client:15}{claim}{took}", flush=True)
 
     def check(self, client, claim, act):
-        """Whether `act` went through."""
+        """Returns whether `act` passed."""
         begin = time.monotonic()
         try:
             act()
-        except Exception as failure:  # whatever it is, the other checks go on
-            self.tell("failed", client, f"{claim}: {type(failure).__name__} {str(failure)[:600]}",
-                      time.monotonic() - begin)
+        except Exception as failure:  # the other checks continue after any failure
+            self.record("failed", client, f"{claim}: {type(failure).__name__} {str(failure)[:600]}",
+                        time.monotonic() - begin)
             return False
-        self.tell("ok", client, claim, time.monotonic() - begin)
+        self.record("ok", client, claim, time.monotonic() - begin)
         return True
 
 
 class Kept:
-    """Looks at the instances that are to stay, on every node that is ready."""
+    """Watches the lasting instances on every node that is ready."""
 
     def __init__(self, walks):
         self.walks = walks
@@ -135,7 +135,7 @@ class Kept:
 
 
 def install(clients, report):
-    """Those that are here, with the commands of their drivers."""
+    """Returns the clients that could be installed, with the commands of their drivers."""
     there = []
     installed.prepare()
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
@@ -143,13 +143,13 @@ def install(clients, report):
             try:
                 there.append((client, command.result()))
             except installed.Unavailable as lacking:
-                report.tell("failed" if os.environ.get("CI") == "true" else "skipped", client.name,
-                            f"cannot be installed: {lacking}")
+                report.record("failed" if os.environ.get("CI") == "true" else "skipped",
+                              client.name, f"cannot be installed: {lacking}")
     return there
 
 
 def take_steps(one, report):
-    """Whether the first went well; then all others are taken, whatever became of one."""
+    """Returns whether the first step passed. If so, all others run, even if some fail."""
     first, *others = one.steps(alone=False)
     if not report.check(one.name, first.claim, lambda: first(one)):
         return False
@@ -158,24 +158,23 @@ def take_steps(one, report):
     return True
 
 
-def side_by_side(walks, act):
-    """What `act` gives for each walk, in their order."""
+def in_parallel(walks, act):
+    """The result of `act` for each walk, in order."""
     with concurrent.futures.ThreadPoolExecutor(len(walks)) as pool:
         return list(pool.map(act, walks))
 
 
 def disturb(cluster, walks, report):
-    """Each node is killed, then each is stopped in order: so everybody's node is, wherever they
-    are connected."""
+    """Kills each node, then shuts each down gracefully, so every client's node is affected."""
     change = 0
     for how, end in (("is killed", lambda node: node.kill()),
-                     ("is stopped in order", lambda node: node.terminate())):
+                     ("is shut down", lambda node: node.terminate())):
         for node in cluster.nodes:
             end(node)
             change += 1
-            claim = f"node {node.id} {how}: hears of changes within 5 s"
-            side_by_side(walks, lambda w, c=claim, n=change:
-                         report.check(w.name, c, lambda: w.goes_on(n)))
+            claim = f"node {node.id} {how}: receives changes within 5 s"
+            in_parallel(walks, lambda w, c=claim, n=change:
+                        report.check(w.name, c, lambda: w.check_while_down(n)))
             node.start()
             cluster.wait_ready([node])
 
@@ -183,15 +182,15 @@ def disturb(cluster, walks, report):
 def see_kept(cluster, walks, report):
     with Kept(walks) as kept:
         disturb(cluster, walks, report)
-        side_by_side(walks, lambda w: report.check(
-            w.name, "is registered again, and hears of instances, within 45 s", w.is_back))
+        in_parallel(walks, lambda w: report.check(
+            w.name, "is registered again, and receives instances, within 45 s", w.is_back))
     for each in walks:
-        report.check(each.name, "what it registered was on every node all the time",
+        report.check(each.name, "its instance was on every node all the time",
                      lambda w=each: kept.is_whole(w.name))
 
 
 def keep_logs(nodes, walks, report):
-    """Of the clients with a check that failed, and of the nodes."""
+    """Keeps the logs of the clients with a failed check, and those of the nodes."""
     for each in walks:
         if each.name in report.failing:
             for program in each.programs:
@@ -221,7 +220,7 @@ def run(clients, report):
         guarded.start()
         walks = [stack.enter_context(client.walk(client.name, command, cluster, guarded,
                                                  client.lacks)) for client, command in there]
-        connected = side_by_side(walks, lambda w: take_steps(w, report))
+        connected = in_parallel(walks, lambda w: take_steps(w, report))
         going = [each for each, is_connected in zip(walks, connected) if is_connected]
         for each in going:
             for step in each.steps(alone=True):
@@ -229,12 +228,12 @@ def run(clients, report):
             if each.name in manual.PROGRAMS:
                 report.check(each.name, "the program in the manual works",
                              lambda n=each.name: manual.PROGRAMS[n](cluster))
-        # From here on all mostly wait.
+        # From here on the walks mostly wait.
         troubles = [beside.submit(take_troubles, client, command, report)
                     for client, command in there if client.troubled]
         if going:
             see_kept(cluster, going, report)
-            side_by_side(going, lambda w: report.check(w.name, w.end_claim, w.end))
+            in_parallel(going, lambda w: report.check(w.name, w.end_claim, w.end))
         keep_logs(cluster.nodes, walks, report)
     for each in troubles:
         each.result()

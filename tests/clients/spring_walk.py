@@ -1,4 +1,4 @@
-"""The walk of an application of Spring Cloud Alibaba."""
+"""The steps for a Spring Cloud Alibaba application."""
 
 import http.server
 import json
@@ -90,7 +90,7 @@ class SpringWalk(Walk):
             within(1, lambda: json.loads(self.application.get(f"/instances/{service}"))
                    == [server.server_port], "knows the instance")
             assert {service, self.kept[0]} <= set(json.loads(self.application.get("/services")))
-            # Its load balancer keeps for 35 s what it knows.
+            # Its load balancer caches instances for 35 s.
             same(self.application.get(f"/call/{service}"), "called")
             server.shutdown()
 
@@ -109,15 +109,15 @@ class SpringWalk(Walk):
             same(self.application.ask("POST", "/actuator/serviceregistry", body).status, 200)
             within(1, lambda e=expected: self.is_somewhere() == e, f"is {status}")
 
-    @step("says that discovery and configuration are well")
+    @step("reports discovery and configuration as healthy")
     def is_well(self):
         shown = json.loads(self.application.get("/actuator/health"))["components"]
         same([shown[name]["status"] for name in ("nacosDiscovery", "nacosConfig")], ["UP", "UP"])
 
-    def goes_on(self, change):
+    def check_while_down(self, change):
         service, port = self.named("changing"), 8000 + change
         self.register(service, port)
-        # The client fails a call that is under way when it abandons its connection.
+        # The client fails a call that is in flight when it abandons its connection.
         within(5, lambda: port in json.loads(self.application.get(f"/instances/{service}") or "[]"),
                f"knows {port}")
         self.greets(f"hello {change}", 5)

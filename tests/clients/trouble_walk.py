@@ -1,5 +1,5 @@
-"""What has gone wrong between these clients and other servers. Each step has nodes of its own, and
-most of them wait for a timer of the client: they run beside the other walks."""
+"""Failures that these clients have had with other servers. Each step has its own nodes, and most
+wait for a timer in the client, so they run beside the other walks."""
 
 import contextlib
 import re
@@ -20,7 +20,7 @@ from walk import BACK_S, START_S, Walk, instance, ports, same, step, within
 
 NAME = "trouble"  # of the service and of the configuration
 CROWD = 10
-# Java is in a health check for a twentieth of its time; with this nearly always.
+# Java spends 5% of its time in a health check; with this setting, nearly all of it.
 ALWAYS_CHECKING = {"nacos.remote.client.grpc.connect.keep.alive": "1"}
 
 
@@ -32,14 +32,14 @@ class TroubleWalk(Walk):
 
     @contextlib.contextmanager
     def own(self, cluster):
-        """Starts the nodes of a step; gives a proxy in front of the first."""
+        """Starts the nodes of a step, and yields a proxy in front of the first."""
         self.cluster, self.first = cluster, cluster.nodes[0]
         with cluster, Proxy(self.first) as proxy, contextlib.ExitStack() as self.of_step:
             cluster.start()
             yield proxy
 
     def connect(self, servers, **settings):
-        """Until the end of the step."""
+        """The connection is closed at the end of the step."""
         self.connected += 1
         connection = Connection(self.client, str(self.connected), servers, **settings)
         self.of_step.callback(connection.call, "close")
@@ -49,18 +49,18 @@ class TroubleWalk(Walk):
         found = [self.connect(servers, **settings) for _ in range(count)]
         for each in found:
             each.call("watch", dataId=NAME)
-        self.all_hear(found, f"for {self.connected}")
+        self.all_receive(found, f"for {self.connected}")
         return found
 
-    def all_hear(self, listeners, content):
+    def all_receive(self, listeners, content):
         self.publish(NAME, content)
-        within(10, lambda: all(content in each.contents_heard(NAME) for each in listeners),
-               f"hears {content!r}")
+        within(10, lambda: all(content in each.contents_received(NAME) for each in listeners),
+               f"receives {content!r}")
 
     def sessions(self, node):
         return node.get_json("/nacos/v2/core/loader/current")
 
-    @step("behind a TCP proxy: hears of a change during a network failure 15 s after its end",
+    @step("behind a TCP proxy: receives a change during a network failure 15 s after its end",
           needs="other troubles")
     def is_cut_off(self):
         with self.own(Cluster(1)) as proxy:
@@ -69,12 +69,12 @@ class TroubleWalk(Walk):
             self.shown(*self.kept)
             proxy.passing.clear()
             self.publish(NAME, "meanwhile")
-            wait_until(lambda: self.sessions(self.first) == {}, "the node ends the connections",
+            wait_until(lambda: self.sessions(self.first) == {}, "the node closes the connections",
                        poll_s=0.5)
             proxy.passing.set()
-            within(15, lambda: "meanwhile" in one.contents_heard(NAME), "hears of the change")
+            within(15, lambda: "meanwhile" in one.contents_received(NAME), "receives the change")
 
-    @step("its only node restarts at once: is registered, and hears of changes, within 45 s",
+    @step("its only node restarts at once: is registered, and receives changes, within 45 s",
           needs="other troubles")
     def outlives_a_restart(self):
         with self.own(Cluster(1)):
@@ -83,9 +83,9 @@ class TroubleWalk(Walk):
             self.first.terminate()
             self.cluster.start()
             self.is_back()
-            self.all_hear([one], "restarted")
+            self.all_receive([one], "restarted")
 
-    @step("moves to a node whose clock is a minute behind, and hears of a change within 1 s",
+    @step("moves to a node whose clock is a minute behind, and receives a change within 1 s",
           needs="other troubles")
     def moves_back_in_time(self):
         cluster = Cluster(3)
@@ -96,16 +96,16 @@ class TroubleWalk(Walk):
             one = self.connect(proxy.address)
             one.call("subscribe", service=NAME)
             self.register(NAME, 80)
-            within(1, lambda: one.hosts_heard(NAME) == [80], "hears of the first")
+            within(1, lambda: one.hosts_received(NAME) == [80], "receives the first")
             listed = ahead.get_json(naming_target("instance/list", serviceName=NAME))
             assert listed["lastRefTime"] > time.time() * 1000, "the clock is not ahead"
             proxy.move_to(behind)
             target = f"/nacos/v2/ns/client/service/subscriber/list?serviceName={NAME}"
             wait_until(lambda: behind.get_json(target)["data"], "subscribes again", BACK_S, 0.5)
             self.register(NAME, 81)
-            within(1, lambda: one.hosts_heard(NAME) == [80, 81], "hears of the second")
+            within(1, lambda: one.hosts_received(NAME) == [80, 81], "receives the second")
 
-    @step("what an operator switched off, or on, stays so while its client changes nodes",
+    @step("an instance stays disabled, or enabled, while its client changes nodes",
           needs="moves at once")
     def stays_switched(self):
         with self.own(Cluster(3)) as proxy:
@@ -119,21 +119,21 @@ class TroubleWalk(Walk):
                     wait_until(lambda n=node: self.connections(n, NAME), "registers again")
                     self.shown(NAME, expected)
 
-    @step("keeps its list when it reconnects without the right to read", needs="moves at once")
+    @step("keeps its list when it reconnects without read permission", needs="moves at once")
     def keeps_its_list(self):
         with self.own(guarded.Guarded()) as proxy:
             self.connect(self.first.http_address, **guarded.AS_ADMINISTRATOR).call(
                 "register", service=NAME, instance=instance(80))
             reader = self.connect(proxy.address, user=guarded.READER, password=guarded.PASSWORD)
             reader.call("subscribe", service=NAME)
-            within(1, lambda: reader.hosts_heard(NAME) == [80], "hears of the instance")
+            within(1, lambda: reader.hosts_received(NAME) == [80], "receives the instance")
             self.cluster.forbid_reading()
-            # It has handled the first refusal when it asks for the second time.
-            for refusals in (1, 2):
+            # The client has handled the first rejection once it subscribes again.
+            for rejections in (1, 2):
                 proxy.move_to(self.first)
-                wait_until(lambda n=refusals: self.denied_subscriptions() >= n, "is refused")
+                wait_until(lambda n=rejections: self.denied_subscriptions() >= n, "is rejected")
             same(ports(reader.call("list", service=NAME, subscribe=True)), [80])
-            same(reader.hosts_heard(NAME), [80])
+            same(reader.hosts_received(NAME), [80])
 
     def denied_subscriptions(self):
         lines = self.cluster.administer("GET", "/metrics").body.decode().splitlines()
@@ -151,7 +151,7 @@ class TroubleWalk(Walk):
             rate = (proxy.attempts - before) / CROWD / (time.monotonic() - begin)
             assert rate <= 10, f"{rate:.0f} attempts a second"
 
-    @step("in a health check: moves once when asked to, and goes on listening after moving twice",
+    @step("in a health check: moves once when asked to, and keeps listening after moving twice",
           needs="crowd")
     def moves_in_a_health_check(self):
         with self.own(Cluster(3)) as proxy:
@@ -160,12 +160,12 @@ class TroubleWalk(Walk):
             before = len(self.failed_checks())
             self.ask(self.first, "GET", "/nacos/v2/core/loader/reloadCurrent?count=0")
             wait_until(lambda: self.sessions(self.first) == {}, "all have left")
-            self.all_hear(crowd, "asked")
+            self.all_receive(crowd, "asked")
             same(self.failed_checks()[before:], [])
             for node in self.cluster.nodes[:2]:
                 proxy.move_to(node)
                 wait_until(lambda n=node: len(self.sessions(n)) >= 2 * CROWD, "all have come")
-                self.all_hear(crowd, f"at node {node.id}")
+                self.all_receive(crowd, f"at node {node.id}")
             assert self.failed_checks()[before:], "no connection broke during a health check"
 
     def failed_checks(self):
@@ -200,6 +200,6 @@ class TroubleWalk(Walk):
             one.call("subscribe", service=NAME)
             one.call("register", service=NAME, instance=instance(80))
             same(one.call("publish", dataId=NAME, content="over TLS"), True)
-            within(1, lambda: one.hosts_heard(NAME) == [80], "hears of the instance")
-            within(10, lambda: "over TLS" in one.contents_heard(NAME), "hears of the content")
+            within(1, lambda: one.hosts_received(NAME) == [80], "receives the instance")
+            within(10, lambda: "over TLS" in one.contents_received(NAME), "receives the content")
             one.call("close")

@@ -1,8 +1,7 @@
-"""What users do with a client of Nacos, step by step, against three nodes of a cluster.
+"""A walk: the steps that users take with a Nacos client, against a cluster of three nodes.
 
-Each walk has services and configurations of its own, named after the client, so that all walk at
-once.
-"""
+Each walk has its own services and configurations, named after the client, so that all walks can run
+in parallel."""
 
 import contextlib
 import urllib.parse
@@ -10,17 +9,17 @@ import urllib.parse
 from http_client import naming_target
 from waiting import wait_until
 
-# The times that the steps name are for clients that have the machine to themselves.
+# The times in the steps' claims apply to an otherwise idle machine.
 SLOWER = 5
-# The slowest clients look every 30 s whether they are still registered and subscribed.
+# The slowest clients check every 30 s whether they are still registered and subscribed.
 BACK_S = 45
-# Seven JVMs start side by side, which takes more than a minute of CPU.
+# Seven JVMs start in parallel, which takes more than a minute of CPU.
 START_S = 240
 
 
 def step(claim, needs="", alone=False):
-    """A step of a walk, in the order of the source; not for clients that lack what it `needs`.
-    `alone`: afterwards, while all others rest."""
+    """Marks a step. Steps run in source order, except for clients that lack what they `need`. A
+    step with `alone` runs afterwards, while all other walks are idle."""
 
     def mark(function):
         function.claim = claim
@@ -48,22 +47,22 @@ def within(seconds, condition, what):
 
 
 class Walk(contextlib.ExitStack):
-    """What the walks of all clients share: with Walk(…) as one. `command` starts a program of the
-    client; `lacks` (names): what it has no call for, or does not promise."""
+    """The base of all walks, used as a context manager. `command` starts a program with the client;
+    `lacks` names the features that it does not have or does not guarantee."""
 
     def __init__(self, name, command, cluster, guarded=None, lacks=()):
         super().__init__()
         self.name = name
         self.command = command
         self.cluster = cluster
-        self.guarded = guarded  # a node that asks who somebody is
+        self.guarded = guarded  # a node with authentication
         self.lacks = lacks
         self.first = cluster and cluster.nodes[0]
         self.kept = (self.named("kept"), [7000])  # service and ports: registered to the end
-        self.programs = []  # they have a directory
+        self.programs = []  # each has a `directory`
 
     def __enter__(self):
-        """On the thread of the caller: programs end with the thread that started them."""
+        """Runs on the caller's thread, because programs exit with the thread that started them."""
         super().__enter__()
         self.launch()
         return self
@@ -89,7 +88,7 @@ class Walk(contextlib.ExitStack):
             return client.request(method, target, body)
 
     def listed(self, node, service, **more):
-        """The hosts of a service as this node lists them; None without an answer."""
+        """The hosts of a service as this node lists them; None without a response."""
         target = naming_target("instance/list", serviceName=service, **more)
         answer = self.ask(node, "GET", target)
         return answer.json()["hosts"] if answer.status == 200 else None
@@ -101,7 +100,7 @@ class Walk(contextlib.ExitStack):
                    f"node {node.id} lists {expected}")
 
     def is_kept(self, node):
-        """False when the node says that the instance is not there."""
+        """False if the node responds without the instance."""
         service, expected = self.kept
         hosts = self.listed(node, service)
         return hosts is None or ports(hosts) == expected
@@ -117,19 +116,19 @@ class Walk(contextlib.ExitStack):
         return [each for each in publishers if "#" not in each]
 
     def is_back(self):
-        """Lists alone would not tell: they show what it had left at its last node."""
+        """Lists are no proof: they also show what the client registered at its previous node."""
         wait_until(lambda: any(self.connections(node, self.kept[0]) for node in self.cluster.nodes),
                    "a connection has registered it", BACK_S, 0.5)
 
     def publish(self, name, content, **more):
-        """At a node that runs."""
+        """Publishes at a running node."""
         target = "/nacos/v1/cs/configs?" + urllib.parse.urlencode(
             {"dataId": name, "group": "DEFAULT_GROUP", "content": content, **more})
         wait_until(lambda: self.ask(self.cluster.running()[0], "POST", target).body == b"true",
                    f"{name} is published")
 
     def register(self, service, port):
-        """A persistent instance, at a node that runs."""
+        """Registers a persistent instance at a running node."""
         target = naming_target("instance", serviceName=service, ip="127.0.0.1", port=port,
                                ephemeral="false")
         wait_until(lambda: self.ask(self.cluster.running()[0], "POST", target).status == 200,

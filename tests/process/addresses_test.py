@@ -1,4 +1,4 @@
-"""Nodes are reached at whatever stands in their settings: IPv6 addresses, names with several."""
+"""Nodes are reachable at IPv6 addresses, and at host names with several addresses."""
 
 import socket
 import subprocess
@@ -20,14 +20,14 @@ def has_v6():
     return True
 
 
-def live_at(cluster, host):
-    """Every node at this host, as it stands in settings."""
+def move_to_host(cluster, host):
+    """Moves every node to `host`, written as in the settings."""
     for node in cluster.nodes:
         node.peer_host = node.http_host = host
     members = ",".join(f"{node.id}={node.peer_address}" for node in cluster.nodes)
     for node in cluster.nodes:
         node.members = members
-        # Python wants it without brackets.
+        # Python takes the host without brackets.
         node.client = lambda timeout_s=PATIENCE_S, port=node.http_port: Client(
             port, timeout_s, host.strip("[]"))
 
@@ -40,26 +40,26 @@ def ctl(cluster, *arguments):
 
 @unittest.skipUnless(has_v6(), "this machine has no IPv6")
 class AddressesTest(unittest.TestCase):
-    def test_a_cluster_lives_on_ipv6(self):
+    def test_a_cluster_runs_on_ipv6(self):
         with Cluster() as cluster:
-            live_at(cluster, f"[{V6}]")
+            move_to_host(cluster, f"[{V6}]")
             cluster.start()
             leader = cluster.leader_of(KV)
-            code, said = ctl(cluster, "kv", "put", "k", "value")
-            self.assertEqual(code, 0, said)
+            code, output = ctl(cluster, "kv", "put", "k", "value")
+            self.assertEqual(code, 0, output)
             newcomer = cluster.add_node()
             newcomer.peer_host = newcomer.http_host = f"[{V6}]"
             newcomer.members = f"{cluster.nodes[0].members},{newcomer.id}={newcomer.peer_address}"
             newcomer.start()
-            code, said = ctl(cluster, "member", "add", "--group", KV, str(newcomer.id),
-                             newcomer.peer_address, "--promote")
-            self.assertEqual(code, 0, said)
+            code, output = ctl(cluster, "member", "add", "--group", KV, str(newcomer.id),
+                               newcomer.peer_address, "--promote")
+            self.assertEqual(code, 0, output)
             self.assertIn(newcomer.peer_address,
                           [member["address"] for member in leader.group(KV)["members"]])
 
-    def test_a_name_is_served_at_all_its_addresses(self):
+    def test_a_node_listens_on_all_addresses_of_its_host_name(self):
         with Cluster(1) as cluster:
-            live_at(cluster, "localhost")
+            move_to_host(cluster, "localhost")
             cluster.start()
             port = cluster.nodes[0].http_port
             hosts = {at[4][0] for at in socket.getaddrinfo("localhost", port,
@@ -69,7 +69,7 @@ class AddressesTest(unittest.TestCase):
                 self.assertIsNotNone(client.get_json("/health/ready"), host)
                 client.close()
 
-    def test_instances_at_ipv6_are_found_healthy_with_and_without_brackets(self):
+    def test_ipv6_instances_pass_health_checks_with_and_without_brackets(self):
         port = free_port()
         with (Cluster(1) as cluster,
               socket.create_server((V6, port), family=socket.AF_INET6, backlog=1024)):

@@ -17,7 +17,7 @@ class BackupProblemsTest(unittest.TestCase):
         cluster.start()
         return cluster.nodes[0]
 
-    def test_a_suspended_group_is_saved_as_far_as_it_got_and_restored_without_the_fault(self):
+    def test_a_suspended_group_is_saved_as_last_applied_and_restored_without_the_fault(self):
         node = self.start()
         self.assertEqual(call(node, "add").status, 200)
         call(node, "abort")

@@ -43,7 +43,7 @@ class ScheduleTest(unittest.TestCase):
     def test_only_older_backups_of_the_same_groups_are_deleted(self):
         self.add(2)
         shutil.copy(self.files()[0], self.directory / "monday.backup")
-        (self.directory / "000002-20200101T000000Z.backup").write_text("somebody's notes")
+        (self.directory / "000002-20200101T000000Z.backup").write_text("not a backup")
         (self.directory / "000003-20200101T000000Z.backup.unfinished").touch()
         (self.directory / "mine.unfinished").touch()
         self.add(1, "--group", KV)
@@ -54,7 +54,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(sorted(os.listdir(self.directory))[4:],
                          ["mine.unfinished", "monday.backup"])
 
-    def test_a_damaged_backup_does_not_count_and_one_being_written_stays(self):
+    def test_a_corrupt_backup_is_not_counted_and_one_being_written_is_kept(self):
         self.add(2)
         self.add(2)
         os.truncate(self.files()[1], self.files()[1].stat().st_size - 1)
@@ -64,7 +64,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(self.numbers(), [1, 2, 3])
         self.assertTrue(os.path.exists(other.name))
 
-    def test_a_cluster_that_lost_its_data_does_not_push_out_the_backup_of_them(self):
+    def test_backups_of_an_emptied_cluster_do_not_replace_the_backup_with_its_data(self):
         for number in range(10):
             ctl_json(self.at, "kv", "put", "key", str(number))
         self.add(1)
@@ -74,7 +74,7 @@ class ScheduleTest(unittest.TestCase):
         self.add(1)
         self.assertEqual(self.numbers(), [3])
 
-    def test_unchanged_groups_are_not_transferred_and_each_file_stands_alone(self):
+    def test_unchanged_groups_are_not_transferred_and_each_file_is_complete(self):
         def is_unchanged():
             saved = ctl_json(self.at, "backup", self.directory, "--keep", "1")["groups"]
             return next(group for group in saved if group["group"] == KV).get("unchanged", False)
@@ -91,7 +91,7 @@ class ScheduleTest(unittest.TestCase):
         ctl_json(self.at, "restore", *self.files())
         self.assertEqual(ctl(self.at, "kv", "get", "key").stdout.strip(), b"two")
 
-    def test_a_schedule_shows_a_failure_deletes_nothing_for_it_and_goes_on(self):
+    def test_a_schedule_reports_a_failure_deletes_nothing_and_continues(self):
         self.add(1)
         self.node.kill()
         failed = self.directory / "FAILED"
@@ -123,7 +123,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(self.numbers(), [2])
         self.assertEqual(sorted(os.listdir(self.directory))[1:], ["FAILED", "lost+found"])
 
-    def test_what_cannot_be_meant_is_refused(self):
+    def test_invalid_arguments_are_rejected(self):
         pipe = self.directory.with_name("pipe")
         os.mkfifo(pipe)
         for arguments, code, cause in (
@@ -142,7 +142,7 @@ class ScheduleTest(unittest.TestCase):
 
 class SecuredTest(unittest.TestCase):
     def start(self, password):
-        """A new cluster, and what runs troupectl on it."""
+        """Returns a new cluster, and a function that runs troupectl on it."""
         cluster = self.enterContext(Cluster(1, (*AUTH, "--auth-token-key", password * 16)))
         authority = secure(cluster)
         cluster.start()
@@ -156,10 +156,10 @@ class SecuredTest(unittest.TestCase):
         run("user", "first-admin")
         return cluster, run
 
-    def test_accounts_and_data_reach_a_cluster_with_other_secrets(self):
+    def test_accounts_and_data_are_restored_to_a_cluster_with_other_secrets(self):
         cluster, old = self.start("oldsecret123")
         directory = pathlib.Path(cluster.directory) / "backups"
-        # So that the account differs from a new one, whose tokens would fit it otherwise.
+        # Otherwise the account would equal a new one, whose tokens would be valid for it.
         old("--token", old("login", "nacos"), "user", "password", "nacos")
         old("--token", old("login", "nacos"), "kv", "put", "key", "value")
         backup = ("backup", directory, "--keep", "1")

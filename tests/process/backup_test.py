@@ -75,7 +75,7 @@ class BackupTest(unittest.TestCase):
         return cluster
 
     def save(self):
-        """{group: hash} of what is in the file."""
+        """Returns {group: hash} for the groups in the file."""
         saved = ctl_json(self.old.endpoints(), "backup", str(self.file))
         self.assertEqual(saved["bytes"], self.file.stat().st_size)
         return {group["group"]: group["hash"] for group in saved["groups"]}
@@ -103,7 +103,7 @@ class BackupTest(unittest.TestCase):
         for node in new.nodes:
             self.assertEqual(value_of(node, "small-77"), (200, b"value of 77"))
             self.assertEqual(value_of(node, "large-7"), value_of(self.old.nodes[0], "large-7"))
-        # It is a cluster like any other: it takes writes, and loses none with a node.
+        # The restored cluster accepts writes, also after a node is killed.
         new.leader_of(KV).kill()
         left = new.running()[0]
         client = left.client()
@@ -112,7 +112,7 @@ class BackupTest(unittest.TestCase):
         self.assertTrue(answer)
         client.close()
 
-    def test_a_restore_that_was_killed_is_repeated(self):
+    def test_a_killed_restore_can_be_repeated(self):
         wanted = self.save()
         new = self.fresh_cluster()
         whole = self.file.read_bytes()
@@ -124,7 +124,7 @@ class BackupTest(unittest.TestCase):
                        "half of the backup is there")
             cut_short.kill()
         self.assert_empty(new)
-        # Again, and the node that carries it out is killed on the way.
+        # Second attempt: the node that runs the restore is killed midway.
         with subprocess.Popen([program("troupectl"), "--endpoints", new.endpoints(), "restore",
                                str(self.file)], stdout=subprocess.DEVNULL) as second:
             busy = wait_until(lambda: next((node for node in new.nodes
@@ -139,7 +139,7 @@ class BackupTest(unittest.TestCase):
         self.assertIn(b"nothing to do", done.stdout)
         self.assertIn(b"every endpoint has these hashes", done.stdout)
 
-    def test_damaged_and_cut_files_are_refused_and_change_nothing(self):
+    def test_corrupt_and_truncated_files_are_rejected_and_change_nothing(self):
         self.save()
         whole = self.file.read_bytes()
         new = self.fresh_cluster()
@@ -162,7 +162,7 @@ class BackupTest(unittest.TestCase):
         self.assertIn(b"data directory is not a backup", done.stderr)
         self.assert_empty(new)
 
-    def test_data_are_replaced_only_when_told_to(self):
+    def test_existing_data_is_overwritten_only_with_replace(self):
         wanted = self.save()
         client = self.old.nodes[1].client()
         self.assertEqual(client.request("PUT", kv_target("later"), b"1").status, 200)
@@ -176,7 +176,7 @@ class BackupTest(unittest.TestCase):
         self.assert_same(self.old, wanted)
         self.assertEqual(value_of(self.old.nodes[0], "later")[0], 404)
 
-    def test_a_backup_whose_nodes_die_does_not_look_whole(self):
+    def test_a_backup_interrupted_by_killed_nodes_is_not_valid(self):
         with subprocess.Popen([program("troupectl"), "--endpoints", self.old.endpoints(),
                                "--timeout", "3", "backup", "--group", KV, "-"],
                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as saving:
@@ -207,7 +207,7 @@ class BackupTest(unittest.TestCase):
         self.assertEqual(done.returncode, 3, done.stderr)
         self.assertEqual(os.listdir(f"{self.file}s"), ["FAILED"])
 
-    def test_one_group_alone(self):
+    def test_a_single_group_is_saved_and_restored_through_a_pipe(self):
         saved = ctl(self.old.endpoints(), "--output", "json", "backup", "--group", KV, "-")
         self.assertEqual(saved.returncode, 0, saved.stderr)
         wanted = {group["group"]: group["hash"] for group in json.loads(saved.stderr)["groups"]}

@@ -17,7 +17,7 @@ import tempfile
 from cluster import free_port
 from waiting import PATIENCE_S, wait_until
 
-ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the protocol's name for a reference
+ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # the protocol's key for an element reference
 ARGUMENTS = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
              "--disable-background-networking", "--disable-component-update", "--disable-sync",
              "--disable-dev-shm-usage", "--hide-scrollbars", "--window-size=1280,860"]
@@ -48,7 +48,7 @@ class Browser:
         try:
             self._call("DELETE", self.session)
         finally:
-            # A driver that hangs has not ended the browser, which is in its process group.
+            # If the driver hangs, the browser still runs; it is in the same process group.
             os.killpg(self.driver.pid, signal.SIGKILL)
             self.driver.wait()
             shutil.rmtree(self.profile, ignore_errors=True)
@@ -81,13 +81,13 @@ class Browser:
         self.call("POST", "/refresh", {})
 
     def resize(self, width, height):
-        """Of what the page sees; a window cannot be as narrow as a phone."""
+        """Sets the viewport, because a window cannot be as narrow as a phone."""
         self.call("POST", "/goog/cdp/execute", {
             "cmd": "Emulation.setDeviceMetricsOverride",
             "params": {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}})
 
     def run(self, script, *arguments):
-        """What the script returns; it sees its arguments as `arguments`."""
+        """Returns the script's result. The script receives `arguments`."""
         return self.call("POST", "/execute/sync", {"script": script, "args": list(arguments)})
 
     def text(self, selector):
@@ -103,7 +103,7 @@ class Browser:
         wait_until(lambda: part not in self.text(selector), f"no '{part}' in {selector}")
 
     def element(self, selector, text=""):
-        """The first element of the selector that holds the text."""
+        """The first element that matches the selector and contains the text."""
         found = wait_until(lambda: self.run(
             "return [...document.querySelectorAll(arguments[0])]"
             ".find(e => e.innerText.includes(arguments[1]) || !arguments[1])", selector, text),
@@ -127,7 +127,7 @@ class Browser:
             "params": {"behavior": "allow", "downloadPath": str(folder)}})
 
     def press(self, *keys):
-        """On whatever has the focus."""
+        """Sends keys to the focused element."""
         actions = []
         for key in keys:
             value = KEYS.get(key, key)
@@ -138,7 +138,7 @@ class Browser:
         return self.run("return document.activeElement.innerText")
 
     def errors(self):
-        """What the page's scripts complained about."""
+        """The errors in the browser's console log."""
         log = self.call("POST", "/se/log", {"type": "browser"})
         return [entry["message"] for entry in log if entry["level"] == "SEVERE"]
 

@@ -1,4 +1,4 @@
-"""What the tests of the console share: nodes, a browser, and ways to prepare what is looked at."""
+"""Shared by the console tests: a cluster, a browser, and helpers that create test data."""
 
 import os
 import pathlib
@@ -34,7 +34,7 @@ class ConsoleCase(unittest.TestCase):
     def tearDown(self):
         self.assertEqual([e for e in self.browser.errors() if "Failed to load" not in e], [])
 
-    def keep(self, name):
+    def screenshot(self, name):
         if SCREENSHOTS:
             self.browser.screenshot(pathlib.Path(SCREENSHOTS) / f"{name}.png")
 
@@ -52,7 +52,7 @@ class ConsoleCase(unittest.TestCase):
     def post(self, target, **form):
         return self.ask("POST", target, urllib.parse.urlencode(form))
 
-    def enroll(self, service, port, **more):
+    def register(self, service, port, **more):
         self.ask("POST", naming_target("instance", serviceName=service, ip="127.0.0.1", port=port,
                                        ephemeral="false", **more))
 
@@ -63,12 +63,12 @@ class ConsoleCase(unittest.TestCase):
     def published(self, data_id):
         return self.ask("GET", f"{CONFIGS}?dataId={data_id}&group=DEFAULT_GROUP")
 
-    def sideways(self):
+    def overflow_px(self):
         """How many pixels the page is wider than the window."""
         return self.browser.run("return document.documentElement.scrollWidth - innerWidth")
 
     def is_in_sight(self, selector, text=""):
-        """Whether the element lies within the window's width."""
+        """Whether the element fits within the window's width."""
         return self.browser.run(
             "const e = [...document.querySelectorAll(arguments[0])]"
             ".find(e => e.innerText.includes(arguments[1]));"

@@ -1,5 +1,5 @@
-"""Lists in the console: thousands of entries, names of any length, on a desk and on a phone; what
-a list shows stands in its address."""
+"""Console lists with thousands of entries and long names, on a desktop and on a phone. The URL
+holds the page and the search."""
 
 import concurrent.futures
 
@@ -18,7 +18,7 @@ class ConsoleListsTest(ConsoleCase):
         super().setUpClass()
         node = cls.cluster.nodes[0]
 
-        def enroll(begin):
+        def register(begin):
             client = node.client()
             for number in range(begin, SERVICES, AT_A_TIME):
                 made = client.request("POST", naming_target(
@@ -28,7 +28,7 @@ class ConsoleListsTest(ConsoleCase):
             client.close()
 
         with concurrent.futures.ThreadPoolExecutor(AT_A_TIME) as several:
-            list(several.map(enroll, range(AT_A_TIME)))
+            list(several.map(register, range(AT_A_TIME)))
 
     def setUp(self):
         super().setUp()
@@ -37,7 +37,7 @@ class ConsoleListsTest(ConsoleCase):
     def hash(self):
         return self.browser.run("return location.hash")
 
-    def test_three_thousand_services_are_paged_and_searched_in_the_address(self):
+    def test_three_thousand_services_are_paged_and_searched_through_the_url(self):
         browser = self.browser
         self.go("services")
         browser.wait_text("main .card", "3,000")
@@ -61,26 +61,26 @@ class ConsoleListsTest(ConsoleCase):
         self.assertEqual(browser.run("return document.querySelector('main input').value"),
                          "svc-299")
 
-    def test_a_long_name_hides_nothing_and_is_read_whole(self):
+    def test_a_long_name_is_shown_in_full_and_hides_nothing(self):
         browser = self.browser
-        self.enroll(LONG, 1, namespaceId="long")  # where nobody listens
+        self.register(LONG, 1, namespaceId="long")  # a closed port
         self.publish("long." * 40, "a: 1")
         for size in (WIDE, PHONE):
             browser.resize(*size)
             self.go("services?unhealthy=true&namespace=long")
             browser.wait_text("main tr.bad", "unhealthy")
             self.assertTrue(self.is_in_sight("main tr.bad .tag", "unhealthy"))
-            self.assertLessEqual(self.sideways(), 0)
+            self.assertLessEqual(self.overflow_px(), 0)
             browser.click("main tr.bad a")
             browser.wait_text("h1", LONG)
             browser.wait_text("main tr.bad", "refused")
             self.assertTrue(self.is_in_sight("main tr.bad .why"))
-            self.assertLessEqual(self.sideways(), 0)
+            self.assertLessEqual(self.overflow_px(), 0)
             self.go("configs")
             browser.wait_text("main table", "long.")
-            self.assertLessEqual(self.sideways(), 0)
+            self.assertLessEqual(self.overflow_px(), 0)
 
-    def test_every_page_fits_a_phone_in_both_schemes(self):
+    def test_every_page_fits_a_phone_in_both_themes(self):
         browser = self.browser
         self.publish("app.yaml", "a: 1")
         browser.resize(*PHONE)
@@ -93,10 +93,10 @@ class ConsoleListsTest(ConsoleCase):
                                ("nodes", "UP"), ("users", "Authentication is off")):
                 self.go(page)
                 browser.wait_text("main", text)
-                self.assertLessEqual(self.sideways(), 0, page)
+                self.assertLessEqual(self.overflow_px(), 0, page)
             self.go("services")
             browser.wait_text("main", "svc-0000")
-            self.keep(f"phone-{theme}")
+            self.screenshot(f"phone-{theme}")
         browser.theme("light")
 
     def tab_to(self, text):

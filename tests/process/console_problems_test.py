@@ -41,15 +41,15 @@ class ConsoleProblemsTest(ConsoleCase):
                          ["suspended", "waiting for all nodes", "no processor"])
         self.assertIsNone(browser.run("return document.querySelector('main img')"))
         self.assertEqual(browser.text(".notice"), "", "no group has lost its leader")
-        self.keep("group-problems")
+        self.screenshot("group-problems")
         browser.resize(*PHONE)
-        self.assertLessEqual(self.sideways(), 0)
+        self.assertLessEqual(self.overflow_px(), 0)
         browser.resize(*WIDE)
 
         browser.click(".problems a", "kv")
         browser.wait_text("main", "supports 1 to 3, pinned to 2")
         self.assertIn("17", browser.text(".card.bad"))
-        self.keep("group-problem")
+        self.screenshot("group-problem")
         browser.run("location.hash = '#/group/orders_old'")
         browser.wait_text(".problems", "no processor")
         browser.run("location.hash = '#/start'")
@@ -60,7 +60,7 @@ class ConsoleProblemsTest(ConsoleCase):
         browser.wait_text("main", "当前节点上的组故障")
         self.show_problems()
         self.assertIn("已暂停", browser.text(".problems .tag"))
-        self.keep("group-problems-chinese")
+        self.screenshot("group-problems-chinese")
 
 
 if __name__ == "__main__":

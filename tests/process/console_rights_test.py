@@ -1,5 +1,5 @@
-"""The console with authentication on: as the first administrator, as somebody who may read, as
-somebody who may do nothing; on a desk and on a phone."""
+"""The console with authentication, as an administrator, a read-only user and a user without
+permissions, on a desktop and on a phone."""
 
 import subprocess
 
@@ -20,7 +20,7 @@ class ConsoleRightsTest(ConsoleCase):
         case = cls()
         case.node = cls.cluster.nodes[0]
         case.token = None
-        # The first administrator is made in the browser.
+        # The first administrator is created in the browser.
         cls.browser.open(f"http://{case.node.http_address}/console/")
         cls.browser.wait_text("dialog", "first administrator")
         case.enter("secret")
@@ -35,7 +35,7 @@ class ConsoleRightsTest(ConsoleCase):
                 case.post(f"{ACCOUNTS}/roles", role=role, username=user)
                 case.post(f"{ACCOUNTS}/permissions", role=role, resource=resource, action=action)
         for name in ("orders", "other"):
-            case.enroll(name, case.node.http_port)
+            case.register(name, case.node.http_port)
             case.publish(name, "a: 1")
 
     def setUp(self):
@@ -44,7 +44,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.browser.resize(*WIDE)
 
     def become(self, user, password):
-        """For requests of the test itself."""
+        """Signs in for the test's own requests, not in the browser."""
         self.token = None
         found = self.post(f"{ACCOUNTS}/login", username=user, password=password)
         self.token = found.split('"accessToken":"')[1].split('"')[0]
@@ -64,7 +64,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.wait_closed()
         self.browser.wait_text("header", user)
 
-    def test_a_wrong_password_says_so_and_the_right_one_passes(self):
+    def test_a_wrong_password_is_reported_and_the_right_one_signs_in(self):
         browser = self.browser
         self.go("services")
         browser.run("sessionStorage.clear()")
@@ -76,21 +76,21 @@ class ConsoleRightsTest(ConsoleCase):
         self.wait_closed()
         browser.wait_text("main", "orders")
 
-    def test_a_reader_sees_what_he_may_and_is_not_asked_again(self):
+    def test_a_reader_sees_no_write_actions_and_is_not_asked_to_sign_in_again(self):
         browser = self.browser
         for size in (WIDE, PHONE):
             browser.resize(*size)
             self.sign_in("ann")
             browser.wait_text("main", "What you may do")
             if size == WIDE:
-                self.keep("start-reader")
+                self.screenshot("start-reader")
             for page, text in (("services", "orders"), ("configs", "other"),
                                ("service/public/DEFAULT_GROUP/orders", "healthy"),
                                ("config/public/DEFAULT_GROUP/orders", "a: 1"),
                                ("namespaces", "public")):
                 self.go(page)
                 browser.wait_text("main", text)
-                self.assertLessEqual(self.sideways(), 0, page)
+                self.assertLessEqual(self.overflow_px(), 0, page)
                 for action in ("Edit", "Deregister", "New"):
                     self.assertNotIn(action, browser.text("main button"))
             asked = browser.run("return performance.getEntriesByType('resource').length")
@@ -99,7 +99,7 @@ class ConsoleRightsTest(ConsoleCase):
             self.assertEqual(browser.run("return document.querySelectorAll('dialog').length"), 0)
             self.assertNotIn("Users", browser.text("header nav"))
 
-    def test_who_may_touch_one_service_finds_that_one(self):
+    def test_a_user_with_access_to_one_service_sees_only_that_one(self):
         browser = self.browser
         self.sign_in("eve", "services")
         for page in ("services", "configs"):
@@ -111,7 +111,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.go("service/public/DEFAULT_GROUP/other")
         browser.wait_text("main .notice", "You may not do this")
 
-    def test_who_may_do_nothing_reads_whom_to_ask(self):
+    def test_a_user_without_permissions_is_shown_the_command_that_grants_them(self):
         self.sign_in("bob")
         self.browser.wait_text("main", "may not see anything yet")
         shown = self.browser.text("main pre")
@@ -121,7 +121,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.browser.reload()
         self.browser.wait_text("main", "What you may do")
 
-    def test_who_signs_out_leaves_nothing_to_see(self):
+    def test_signing_out_clears_the_page(self):
         browser = self.browser
         self.sign_in("ann", "services")
         browser.wait_text("main", "orders")
@@ -132,7 +132,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.enter("secret", "ann")
         browser.wait_text("main", "orders")
 
-    def test_a_sign_in_stands_over_the_editor_when_the_token_counts_no_longer(self):
+    def test_the_sign_in_dialog_opens_over_the_editor_when_the_token_becomes_invalid(self):
         browser = self.browser
         self.publish("typed", "a: 1")
         self.sign_in("zoe", "config/public/DEFAULT_GROUP/typed")
@@ -151,7 +151,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.wait_closed()
         self.assertEqual(self.ask("GET", f"{CONFIGS}?dataId=typed&group=DEFAULT_GROUP"), "a: mine")
 
-    def test_no_script_can_take_a_token_and_the_cookie_alone_opens_nothing(self):
+    def test_neither_the_cookie_nor_the_stored_token_alone_grants_access(self):
         self.sign_in("nacos", "users")
         self.browser.wait_text("main table", "ann")
         self.assertEqual(self.browser.run("return document.cookie"), "")
@@ -161,7 +161,7 @@ class ConsoleRightsTest(ConsoleCase):
         self.assertRegex(self.ask("GET", "/admin/v1/me", status=403),
                          "token invalid|Invalid signature")
 
-    def test_an_administrator_gives_a_user_rights(self):
+    def test_an_administrator_grants_a_user_permissions(self):
         browser = self.browser
         self.sign_in("nacos", "users")
         browser.click("main button", "New user")
@@ -178,4 +178,4 @@ class ConsoleRightsTest(ConsoleCase):
         browser.type("dialog input[name=group]", "G")
         browser.click("dialog button[type=submit]")
         browser.wait_text("main table", "public:G:*")
-        self.keep("users")
+        self.screenshot("users")

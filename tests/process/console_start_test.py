@@ -1,5 +1,4 @@
-"""What somebody sees in the console before whom nothing stands yet: commands that do what they
-say, as they are copied."""
+"""The console of an empty cluster shows commands that work when they are pasted."""
 
 import subprocess
 
@@ -14,13 +13,13 @@ class ConsoleStartTest(ConsoleCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
-    def test_an_empty_start_leads_to_a_service_a_configuration_and_a_key(self):
+    def test_the_suggested_commands_create_a_service_a_configuration_and_a_key(self):
         browser = self.browser
         browser.resize(*WIDE)
         self.go("start")
         browser.wait_text("main", "What to do next")
         browser.wait_text("main .command button", "Copy")
-        self.keep("start")
+        self.screenshot("start")
         self.assertEqual(self.run_shown("/cs/configs"), "true")
         self.assertIn("version", self.run_shown("/kv/v1/"))
         self.assertEqual(self.run_shown("/ns/instance"), "ok")
@@ -36,6 +35,6 @@ class ConsoleStartTest(ConsoleCase):
         browser.wait_text("main", "Publish one")
         self.assertEqual(self.run_shown("/cs/configs"), "true")
         browser.wait_text("main table", "app.yaml")
-        browser.click("header nav a", "Services")  # of the same namespace
+        browser.click("header nav a", "Services")  # keeps the namespace
         browser.wait_text("main", "Register an instance")
         self.assertEqual(browser.run("return location.hash"), "#/services?namespace=dev")

@@ -1,6 +1,6 @@
-"""The console in a real browser, against three nodes, one of which dies.
+"""The console in a real browser, against three nodes, two of which are killed once.
 
-TROUPE_SCREENSHOTS names a directory that keeps what was seen.
+TROUPE_SCREENSHOTS names a directory for screenshots.
 """
 
 import hashlib
@@ -22,13 +22,13 @@ def listening():
 class ConsoleTest(ConsoleCase):
     nodes = 3
 
-    def test_an_instance_that_fails_its_check_is_marked_and_stays(self):
+    def test_an_instance_that_fails_its_health_check_is_marked_and_stays_listed(self):
         browser = self.browser
         server, port = listening()
         other, other_port = listening()
         self.addCleanup(other.close)
         for at in (port, other_port):
-            self.enroll("database", at, metadata='{"zone":"a"}')
+            self.register("database", at, metadata='{"zone":"a"}')
         self.go("services")
         browser.wait_text("main", "database")
         browser.wait_text("tr", "healthy")
@@ -40,16 +40,16 @@ class ConsoleTest(ConsoleCase):
         browser.wait_text("tr.bad", "unhealthy")
         browser.wait_text("tr.bad .why", "refused")
         browser.wait_text("tr.bad", "since")
-        self.keep("unhealthy")
+        self.screenshot("unhealthy")
         self.go("services")
         browser.wait_text("tr.bad", "1 unhealthy")
-        self.keep("services")
+        self.screenshot("services")
 
-    def test_an_instance_is_disabled_weighed_and_deregistered_from_the_page(self):
+    def test_an_instance_is_disabled_reweighted_and_deregistered_from_the_page(self):
         browser = self.browser
         server, port = listening()
         self.addCleanup(server.close)
-        self.enroll("tended", port)
+        self.register("tended", port)
         self.go("service/public/DEFAULT_GROUP/tended")
         browser.click("td button", "Disable")
         browser.wait_text("dialog", "Disable")
@@ -63,11 +63,11 @@ class ConsoleTest(ConsoleCase):
         browser.click("dialog button[type=submit]")
         browser.wait_text("main", "No instances")
 
-    def test_names_and_metadata_of_any_characters_stay_text(self):
+    def test_names_and_metadata_with_any_characters_are_shown_as_text(self):
         browser = self.browser
         name = "a/b?c#d%2F&e=<i>'\"\\+{x}"
-        self.enroll(name, self.node.http_port, groupName="g:1",
-                    metadata='{"<b>k</b>":"</td><script>alert(1)</script>"}')
+        self.register(name, self.node.http_port, groupName="g:1",
+                      metadata='{"<b>k</b>":"</td><script>alert(1)</script>"}')
         self.go("services")
         browser.click("main a", name)
         browser.wait_text("h1", name)
@@ -78,11 +78,11 @@ class ConsoleTest(ConsoleCase):
         browser.reload()
         browser.wait_text("h1", name)
 
-    def test_what_a_dialog_was_left_with_is_not_done(self):
+    def test_a_cancelled_dialog_changes_nothing(self):
         browser = self.browser
         server, port = listening()
         self.addCleanup(server.close)
-        self.enroll("kept", port)
+        self.register("kept", port)
         self.go("service/public/DEFAULT_GROUP/kept")
         browser.click("td button", "Deregister")
         browser.wait_text("dialog", "Deregister")
@@ -102,21 +102,21 @@ class ConsoleTest(ConsoleCase):
         browser.click("dialog button[type=submit]", "Compare")
         browser.wait_text(".diff .added", "workers: 16")
         browser.wait_text(".diff .removed", "workers: 4")
-        self.keep("configuration-diff")
+        self.screenshot("configuration-diff")
         browser.click("dialog button[type=submit]", "Publish")
         browser.wait_text("pre.content", "trace: true")
         self.assertIn("workers: 16", self.published("app.yaml"))
         browser.wait_text("main table", "created")
-        self.keep("configuration-history")
+        self.screenshot("configuration-history")
 
-    def test_who_is_told_of_changes_is_shown(self):
+    def test_listeners_and_subscribers_are_shown(self):
         browser = self.browser
         self.publish("awaited", "a: 1")
-        belief = "awaited\x02DEFAULT_GROUP\x02" + hashlib.md5(b"a: 1").hexdigest() + "\x01"
+        known = "awaited\x02DEFAULT_GROUP\x02" + hashlib.md5(b"a: 1").hexdigest() + "\x01"
         client = self.node.client()
         self.addCleanup(client.close)
         waits = threading.Thread(target=client.request, args=(
-            "POST", f"{CONFIGS}/listener", urllib.parse.urlencode({"Listening-Configs": belief}),
+            "POST", f"{CONFIGS}/listener", urllib.parse.urlencode({"Listening-Configs": known}),
             {**FORM, "Long-Pulling-Timeout": "60000"}))
         waits.start()
         self.go("config/public/DEFAULT_GROUP/awaited")
@@ -125,7 +125,7 @@ class ConsoleTest(ConsoleCase):
         waits.join()
         browser.wait_text("main", "Nobody waits for changes")
 
-        self.enroll("followed", self.node.http_port)
+        self.register("followed", self.node.http_port)
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as pushes:
             pushes.bind(("127.0.0.1", 0))
             port = pushes.getsockname()[1]
@@ -139,7 +139,7 @@ class ConsoleTest(ConsoleCase):
             browser.wait_text("main table[aria-label=Subscribers]", f"127.0.0.1:{port}")
             browser.wait_text("main table[aria-label=Subscribers]", "<shop>")
 
-    def test_a_namespace_is_made_renamed_and_removed(self):
+    def test_a_namespace_is_created_renamed_and_removed(self):
         browser = self.browser
         self.go("namespaces")
         browser.click("main button", "New namespace")
@@ -162,7 +162,7 @@ class ConsoleTest(ConsoleCase):
         browser.click("dialog button[type=submit]")
         browser.wait_no_text("main table", "Trial")
 
-    def test_a_graph_shows_writes_as_they_come(self):
+    def test_a_graph_shows_new_writes(self):
         browser = self.browser
         leader = self.cluster.leader_of("kv")
         self.go("group/kv", leader)
@@ -172,20 +172,20 @@ class ConsoleTest(ConsoleCase):
             put_many(leader.http_port, "drawn", count)
             wait_until(lambda n=seen: self.points() > n, "another point")
         self.assertRegex(browser.text("main .graph"), r"≤ [1-9]")
-        self.keep("group")
+        self.screenshot("group")
         self.go("nodes", leader)
         wait_until(lambda: self.points() > 0, "a first point")
         seen = self.points()
         put_many(leader.http_port, "drawn", 100)
         wait_until(lambda: self.points() > seen, "another point")
         self.assertRegex(browser.text("main .graph"), r"≤ [\d.]+\s+Answered after")
-        self.keep("nodes")
+        self.screenshot("nodes")
 
     def points(self):
         return self.browser.run("const d = document.querySelector('.graph path')"
                                 "?.getAttribute('d'); return d ? d.split('L').length : 0")
 
-    def test_leadership_is_handed_over_from_the_page(self):
+    def test_leadership_is_transferred_from_the_page(self):
         browser = self.browser
         leader = self.cluster.leader_of("kv")
         target = next(n for n in self.cluster.nodes if n is not leader)
@@ -195,7 +195,7 @@ class ConsoleTest(ConsoleCase):
         browser.click(f"button[data-focus='transfer {target.id}']")
         browser.wait_text("dialog", row)
         browser.click("dialog button[type=submit]")
-        wait_until(lambda: self.cluster.find_leader("kv") is target, "leadership handed over")
+        wait_until(lambda: self.cluster.find_leader("kv") is target, "the transfer")
 
     def test_pages_are_reached_by_keyboard_alone(self):
         browser = self.browser
@@ -210,18 +210,18 @@ class ConsoleTest(ConsoleCase):
             browser.press("enter")
             browser.wait_text("h1", wanted)
 
-    def test_a_group_without_leader_is_shown_until_there_is_one_again(self):
+    def test_a_leaderless_group_is_reported_until_it_has_a_leader_again(self):
         browser = self.browser
         self.go("groups")
         browser.wait_text("main table", "kv")
         browser.theme("dark")
-        self.keep("groups-dark")
+        self.screenshot("groups-dark")
         browser.theme("light")
         lost = self.cluster.nodes[1:]
         for node in lost:
             node.kill()
         browser.wait_text(".notice", "no leader")
-        self.keep("leader-lost")
+        self.screenshot("leader-lost")
         for node in lost:
             node.start()
         self.cluster.wait_ready()

@@ -1,4 +1,4 @@
-"""The console's texts: the same in each language, none missing, none left over."""
+"""Every language has the same console texts, and every text is used."""
 
 import pathlib
 import re
@@ -21,7 +21,7 @@ def table(language):
 
 
 class ConsoleTextsTest(unittest.TestCase):
-    def test_every_language_has_every_text_with_its_values(self):
+    def test_every_language_has_every_text_with_the_same_placeholders(self):
         english, *others = (table(language) for language in LANGUAGES)
         for other in others:
             self.assertEqual(english.keys(), other.keys())
@@ -35,7 +35,7 @@ class ConsoleTextsTest(unittest.TestCase):
                        if path.parent.name != "texts")
         self.assertEqual([key for key in table("english") if f'"{key}"' not in code], [])
 
-    def test_the_browsers_language_is_spoken_until_another_is_chosen(self):
+    def test_the_browsers_language_is_used_until_another_is_chosen(self):
         with Cluster(1) as cluster, Browser("zh-CN,zh") as browser:
             cluster.start()
             browser.open(f"http://{cluster.nodes[0].http_address}/console/#/services")

@@ -1,4 +1,4 @@
-"""Configurations leave the console as a file and come back from it."""
+"""Exporting and importing configurations in the console."""
 
 import pathlib
 import tempfile
@@ -8,7 +8,7 @@ from waiting import wait_until
 
 
 class ConsoleTransferTest(ConsoleCase):
-    def test_what_was_exported_is_imported_as_it_was(self):
+    def test_an_export_is_imported_unchanged(self):
         browser = self.browser
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         browser.save_files_to(folder)

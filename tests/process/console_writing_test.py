@@ -1,5 +1,4 @@
-"""Writing configurations in the console: nothing that was typed is lost, and nothing changes that
-nobody touched."""
+"""Editing in the console loses no input and changes nothing that the user did not edit."""
 
 import json
 
@@ -22,7 +21,7 @@ class ConsoleWritingTest(ConsoleCase):
     def typed(self):
         return self.browser.run("return document.querySelector('dialog textarea').value")
 
-    def test_an_edit_leaves_the_line_ends_of_the_other_lines(self):
+    def test_an_edit_keeps_the_line_endings_of_the_other_lines(self):
         self.publish("windows", "a=1\r\nb=2\r\nc=3")
         self.edit("windows", "a=1\nb=9\nc=3\nd=4\n")
         self.compare()
@@ -31,7 +30,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.publish_it()
         self.assertEqual(self.published("windows"), "a=1\r\nb=9\r\nc=3\r\nd=4\r\n")
 
-    def test_a_byte_order_mark_and_a_last_line_without_end_stay(self):
+    def test_a_byte_order_mark_and_a_missing_final_newline_are_kept(self):
         self.publish("marked", "\ufeffa=1\nb=2")
         self.edit("marked", "a=1\nb=3")
         self.compare()
@@ -39,7 +38,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.publish_it()
         self.assertEqual(self.published("marked"), "\ufeffa=1\nb=3")
 
-    def test_changed_white_space_is_seen(self):
+    def test_changed_white_space_is_shown(self):
         self.publish("blanks", "a:\n  b: 1\nc: 2\n")
         self.edit("blanks", "a:\n\u00a0 b: 1\nc: 2 \n")
         self.compare()
@@ -49,7 +48,7 @@ class ConsoleWritingTest(ConsoleCase):
             ".map(e => e.dataset.marks)")
         self.assertEqual(marks, ["U+00A0", "·", "·", "·", "·"])
 
-    def test_a_text_outlives_escape_cancel_and_reload(self):
+    def test_a_draft_survives_escape_cancel_and_reload(self):
         browser = self.browser
         self.publish("left", "a: 1")
         self.edit("left", "a: mine")
@@ -64,7 +63,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.assertEqual(self.typed(), "a: still mine")
         self.compare()
         browser.wait_text(".diff .added", "a: still mine")
-        browser.press("escape")  # leads back to the text
+        browser.press("escape")  # returns to the editor
         browser.wait_text("dialog h2", "Edit left")
         self.assertEqual(self.typed(), "a: still mine")
         browser.click("dialog button", "Later")
@@ -74,7 +73,7 @@ class ConsoleWritingTest(ConsoleCase):
         browser.click("dialog button[type=submit]", "Throw away")
         browser.wait_no_text("main", "not published")
 
-    def test_a_new_configuration_that_was_left_is_there_again(self):
+    def test_the_draft_of_a_new_configuration_is_restored(self):
         browser = self.browser
         self.go("configs")
         browser.click("main button", "New configuration")
@@ -88,7 +87,7 @@ class ConsoleWritingTest(ConsoleCase):
         browser.wait_text("h1", "fresh.yaml")
         self.assertEqual(self.published("fresh.yaml"), "a: 1")
 
-    def test_who_was_slower_sees_both_texts_and_goes_on_with_his(self):
+    def test_a_conflicting_edit_shows_both_texts_and_can_be_continued(self):
         browser = self.browser
         self.publish("raced", "a: 1\nb: 1\n")
         self.edit("raced", "a: mine\nb: 1\n")
@@ -98,7 +97,7 @@ class ConsoleWritingTest(ConsoleCase):
         browser.click("dialog button[type=submit]", "Publish")
         browser.wait_text("dialog .sides", "a: mine")
         self.assertIn("b: theirs", browser.text("dialog .sides"))
-        self.keep("configuration-raced")
+        self.screenshot("configuration-raced")
         self.assertEqual(self.published("raced"), "a: 1\nb: theirs\n")
         browser.click("dialog button[type=submit]", "Go on with mine")
         browser.wait_text("dialog h2", "Edit raced")
@@ -109,7 +108,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.publish_it()
         self.assertEqual(self.published("raced"), "a: mine\nb: theirs\n")
 
-    def test_details_that_nobody_touched_stay(self):
+    def test_details_that_were_not_edited_are_kept(self):
         self.publish("detailed", "a: 1", desc="two\nlines", config_tags="b,a", encryptedDataKey="k")
         before = self.details("detailed")
         self.edit("detailed", "a: 2")
@@ -119,10 +118,10 @@ class ConsoleWritingTest(ConsoleCase):
         self.assertEqual(self.details("detailed"), {**before, "content": "a: 2"})
 
     def details(self, data_id):
-        told = json.loads(self.ask("GET", f"{CONFIGS}?show=all&dataId={data_id}"
-                                          "&group=DEFAULT_GROUP"))
-        return {name: told[name] for name in ("content", "type", "desc", "configTags",
-                                              "encryptedDataKey")}
+        shown = json.loads(self.ask("GET", f"{CONFIGS}?show=all&dataId={data_id}"
+                                           "&group=DEFAULT_GROUP"))
+        return {name: shown[name] for name in ("content", "type", "desc", "configTags",
+                                               "encryptedDataKey")}
 
     def test_a_restored_version_has_its_type_description_and_tags(self):
         browser = self.browser
@@ -144,7 +143,7 @@ class ConsoleWritingTest(ConsoleCase):
         browser.wait_text("pre.content", '{"a":1}')
         self.assertEqual(self.details("old"), before)
 
-    def test_a_value_keeps_its_line_ends_and_what_was_typed_of_it(self):
+    def test_a_value_keeps_its_line_endings_and_its_draft(self):
         browser = self.browser
         self.ask("PUT", "/kv/v1/a%2F%E9%94%AE", "x=1\r\ny=2".encode())
         self.ask("PUT", "/kv/v1/bytes", b"\xff\x00")
@@ -161,7 +160,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.wait_closed()
         self.assertEqual(self.ask("GET", "/kv/v1/a%2F%E9%94%AE"), "x=1\r\ny=3")
 
-    def test_a_value_outlives_a_reload_and_a_lost_race(self):
+    def test_the_draft_of_a_value_survives_a_reload_and_a_conflict(self):
         browser = self.browser
         self.ask("PUT", "/kv/v1/raced%2F%E9%94%AE%20+", b"first")
         self.go("keys?prefix=raced")
@@ -179,7 +178,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.wait_closed()
         self.assertEqual(self.ask("GET", "/kv/v1/raced%2F%E9%94%AE%20+"), "mine")
 
-    def test_restoring_what_was_removed_does_not_replace_what_came_since(self):
+    def test_restoring_a_deleted_configuration_does_not_overwrite_a_newer_one(self):
         browser = self.browser
         self.publish("back", "a: old")
         self.ask("DELETE", f"{CONFIGS}?dataId=back&group=DEFAULT_GROUP")

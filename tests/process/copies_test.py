@@ -1,4 +1,4 @@
-"""Data directories that were copied: put back later, started beside the original, or elsewhere."""
+"""Copied data directories: restored later, started beside the original, or moved."""
 
 import shutil
 import unittest
@@ -28,20 +28,20 @@ def shown(node):
 def wait_for_level(node):
     wait_until(lambda: all(group["level"] >= 1
                            for group in node.get_json("/admin/v1/groups")["groups"]),
-               "the level at which a member asks what it has forgotten")
+               "the level at which a restarted replica checks for lost entries")
 
 
 def wait_for_line(node, text):
     wait_until(lambda: text in node.log.read_text(), f"'{text}' in the log of node {node.id}")
 
 
-def put_back(node):
+def roll_back(node):
     node.lose_data()
     shutil.copytree(f"{node.data}-copy", node.data)
 
 
 def start_copy(cluster, original):
-    """A second process with its data, at another address."""
+    """Starts a second process on a copy of the node's data, at another address."""
     wait_for_level(original)
     original.terminate()
     copy = cluster.add_node()
@@ -56,7 +56,7 @@ def start_copy(cluster, original):
 
 
 class CopiesTest(unittest.TestCase):
-    def test_a_directory_that_was_put_back_loses_nothing_that_another_node_knows_of(self):
+    def test_a_rolled_back_directory_loses_nothing_that_another_node_has(self):
         with Cluster() as cluster:
             cluster.start()
             first, second, third = cluster.nodes
@@ -72,14 +72,14 @@ class CopiesTest(unittest.TestCase):
             third.terminate()
             third.lose_data()
             shutil.copytree(copy, third.data)
-            (third.data / "origin").unlink()  # unnoticed, like a snapshot of the disk
+            (third.data / "origin").unlink()  # not detected as a copy, like a disk snapshot
             second.start()
             third.start()
             cluster.wait_ready()
             for node in cluster.nodes:
                 self.assertEqual(shown(node), 1 + WRITES)
 
-    def test_a_node_refuses_a_majority_on_snapshots_of_its_disks_and_names_restore(self):
+    def test_a_node_rejects_a_majority_on_disk_snapshots_and_suggests_restore(self):
         with Cluster() as cluster:
             cluster.start()
             *majority, third = cluster.nodes
@@ -95,8 +95,8 @@ class CopiesTest(unittest.TestCase):
             for node in majority:
                 node.kill()
             for node in majority:
-                put_back(node)
-                (node.data / "origin").unlink()  # unnoticed, like a snapshot
+                roll_back(node)
+                (node.data / "origin").unlink()  # not detected as a copy, like a disk snapshot
                 node.start()
             cluster.wait_ready(majority)
             # Within the same term the two histories cannot be told apart by their logs.
@@ -109,19 +109,19 @@ class CopiesTest(unittest.TestCase):
             third.start()
             wait_until(lambda: "troupectl restore" in third.log.read_text(), "the command's name")
 
-    def test_a_copy_that_outlives_its_node_gets_what_that_had_acknowledged(self):
+    def test_a_copy_that_replaces_its_node_gets_the_acknowledged_writes(self):
         with Cluster() as cluster:
             cluster.start()
             original = next(node for node in cluster.nodes if node is not cluster.leader_of(KV))
             copy = start_copy(cluster, original)
             wait_until(lambda: f"group {KV}: no leader for" in copy.log.read_text(),
-                       "the copy has been refused for longer than an election timeout")
+                       "the copy has been rejected for longer than an election timeout")
             put(original, 0, WRITES)
             original.kill()
             cluster.wait_ready([copy])
             self.assertEqual(shown(copy), WRITES)
 
-    def test_a_copy_beside_its_node_is_refused_and_named(self):
+    def test_a_copy_beside_its_original_is_rejected_and_reported(self):
         with Cluster() as cluster:
             cluster.start()
             original = cluster.nodes[2]
@@ -138,7 +138,7 @@ class CopiesTest(unittest.TestCase):
                        "a status without it")
 
 
-class NoticedCopiesTest(unittest.TestCase):
+class DetectedCopiesTest(unittest.TestCase):
     def killed_cluster(self, size):
         """Each node has a copy of its directory from before the last WRITES keys."""
         cluster = self.enterContext(Cluster(size))
@@ -157,7 +157,7 @@ class NoticedCopiesTest(unittest.TestCase):
         cluster.kill_all()
         return cluster
 
-    def assert_refused(self, nodes):
+    def assert_rejected(self, nodes):
         for node in nodes:
             node.log.unlink()
             node.start()
@@ -165,12 +165,12 @@ class NoticedCopiesTest(unittest.TestCase):
             wait_for_line(node, "troupectl restore")
             self.assertFalse(node.is_ready())
 
-    def test_a_majority_that_was_put_back_gets_the_writes_of_the_last_node(self):
+    def test_a_rolled_back_majority_gets_the_writes_of_the_last_node(self):
         cluster = self.killed_cluster(3)
         *majority, third = cluster.nodes
         for node in majority:
-            put_back(node)
-        self.assert_refused(majority)
+            roll_back(node)
+        self.assert_rejected(majority)
         third.start()
         for node in majority:
             wait_for_line(node, "no longer counts as a copy")
@@ -179,11 +179,11 @@ class NoticedCopiesTest(unittest.TestCase):
             node.start()
         self.assertEqual([shown(node) for node in majority], [1 + WRITES] * 2)
 
-    def test_a_cluster_that_was_put_back_is_refused_until_the_copies_are_accepted(self):
+    def test_a_rolled_back_cluster_does_not_serve_until_the_copies_are_accepted(self):
         cluster = self.killed_cluster(3)
         for node in cluster.nodes:
-            put_back(node)
-        self.assert_refused(cluster.nodes)
+            roll_back(node)
+        self.assert_rejected(cluster.nodes)
         self.assertIn(b"troupectl restore", ctl(cluster.endpoints(), "doctor").stdout)
         cluster.kill_all()
         for node in cluster.nodes:
@@ -191,10 +191,10 @@ class NoticedCopiesTest(unittest.TestCase):
         cluster.start()
         self.assertEqual(shown(cluster.nodes[0]), 1)
 
-    def test_a_copy_that_was_put_back_is_rescued_only_once_it_is_accepted(self):
+    def test_a_rolled_back_node_is_rescued_only_once_the_copy_is_accepted(self):
         node = self.killed_cluster(3).nodes[0]
-        put_back(node)
-        self.assert_refused([node])
+        roll_back(node)
+        self.assert_rejected([node])
         self.assertIn(b"accept-copy", ctl(node.http_address, "rescue", "--yes").stderr)
         node.kill()
         (node.data / "accept-copy").touch()
@@ -238,9 +238,9 @@ class NoticedCopiesTest(unittest.TestCase):
         moved.start()
         self.assertEqual(shown(moved), 1 + WRITES)
 
-    def test_a_node_alone_does_not_start_on_a_copy_that_was_put_back(self):
+    def test_a_single_node_does_not_start_on_an_old_copy(self):
         node, = self.killed_cluster(1).nodes
-        put_back(node)
+        roll_back(node)
         for _ in range(2):
             node.start()
             self.assertEqual(node.process.wait(PATIENCE_S), 3)
@@ -249,7 +249,7 @@ class NoticedCopiesTest(unittest.TestCase):
         node.start()
         self.assertEqual(shown(node), 1)
 
-    def test_nodes_that_were_all_moved_go_on(self):
+    def test_a_cluster_continues_after_all_directories_were_moved(self):
         for size in (1, 3):
             cluster = self.killed_cluster(size)
             for node in cluster.nodes:

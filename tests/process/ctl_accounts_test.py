@@ -1,4 +1,4 @@
-"""troupectl user, role and permission, from a cluster without an administrator."""
+"""troupectl user, role and permission, starting from a cluster without an administrator."""
 
 import json
 import os
@@ -31,7 +31,7 @@ class CtlAccountsTest(unittest.TestCase):
     def log_in(self, user, password):
         self.token = self.run_ctl("login", user, stdin=password).strip()
 
-    def test_an_administrator_is_made_in_one_command_and_the_rest_by_him(self):
+    def test_the_first_administrator_is_created_and_manages_the_other_accounts(self):
         self.assertIn("see troupectl login", self.run_ctl("status", code=1))
         # As an editor on Windows saves it.
         self.assertEqual(self.run_ctl("user", "first-admin", stdin=b"\xef\xbb\xbfsecret\r\n"),

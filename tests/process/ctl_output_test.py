@@ -1,4 +1,4 @@
-"""What troupectl prints, where it is to go, and what shells and readers learn of its commands."""
+"""The output of troupectl on pipes and terminals, its shell completion and its man pages."""
 
 import os
 import pty
@@ -26,9 +26,9 @@ class OutputTest(unittest.TestCase):
         with FakeNode([(200, b"value")]) as node, open("/dev/full", "wb") as full:
             written = start_ctl(node.address, "kv", "get", "k", stdout=full,
                                 stderr=subprocess.PIPE)
-            _, said = written.communicate(timeout=PATIENCE_S)
+            _, stderr = written.communicate(timeout=PATIENCE_S)
             self.assertEqual(written.returncode, 1)
-            self.assertIn(b"standard output cannot be written: No space left", said)
+            self.assertIn(b"standard output cannot be written: No space left", stderr)
 
     def test_a_closed_output_is_an_error_and_nothing_goes_into_a_connection(self):
         with FakeNode([(200, b"value")]) as node:
@@ -38,7 +38,7 @@ class OutputTest(unittest.TestCase):
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertEqual(len(node.requests), 1)
 
-    def test_what_was_begun_is_finished_when_the_reader_leaves(self):
+    def test_a_command_finishes_although_its_output_pipe_is_closed(self):
         with FakeNode([GROUPS, DONE, WITH, DONE, WITH, DONE]) as node:
             removal = start_ctl(node.address, "member", "remove", "2")
             removal.stdout.close()
@@ -47,7 +47,7 @@ class OutputTest(unittest.TestCase):
         self.assertEqual(posted, ["/admin/v1/members/check", "/admin/v1/groups/kv/members",
                                   "/admin/v1/groups/strings/members"])
 
-    def test_types_and_actions_are_taken_in_capitals(self):
+    def test_types_and_actions_are_accepted_in_upper_case(self):
         for command, sent in ((("config", "put", "A.YML"), b"type=yaml"),
                               (("config", "put", "a", "--type", "JSON"), b"type=json"),
                               (("permission", "grant", "r", "*:*:*", "RW"), b"action=rw")):
@@ -74,7 +74,7 @@ class TerminalTest(unittest.TestCase):
     def status_on_a_terminal(self):
         return self.on_a_terminal(b'{"status":"ready","groups":[]}', "status")
 
-    def test_control_characters_of_a_value_reach_a_pipe_and_no_terminal(self):
+    def test_control_characters_of_a_value_are_escaped_only_on_a_terminal(self):
         value = "值\t1\r\n\x1b[2J\rx".encode()
         for family in ("kv", "config"):
             self.assertEqual(self.on_a_terminal(value, family, "get", "k").decode(),
@@ -82,7 +82,7 @@ class TerminalTest(unittest.TestCase):
             with FakeNode([(200, value)]) as node:
                 self.assertEqual(ctl(node.address, family, "get", "k").stdout, value)
 
-    def test_colours_are_shown_unless_somebody_minds(self):
+    def test_colours_are_shown_unless_no_color_is_set(self):
         os.environ["TERM"] = "xterm"
         self.assertIn(b"\x1b[", self.status_on_a_terminal())
         os.environ["NO_COLOR"] = "1"
@@ -92,7 +92,7 @@ class TerminalTest(unittest.TestCase):
 
 class PagesTest(unittest.TestCase):
     def complete(self, *words):
-        """What bash proposes for the last word."""
+        """The completions that bash offers for the last word."""
         script = """
             source <("$1" completion bash); shift
             COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _troupectl
@@ -120,13 +120,13 @@ class PagesTest(unittest.TestCase):
         for command in in_help:
             self.assertIn(f".SS {command}", manual)
 
-    def test_the_manual_pages_are_ones(self):
+    def test_the_man_pages_render_without_warnings(self):
         for page, part in (("troupectl", b"config put"), ("trouped", b"client-memory-mib-max")):
             written = ctl(NOWHERE, "man", page).stdout
             shown = subprocess.run(["groff", "-man", "-Tutf8", "-ww"], input=written, check=True,
                                    capture_output=True, timeout=PATIENCE_S)
             self.assertEqual(shown.stderr, b"")
-            self.assertIn(part, re.sub(b".\b", b"", shown.stdout))  # bold by striking twice
+            self.assertIn(part, re.sub(b".\b", b"", shown.stdout))  # bold is overstruck
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What troupectl status and group show print of group problems, also next to an older node."""
+"""Group problems in troupectl status and group show, also beside an older node."""
 
 import json
 import unittest

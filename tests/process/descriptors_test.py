@@ -1,4 +1,4 @@
-"""A node that may have few files open: clients that do nothing must not take those of its log."""
+"""With a low open-file limit, idle clients must not use up the descriptors for the log."""
 
 import contextlib
 import socket
@@ -9,18 +9,18 @@ from http_client import kv_target
 from waiting import wait_until
 
 FILES_MAX = 400
-IDLE = 500  # at each port: more than fit, even if one port were given all
+IDLE = 500  # per port: more than the whole limit
 LARGE = 4 << 20  # the largest value
 SEGMENT = 64 << 20
 
 
 def connect(port):
-    """The kernel answers, whether the node takes the connection or not."""
+    """The kernel completes the connection, whether or not the node accepts it."""
     return socket.create_connection(("127.0.0.1", port))
 
 
 class DescriptorsTest(unittest.TestCase):
-    def test_idle_clients_leave_the_log_its_files(self):
+    def test_idle_clients_leave_descriptors_for_the_log(self):
         with Cluster(1) as cluster:
             node = cluster.nodes[0]
             node.prefix = ["prlimit", f"--nofile={FILES_MAX}:{FILES_MAX}"]
@@ -30,7 +30,7 @@ class DescriptorsTest(unittest.TestCase):
             with contextlib.ExitStack() as idle:
                 for port in [node.http_port, node.peer_port] * IDLE:
                     idle.enter_context(connect(port))
-                # Each segment of the log is a file of its own.
+                # Each log segment is a separate file.
                 for i in range(2 * SEGMENT // LARGE):
                     answer = client.request("PUT", kv_target(f"large-{i}"), b"x" * LARGE)
                     self.assertEqual(answer.status, 200, answer.body)

@@ -74,7 +74,7 @@ class DoctorAdviceTest(unittest.TestCase):
         return found["remedy"]
 
     def run_command(self, remedy, which=0):
-        """One of the troupectl commands in a remedy, as it is written."""
+        """Runs one of the troupectl commands in a remedy, as written."""
         self.ctl(*re.findall(r"troupectl ([^;]+)", remedy)[which].split(), stdin=b"yes\n")
 
     def start(self, node):
@@ -94,7 +94,7 @@ class DoctorAdviceTest(unittest.TestCase):
         self.restart(node, ["--join"])
 
     def assert_repaired(self):
-        """As soon as the nodes are ready: a repaired fault must not linger in the report."""
+        """Checks as soon as the nodes are ready: a repaired fault must not stay in the report."""
         self.cluster.wait_ready(self.cluster.running())
         self.assertEqual(self.findings(), [])
         for node in self.cluster.running():

@@ -10,7 +10,7 @@ from waiting import wait_until
 
 
 def findings(nodes, topic):
-    """By topic: the disk of the machine that runs the tests may well be full or slow."""
+    """Only one topic, because the test machine's disk may be full or slow."""
     done = ctl(",".join(node.http_address for node in nodes), "--output", "json", "doctor")
     found = json.loads(done.stdout)["findings"]
     assert done.returncode == (1 if found else 0), done.stderr
@@ -40,7 +40,7 @@ class DoctorTest(unittest.TestCase):
             found, = findings([node], "not ready")
             self.assertIn("kv: no leader", found["fault"])
 
-    def test_a_member_that_is_gone_is_found_and_removed_as_advised(self):
+    def test_a_dead_member_is_found_and_removed_as_advised(self):
         with Cluster(3) as cluster:
             cluster.start()
             *left, gone = cluster.nodes
@@ -50,7 +50,7 @@ class DoctorTest(unittest.TestCase):
             self.assertEqual(findings(cluster.nodes, "clock"), [])
             gone.kill()
             self.assertIn(gone.http_address, findings(cluster.nodes, "endpoint")[0]["fault"])
-            found, = wait_until(lambda: findings(left, "member"), "a member that is away")
+            found, = wait_until(lambda: findings(left, "member"), "an unresponsive member")
             self.assertIn(f"node 3 at {gone.peer_address} does not answer", found["fault"])
             done = ctl(cluster.endpoints(), *found["remedy"].split("troupectl ")[1].split())
             self.assertEqual(done.returncode, 0, done.stderr)

@@ -1,4 +1,4 @@
-"""A client of Nacos in a process of its own, driven over its standard input: the commands are in
+"""A Nacos client in a separate process, controlled through its standard input. The commands are in
 tests/clients/README.md."""
 
 import json
@@ -16,15 +16,15 @@ LOG_LINES_SHOWN = 15
 class Driven:
     """with Driven(["node", "driver.js"]) as client: client.call("status")
 
-    The program gets a directory of its own as its last argument, and its log in a file there.
+    The program gets a private directory as its last argument; its stderr goes to a file there.
     """
 
-    def __init__(self, command, patience_s=PATIENCE_S):
+    def __init__(self, command, timeout_s=PATIENCE_S):
         self.command = command
-        self.patience_s = patience_s
+        self.timeout_s = timeout_s
         self.answers = {}
         self.heard = []  # all events, the oldest first
-        self.passed_over = 0
+        self.consumed = 0
         self.arrived = threading.Condition()
         self.last_id = 0
 
@@ -54,38 +54,38 @@ class Driven:
 
     def _read(self):
         for line in self.process.stdout:
-            told = json.loads(line)
+            message = json.loads(line)
             with self.arrived:
-                if "event" in told:
-                    self.heard.append(told)
+                if "event" in message:
+                    self.heard.append(message)
                 else:
-                    self.answers[told["id"]] = told
+                    self.answers[message["id"]] = message
                 self.arrived.notify_all()
 
     def call(self, verb, **arguments):
-        """The value that the client's method gives; an AssertionError with its error."""
+        """Returns the result of the client's method, or raises an AssertionError with its error."""
         self.last_id += 1
-        mine = self.last_id
-        self.process.stdin.write(json.dumps({"id": mine, "do": verb, **arguments}) + "\n")
+        request_id = self.last_id
+        self.process.stdin.write(json.dumps({"id": request_id, "do": verb, **arguments}) + "\n")
         self.process.stdin.flush()
         with self.arrived:
-            assert self.arrived.wait_for(lambda: mine in self.answers, self.patience_s), \
+            assert self.arrived.wait_for(lambda: request_id in self.answers, self.timeout_s), \
                 f"{verb}: no answer"
-            answer = self.answers.pop(mine)
+            answer = self.answers.pop(request_id)
         assert "error" not in answer, f"{verb}: {answer['error']}"
         return answer["value"]
 
     def wait_event(self, wanted, what, timeout_s=PATIENCE_S):
-        """The first event that `wanted` takes; earlier ones are passed over."""
+        """Returns the next event that `wanted` accepts, and skips the earlier ones."""
 
         def found():
-            while self.passed_over < len(self.heard):
-                self.passed_over += 1
-                if wanted(self.heard[self.passed_over - 1]):
-                    return self.heard[self.passed_over - 1]
+            while self.consumed < len(self.heard):
+                self.consumed += 1
+                if wanted(self.heard[self.consumed - 1]):
+                    return self.heard[self.consumed - 1]
             return None
 
         with self.arrived:
             event = self.arrived.wait_for(found, timeout_s)
-        assert event, f"not heard: {what}; only {self.heard[-3:]}"
+        assert event, f"not received: {what}; only {self.heard[-3:]}"
         return event

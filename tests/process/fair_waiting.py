@@ -1,4 +1,4 @@
-"""Deadlines on a busy machine: what a node waited for a core is not held against it."""
+"""Deadlines for a busy machine: the time that a node waits for a CPU does not count."""
 
 import pathlib
 import time
@@ -9,18 +9,18 @@ NS_PER_S = 1e9
 
 
 def waited_s(pid):
-    """For how long the thread of a process that waited longest was ready to run, and did not."""
+    """The longest time that any thread of the process was runnable but not running."""
     longest = 0
     try:
         for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
             longest = max(longest, int((thread / "schedstat").read_text().split()[1]))
-    except OSError:  # it has ended, or a thread of it
+    except OSError:  # the process or one of its threads has exited
         pass
     return longest / NS_PER_S
 
 
 class Deadline:
-    """`seconds` from now, and longer by what one of the `nodes` waits for cores meanwhile."""
+    """`seconds` from now, extended by the time that one of the `nodes` waits for a CPU."""
 
     def __init__(self, seconds, nodes):
         self.seconds = seconds

@@ -1,7 +1,7 @@
-// file_gate: preloaded into a node, asks before each operation on a file below $GATE_FILES.
-// While the socket $GATE_SOCKET listens, sends it "THREAD OPERATION CALLERS PATH" and waits until
-// the connection is closed. THREAD is "sockets" for one that has called epoll_wait; CALLERS is a
-// hash of the stack, which tells the places apart that an operation is called from.
+// file_gate: preloaded into a node, pauses before each operation on a file below $GATE_FILES. While
+// the socket $GATE_SOCKET listens, sends it "THREAD OPERATION CALLERS PATH" and waits until the
+// connection is closed. THREAD is "sockets" for a thread that has called epoll_wait; CALLERS is a
+// hash of the stack, which identifies the call site.
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>

@@ -1,4 +1,4 @@
-"""Stops the threads of a node at their file operations, one by one (file_gate.c)."""
+"""Pauses a node's threads at their file operations, one at a time (file_gate.c)."""
 
 import collections
 import contextlib
@@ -23,7 +23,7 @@ def library_of(name, directory):
 
 
 def prepare(node):
-    """Before the node starts. It runs freely until a Gate is entered."""
+    """Call before the node starts. It is not paused until a Gate is entered."""
     library = library_of("file_gate", node.directory)
     node.data = node.data.resolve()
     node.prefix = ["env", f"LD_PRELOAD={library}", f"GATE_FILES={node.data}/",
@@ -31,7 +31,7 @@ def prepare(node):
 
 
 class Gate:
-    """Holds the operations that `is_held` picks, once for each place that they are called from."""
+    """Holds the operations that `is_held` selects, once per call site."""
 
     def __init__(self, node, is_held):
         self.node = node
@@ -68,7 +68,7 @@ class Gate:
                     connection.close()
 
     def step_until(self, is_over, meanwhile):
-        """Calls `meanwhile(operation)` for each one that is held, then lets it go on."""
+        """Calls `meanwhile(operation)` for each held operation, then releases it."""
         def step():
             try:
                 operation, connection = self.waiting.get(timeout=POLL_S)
@@ -82,6 +82,6 @@ class Gate:
         wait_until(step, "the end of the file operations", poll_s=0)
 
     def names(self, folder, thread=None):
-        """Of the operations that were held."""
+        """The names of the operations that were held."""
         return {one.name for one in self.passed
                 if one.path.startswith(folder) and thread in (None, one.thread)}

@@ -1,4 +1,4 @@
-"""How a cluster begins: with all of its nodes, and never a second time beside data."""
+"""A cluster bootstraps with all of its nodes, and never a second time beside existing data."""
 
 import pathlib
 import shutil
@@ -38,7 +38,7 @@ def waits_to_be_added(node):
 
 
 class FoundingTest(unittest.TestCase):
-    def test_a_new_cluster_waits_for_all_of_its_nodes_and_says_for_whom(self):
+    def test_a_new_cluster_waits_for_all_of_its_nodes_and_logs_the_missing_ones(self):
         with Cluster() as cluster:
             first, second, third = cluster.nodes
             first.start()
@@ -63,13 +63,13 @@ class FoundingTest(unittest.TestCase):
     def test_empty_nodes_beside_data_wait_to_be_added_without_join(self):
         with Cluster() as cluster:
             first, *others = cluster.nodes
-            everybody = first.members
+            all_members = first.members
             first.members = f"1={first.peer_address}"
             first.start()
             cluster.wait_ready([first])
             put(first)
             first.terminate()
-            first.members = everybody
+            first.members = all_members
             for node in cluster.nodes:
                 node.start()
             cluster.wait_ready([first])
@@ -82,7 +82,7 @@ class FoundingTest(unittest.TestCase):
             cluster.wait_ready()
             self.assertEqual([get(node) for node in cluster.nodes], [b"kept"] * 3)
 
-    def test_a_wiped_founder_whose_list_is_stale_waits_to_be_added(self):
+    def test_a_wiped_initial_member_whose_list_is_stale_waits_to_be_added(self):
         with Cluster(1) as cluster:
             cluster.start()
             first, second = cluster.nodes[0], cluster.add_node()

@@ -1,5 +1,5 @@
-"""Disks fill up: a node whose disk is full goes on without writes, lets others lead, and takes part
-again as soon as there is room. Each node has a small disk of its own, which ends with it."""
+"""A node with a full disk runs on without writes, transfers leadership, and catches up as soon as
+there is free space. Each node has its own small tmpfs, which is removed when it exits."""
 
 import contextlib
 import errno
@@ -24,7 +24,7 @@ def may_mount():
 
 
 def ballast_of(node):
-    """On the node's disk, seen from here."""
+    """A file on the node's disk, as a path outside its mount namespace."""
     return pathlib.Path(f"/proc/{node.process.pid}/root{node.data}/ballast")
 
 
@@ -62,30 +62,30 @@ class FullDiskTest(unittest.TestCase):
     def writes(self, node, key):
         return self.ask(node, "PUT", key, b"v").status == 200
 
-    def test_a_node_with_a_full_disk_lets_others_lead_and_catches_up_when_it_has_room(self):
+    def test_a_node_with_a_full_disk_transfers_leadership_and_catches_up_once_it_has_space(self):
         full = self.cluster.leader_of(KV)
         others = [node for node in self.cluster.nodes if node is not full]
         self.assertTrue(self.writes(full, "before"))
         fill(full)
-        # A group that nobody asks stays as it is.
+        # An idle group keeps its leader.
         wait_until(lambda: self.writes(others[0], "asked"), "another leader")
         self.assertIsNot(self.cluster.find_leader(KV), full)
         for i in range(300):
             self.assertEqual(self.ask(others[i % 2], "PUT", f"k{i}", b"v" * 10_000).status, 200)
-        # It lacks what the others have written since.
+        # It is missing the later writes, so only a local read works.
         self.assertEqual(self.ask(full, "GET", "before", how="?consistency=local").status, 200)
         self.assertTrue(full.is_running())
         os.remove(ballast_of(full))
         wait_until(lambda: self.ask(full, "GET", "k299", how="?consistency=local").status == 200,
                    "the node has what it missed")
 
-    def test_where_all_disks_are_full_reads_go_on_and_writes_say_why(self):
+    def test_with_all_disks_full_reads_work_and_writes_fail_with_disk_full(self):
         self.assertTrue(self.writes(self.cluster.nodes[0], "before"))
         for node in self.cluster.nodes:
             fill(node)
         for node in self.cluster.nodes:
             wait_until(lambda asked=node: self.ask(asked, "PUT", "k", b"v").status == 507,
-                       "each node says that the disk is full")
+                       "each node reports a full disk")
         for _ in range(20):
             for node in self.cluster.nodes:
                 self.assertTrue(node.is_running())

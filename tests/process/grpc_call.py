@@ -1,4 +1,4 @@
-"""A request over gRPC with headers, and a body of any text."""
+"""Sends a gRPC request with headers and an arbitrary text as its body."""
 
 import contextlib
 
@@ -7,7 +7,7 @@ import link
 
 
 def call(node, kind, text, headers=None, metadata=None):
-    """The answer's body. `headers` are those of Nacos's message, `metadata` those of HTTP/2."""
+    """Returns the response body. `headers` go into the Nacos message, `metadata` into HTTP/2."""
     about = link.field(3, kind.encode())
     for name, value in (headers or {}).items():
         about += link.field(7, link.field(1, name.encode()) + link.field(2, value.encode()))

@@ -1,4 +1,4 @@
-"""Clients of Nacos that speak gRPC, against three nodes: the messages that they need one by one."""
+"""The messages that Nacos gRPC clients need, sent one by one to three nodes."""
 
 import pathlib
 import subprocess

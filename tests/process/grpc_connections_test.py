@@ -1,4 +1,4 @@
-"""Connections of clients that speak gRPC, when nodes end and what stands between is no help."""
+"""gRPC client connections when nodes stop, or behind a proxy that spreads calls."""
 
 import contextlib
 import pathlib
@@ -48,7 +48,7 @@ class GrpcConnectionsTest(unittest.TestCase):
             self.assertEqual((kind, body["errorCode"]), ("ErrorResponse", 301))
         self.assertEqual(node.log.read_text().count("a proxy spreads requests"), 1)
 
-    def test_requests_right_behind_the_setup_are_answered(self):
+    def test_requests_directly_after_the_setup_are_answered(self):
         node = self.cluster_of(1).nodes[0]
         for _ in range(1000):
             with contextlib.closing(connect(node)) as link:
@@ -67,7 +67,7 @@ class GrpcConnectionsTest(unittest.TestCase):
             self.link_to(node).ask("HealthCheckRequest", {})
         self.assertTrue(node.is_ready())
 
-    def test_a_single_node_that_stops_ends_its_streams_at_once(self):
+    def test_a_single_node_that_stops_closes_its_streams_at_once(self):
         node = self.cluster_of(1).nodes[0]
         client = self.link_to(node)
         client.ask("HealthCheckRequest", {})
@@ -78,7 +78,7 @@ class GrpcConnectionsTest(unittest.TestCase):
         self.assertLess(time.monotonic() - begin, 2)
         self.assertEqual(node.process.wait(30), 0)
 
-    def test_clients_of_a_node_that_stops_are_sent_to_the_others_first(self):
+    def test_clients_of_a_stopping_node_are_first_redirected_to_the_others(self):
         cluster = self.cluster_of(3)
         first, second, _ = cluster.nodes
         wait_until(lambda: all(m["state"] == "UP" for m in first.get_json(

@@ -1,8 +1,7 @@
-"""A node goes on applying, however long a file operation of a snapshot or a backup takes.
+"""A node keeps applying entries, however long a file operation of a snapshot or backup takes.
 
-Each operation is held until the node has applied a write and read it back. Nodes have one thread
-for sockets and actors, so an operation that runs there, or holds a lock that it needs, stops them.
-"""
+Each operation is held until the node has applied a write and read it back. The nodes have one I/O
+thread, so an operation that runs on it, or holds a lock that it needs, blocks them."""
 
 import contextlib
 import itertools
@@ -27,14 +26,14 @@ INCOMING = "snapshots/incoming"
 
 
 def is_held(operation):
-    """Everything but what a write needs itself: appending to the log, and reading the state."""
+    """All operations except those of a write itself: appending to the log and reading the state."""
     if operation.path.startswith("log"):
         return operation.name == "unlink" or operation.path.endswith("(deleted)")
     if not operation.path.startswith("state"):
         return operation.path.startswith("snapshots")
     if operation.thread in ("sockets", "log_writer"):
         return operation.name != "pread"
-    # Under its mutex RocksDB asks for the size of a table that it has open, which needs no disk.
+    # RocksDB reads the size of an open table under its mutex, which needs no disk access.
     return (operation.thread, operation.name) != ("rocksdb:high", "stat")
 
 
@@ -43,7 +42,7 @@ def ask(node, *request):
         return client.request(*request)
 
 
-def cut_log(node):
+def compact_log(node):
     body = json.dumps({"groupId": KV, "command": "doSnapshot"})
     answer = ask(node, "POST", "/nacos/v1/core/ops/raft", body,
                  {"Content-Type": "application/json"})
@@ -51,7 +50,7 @@ def cut_log(node):
 
 
 def write_key(node, value):
-    """True if the node has applied it: a read is answered from the state of the node asked."""
+    """True if the node has applied the write: a node serves reads from its own state."""
     return (ask(node, "PUT", "/kv/v1/k", value).outcome() == DONE
             and ask(node, "GET", "/kv/v1/k").body == value)
 
@@ -68,7 +67,7 @@ def has_deleted(gate, folder):
 
 class HeldFilesTest(unittest.TestCase):
     def start(self, size):
-        self.aside = self.enterContext(futures.ThreadPoolExecutor())
+        self.pool = self.enterContext(futures.ThreadPoolExecutor())
         self.cluster = self.enterContext(Cluster(size, FLAGS))
         self.values = (b"%d" % number for number in itertools.count())
         for node in self.cluster.nodes:
@@ -84,8 +83,8 @@ class HeldFilesTest(unittest.TestCase):
         behind.terminate()
         last = leader.group(KV)["commit"]
         self.write(leader, write_key)
-        wait_until(lambda: cut_log(leader) or leader.group(KV)["first"] > last + 1,
-                   "a log that is cut", poll_s=0.2)
+        wait_until(lambda: compact_log(leader) or leader.group(KV)["first"] > last + 1,
+                   "a compacted log", poll_s=0.2)
         return leader, follower, behind
 
     def write(self, node, how, beside="nothing"):
@@ -97,40 +96,40 @@ class HeldFilesTest(unittest.TestCase):
             self.write(node, how, operation)
         return check
 
-    def test_a_backups_copy_is_made_read_and_deleted(self):
+    def test_a_backup_export_is_written_read_and_deleted(self):
         node, = self.start(1)
         with file_gate.Gate(node, is_held) as gate:
-            backup = self.aside.submit(ctl_json, node.http_address, "backup", node.directory / "b")
+            backup = self.pool.submit(ctl_json, node.http_address, "backup", node.directory / "b")
             gate.step_until(lambda: backup.done() and backup.result()
                             and has_deleted(gate, "snapshots/copies"), self.applies(node))
         self.assertLessEqual(WRITING | {"read", "pread"}, gate.names("snapshots"))
 
-    def write_and_cut(self, gate, mib):
+    def write_and_compact(self, gate, mib):
         for _ in range(mib):
             self.assertEqual(ask(gate.node, "PUT", "/kv/v1/big", bytes(1 << 20)).outcome(), DONE)
-        cut = self.aside.submit(cut_log, gate.node)
+        cut = self.pool.submit(compact_log, gate.node)
         gate.step_until(cut.done, self.applies(gate.node))
         cut.result()
 
-    def test_the_state_is_flushed_for_a_cut_of_the_log(self):
+    def test_the_state_is_flushed_for_a_log_compaction(self):
         node, = self.start(1)
         with file_gate.Gate(node, is_held) as gate:
-            self.write_and_cut(gate, 1)
+            self.write_and_compact(gate, 1)
         self.assertIn("link", gate.names("state", "write_back"))
         self.assertIn("fdatasync", gate.names("state", "rocksdb:high"))
 
-    def test_segments_are_deleted_after_a_cut_of_the_log(self):
+    def test_segments_are_deleted_after_a_log_compaction(self):
         node, = self.start(1)
         with file_gate.Gate(node, lambda one: one.path.startswith("log") and is_held(one)) as gate:
-            wait_until(lambda: self.write_and_cut(gate, 16) or gate.passed, "a deleted segment")
+            wait_until(lambda: self.write_and_compact(gate, 16) or gate.passed, "a deleted segment")
         self.assertEqual({"unlink", "close"}, gate.names("log", "snapshotter"))
 
-    def test_a_backup_gives_up_on_a_copy_that_is_never_finished(self):
+    def test_a_backup_gives_up_on_an_export_that_never_finishes(self):
         node, = self.start(1)
         self.write(node, write_key)
-        hurried = {"LD_PRELOAD": file_gate.library_of("long_sleeps", node.directory)}
+        fast_clock = {"LD_PRELOAD": file_gate.library_of("long_sleeps", node.directory)}
         with (file_gate.Gate(node, lambda one: one.path.startswith("snapshots")),
-              mock.patch.dict(os.environ, hurried)):
+              mock.patch.dict(os.environ, fast_clock)):
             done = ctl(node.http_address, "backup", node.directory / "b")
         self.assertIn(b"does not finish its copy", done.stderr)
         self.assertNotEqual(done.returncode, 0)
@@ -145,7 +144,7 @@ class HeldFilesTest(unittest.TestCase):
         self.assertLessEqual(WRITING, gate.names("snapshots", "snapshotter"))
         self.assertIn("pread", gate.names(OUTGOING, "snapshot_sender"))
 
-    def test_a_snapshot_is_deleted_unsent_as_another_node_leads(self):
+    def test_an_unsent_snapshot_is_deleted_after_a_leader_change(self):
         leader, follower, behind = self.start_with_one_behind()
 
         def meanwhile(operation):

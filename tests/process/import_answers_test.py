@@ -1,4 +1,4 @@
-"""troupectl import nacos against answers that only Nacos gives: an old database, an old version."""
+"""troupectl import nacos with responses that only Nacos gives: old databases and versions."""
 
 import calendar
 import datetime
@@ -20,7 +20,7 @@ def page(rows):
 
 
 class OldNacos(FakeNode):
-    """Asked by one job. `configs`: {(tenant, data id): details}; `rows`: the history of "app"."""
+    """Serves one job. `configs`: {(tenant, data id): details}; `rows`: the history of "app"."""
 
     def __init__(self, configs, rows=()):
         super().__init__([])
@@ -69,7 +69,7 @@ class ImportAnswersTest(unittest.TestCase):
         self.assertEqual({method for method, *_ in nacos.requests}, {"GET"})
         return done.stdout.decode()
 
-    def test_a_trimmed_history_is_replayed_once_though_the_import_was_interrupted(self):
+    def test_a_trimmed_history_is_replayed_once_although_the_import_was_interrupted(self):
         rows = [{"id": str(nid), "opType": "U   ", "content": content, "lastModifiedTime": time}
                 for nid, content, time in ((100, "three", NEW_YEAR_MS + 3000),
                                            (10, "two", f"{YEAR - 1}-12-31T19:00:02.000-0500"),
@@ -91,7 +91,7 @@ class ImportAnswersTest(unittest.TestCase):
             [("01T00:00:03.000", b"three"), ("01T00:00:02.000", b"two"),
              ("01T00:00:01.250", b"one"), ("01T00:00:00.000", b"one")])
 
-    def test_an_untrusted_certificate_is_named_and_not_waited_for(self):
+    def test_an_untrusted_certificate_is_reported_without_retries(self):
         old = self.enterContext(Cluster(1))
         authority = secure(old)
         old.start()
@@ -106,18 +106,18 @@ class ImportAnswersTest(unittest.TestCase):
             self.assertRegex(done.stderr.decode(), "its certificate is refused.*" + advice)
         ctl_json(self.endpoints, *command, "--from-authority", authority.file)
 
-    def test_what_cannot_move_is_named_the_rest_moves_and_nothing_is_pruned(self):
+    def test_invalid_items_are_reported_the_rest_is_imported_and_nothing_is_pruned(self):
         ctl(self.endpoints, "config", "put", "ours", stdin=b"text")
         configs = {("", "cipher-aes-db"): {"content": "clear", "md5": "0", "encryptedDataKey": "k"},
                    ("", "名"): {"content": "text"}, ("", "broken"): {},
                    ("", "twice"): {"content": "shown"}, ("public", "twice"): {"content": "hidden"},
                    ("public", "hidden"): {"content": "text", "type": "YAML", "configTags": "b, a"}}
         with OldNacos(configs) as nacos:
-            said = self.run_import(nacos, "--prune", "--overwrite", code=1)
+            output = self.run_import(nacos, "--prune", "--overwrite", code=1)
         for line in ("cipher-aes-db: .*is encrypted", "名: .*illegal characters",
                      "broken: .*a bad row", "twice: .*empty tenant", "ours: is kept"):
-            self.assertRegex(said, line)
-        self.assertNotIn("/hidden", said)
+            self.assertRegex(output, line)
+        self.assertNotIn("/hidden", output)
         listed = ctl_json(self.endpoints, "config", "list")["configurations"]
         self.assertEqual([each["dataId"] for each in listed], ["hidden", "ours", "twice"])
         self.assertEqual(ctl(self.endpoints, "config", "get", "twice").stdout, b"shown")

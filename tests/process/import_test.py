@@ -1,5 +1,5 @@
-"""troupectl import nacos. A second cluster stands in for Nacos, whose interface it has;
-TROUPE_NACOS_PORT names a real one on loopback instead, fresh and with authentication on."""
+"""troupectl import nacos. A second Troupe cluster stands in for Nacos. TROUPE_NACOS_PORT selects a
+real Nacos on loopback instead, which must be empty and have authentication on."""
 
 import io
 import json
@@ -22,7 +22,7 @@ ACCOUNTS = "/nacos/v1/auth"
 
 
 class Server:
-    """Either side, asked as its administrator in one namespace."""
+    """The source or the target, accessed as its administrator in one namespace."""
 
     def __init__(self, port, password, tls=None):
         self.tls = tls
@@ -97,12 +97,13 @@ class ImportTest(unittest.TestCase):
         return (done.stdout or done.stderr).decode()
 
     def run_import(self, *more, only="configs,services", code=0):
-        """How many were written of each kind, and the findings by the last part of their names."""
-        told = json.loads(self.command(f"http://127.0.0.1:{self.old.port}", "--from-user", "nacos",
+        """Returns the number written of each kind, and the findings by the last part of their
+        name."""
+        data = json.loads(self.command(f"http://127.0.0.1:{self.old.port}", "--from-user", "nacos",
                                        "--only", only, "--output", "json", *more, code=code))
-        return ({row["kind"]: row["written"] for row in told["counts"] if row["written"]},
+        return ({row["kind"]: row["written"] for row in data["counts"] if row["written"]},
                 {f["name"].split("/")[-1]: f"{f['state']} {f['why']}".strip()
-                 for f in told["findings"]})
+                 for f in data["findings"]})
 
     def test_https_sources_are_read_when_their_certificate_is_trusted(self):
         source = self.enterContext(Cluster(1, AUTH))
@@ -117,7 +118,7 @@ class ImportTest(unittest.TestCase):
         self.command(*arguments, "--from-authority", authority.file)
         self.assertEqual(self.new.config("app")["content"], "over TLS")
 
-    def test_configurations_come_with_details_and_history_and_only_once(self):
+    def test_configurations_are_imported_once_with_details_and_history(self):
         old, new = self.old, self.new
         old.publish("app", "one")
         old.ask("DELETE", CONFIGS, dataId="app")
@@ -137,7 +138,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(len(new.history("app")), 6)
         self.assertEqual(new.history("app"), old.history("app"))
 
-    def test_a_beta_stays_one(self):
+    def test_a_beta_release_stays_a_beta_release(self):
         self.old.publish("app", "for all")
         self.old.publish("app", "for some", headers={"betaIps": "127.0.0.9"})
         self.assertEqual(self.run_import()[0]["beta"], 1)
@@ -148,7 +149,7 @@ class ImportTest(unittest.TestCase):
         self.old.ask("DELETE", CONFIGS, dataId="app", beta="true")
         self.assertEqual(self.run_import("--prune"), ({"beta": 1}, {}))
 
-    def test_what_was_changed_in_troupe_is_kept_until_told_otherwise(self):
+    def test_changes_made_in_troupe_are_kept_without_overwrite(self):
         for name in ("edited", "removed", "gone"):
             self.old.publish(name, "theirs")
         self.run_import()
@@ -166,7 +167,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(self.run_import("--prune", "--overwrite"), ({"configuration": 3}, {}))
         self.assertEqual(self.new.config("edited")["content"], "theirs")
 
-    def test_services_come_with_settings_and_persistent_instances(self):
+    def test_services_are_imported_with_settings_and_persistent_instances(self):
         old, new = self.old, self.new
         old.ask("POST", f"{NS}/service", serviceName="empty")
         old.ask("POST", f"{NS}/service", serviceName="G@@db", protectThreshold=0.3, metadata="a=1")
@@ -189,7 +190,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(self.run_import("--prune"), ({"instance": 2}, {}))
         new.wait_hosts("G@@db", hosts)
 
-    def test_an_ephemeral_service_is_left_to_its_clients_and_gets_its_settings_then(self):
+    def test_an_ephemeral_service_gets_its_settings_once_its_clients_have_registered(self):
         for service in ("web", "left"):
             self.old.instance("POST", service, "127.0.0.1", ephemeral="true")
         self.old.instance("DELETE", "left", "127.0.0.1", ephemeral="true")
@@ -202,7 +203,7 @@ class ImportTest(unittest.TestCase):
         self.new.wait_hosts("web", {"127.0.0.1": (1, True, {})})
         self.assertEqual(self.run_import("--prune"), ({"service": 1}, {}))
 
-    def test_users_keep_passwords_and_rights_and_may_import_nothing(self):
+    def test_users_keep_passwords_and_permissions_and_cannot_import(self):
         old, new = self.old, self.new
         old.ask("POST", f"{ACCOUNTS}/users", username="ann", password="密码 1")
         old.ask("POST", f"{ACCOUNTS}/roles", username="ann", role="dev")
@@ -226,7 +227,7 @@ class ImportTest(unittest.TestCase):
         old.ask("DELETE", f"{ACCOUNTS}/users", username="ann")
         self.assertEqual(self.run_import("--prune", only="users")[0], {"user": 1, "role": 1})
 
-    def test_an_address_is_taken_as_a_browser_shows_it_and_a_wrong_one_is_named(self):
+    def test_browser_urls_are_accepted_and_a_wrong_address_is_reported(self):
         address = f"127.0.0.1:{self.old.port}"
         signed_in = ("--from-user", "nacos", "--only", "configs")
         for form in (address, f"HTTP://{address}/nacos/", f"http://{address}/nacos/index.html#/a"):
@@ -240,7 +241,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(done.returncode, 3)
         self.assertIn(b"Nacos: 127.0.0.1", done.stderr)
 
-    def test_an_archive_is_imported_and_what_is_wrong_in_it_is_named(self):
+    def test_an_archive_is_imported_and_its_errors_are_reported(self):
         self.old.publish("app", "a: 值", type="yaml", desc="kept")
         archive = self.old.ask("GET", CONFIGS, exportV2="true", ids="").body
         self.assertEqual(self.command("-", stdin=archive), "1 written\n")

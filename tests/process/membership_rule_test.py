@@ -21,7 +21,7 @@ def post(node, target, body):
 
 
 def voters(cluster):
-    """Of each group."""
+    """The voter ids of each group."""
     listed = ctl_json(cluster.endpoints(), "member", "list")["groups"]
     return [[each["id"] for each in group["members"] if each["role"] == "voter"]
             for group in listed]

@@ -1,4 +1,4 @@
-"""What clients may take of a node: memory for what they send, and places for connections."""
+"""Limits on clients: memory for request bodies, and connection slots."""
 
 import collections
 import contextlib
@@ -15,9 +15,9 @@ MEMORY_MIB = 64
 LARGE = 4 << 20  # the largest value
 SENDERS = 100
 CLIENTS_MAX = 40
-# docs/wire-format.md has these bytes: what a native client says first.
+# The hello of a native client; see docs/wire-format.md.
 HELLO = bytes.fromhex("54720101000000089a81207f67252f149702a0000000a000")
-PLACES = re.compile(r"(\d+) native clients are connected, as many as may be")
+SLOTS_FULL = re.compile(r"(\d+) native clients are connected, as many as may be")
 
 
 def peak_mib(node):
@@ -26,7 +26,7 @@ def peak_mib(node):
 
 
 def announce(port, length):
-    """A client that wants to send a body and then sends nothing of it."""
+    """A client that announces a body and never sends it."""
     client = socket.create_connection(("127.0.0.1", port))
     client.sendall(b"PUT /kv/v1/slow HTTP/1.1\r\nHost: t\r\nContent-Length: %d\r\n\r\n" % length)
     return client
@@ -39,7 +39,7 @@ def greet(port):
 
 
 class MemoryTest(unittest.TestCase):
-    def test_many_large_bodies_at_a_time_stay_within_their_memory(self):
+    def test_many_concurrent_large_bodies_stay_within_the_memory_budget(self):
         with Cluster(1, ["--client-memory-mib-max", str(MEMORY_MIB)]) as cluster:
             cluster.start()
             node = cluster.nodes[0]
@@ -58,7 +58,7 @@ class MemoryTest(unittest.TestCase):
             self.assertEqual(set(statuses), {200, 429})
             self.assertLess(peak_mib(node) - before, SENDERS * LARGE >> 20)
 
-    def test_slow_senders_keep_out_neither_small_requests_nor_for_long_large_ones(self):
+    def test_slow_senders_block_only_large_requests_and_only_while_connected(self):
         with Cluster(1, ["--client-memory-mib-max", str(MEMORY_MIB)]) as cluster:
             cluster.start()
             client = cluster.nodes[0].client()
@@ -70,13 +70,13 @@ class MemoryTest(unittest.TestCase):
                 for _ in range(SENDERS):
                     slow.enter_context(announce(cluster.nodes[0].http_port, LARGE))
                 wait_until(lambda: put_large() == 429,
-                           "the slow ones have all that there is")
+                           "the slow senders hold the whole budget")
                 self.assertEqual(client.request("PUT", kv_target("small"), b"x").status, 200)
             wait_until(lambda: put_large() == 200,
-                       "there is room when they are gone")
+                       "the budget is free again")
             client.close()
 
-    def test_native_clients_leave_a_node_that_starts_again_its_place(self):
+    def test_native_clients_leave_a_connection_slot_for_a_restarted_node(self):
         with Cluster(3, ["--client-connections-max", str(CLIENTS_MAX)]) as cluster:
             cluster.start()
             first, second, third = cluster.nodes
@@ -85,7 +85,7 @@ class MemoryTest(unittest.TestCase):
                     for _ in range(2 * CLIENTS_MAX):
                         idle.enter_context(greet(node.peer_port))
                 for node in cluster.nodes:
-                    wait_until(lambda log=node.log: PLACES.search(log.read_text()),
+                    wait_until(lambda log=node.log: SLOTS_FULL.search(log.read_text()),
                                "the log says that no more clients are served")
                 third.kill()
                 third.start()

@@ -1,4 +1,4 @@
-"""What deploy/ asks Prometheus for is what nodes serve, and Prometheus's own tool takes it."""
+"""Nodes serve the metrics that deploy/ queries, and promtool accepts the queries."""
 
 import json
 import pathlib
@@ -33,7 +33,7 @@ def scraped(node):
     return text
 
 
-def figure(node, series):
+def metric(node, series):
     return float(re.search(f"^{re.escape(series)} (.+)$", scraped(node), re.M)[1])
 
 
@@ -51,7 +51,7 @@ def dashboard_expressions():
 
 
 class MetricsTest(unittest.TestCase):
-    def test_alerts_and_dashboard_ask_for_what_there_is(self):
+    def test_alerts_and_dashboard_query_only_existing_metrics(self):
         with Cluster(1) as cluster:
             secure(cluster)
             cluster.start()
@@ -62,7 +62,7 @@ class MetricsTest(unittest.TestCase):
         self.assertGreater(len(asked), 10)
         self.assertEqual(asked - names, set())
 
-    def test_prometheus_takes_the_alerts_and_they_fire_when_they_should(self):
+    def test_prometheus_accepts_the_alerts_and_they_fire_when_they_should(self):
         with tempfile.TemporaryDirectory() as directory:
             for file in (ALERTS, ROOT / "tests" / "deploy" / "alerts_test.yml"):
                 shutil.copy(file, directory)
@@ -71,7 +71,7 @@ class MetricsTest(unittest.TestCase):
                                       check=False)
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_prometheus_takes_what_the_dashboard_asks(self):
+    def test_prometheus_accepts_the_dashboard_queries(self):
         rules = [{"record": f"panel_{i}", "expr": each.replace("$__rate_interval", "5m")}
                  for i, each in enumerate(dashboard_expressions())]
         with tempfile.NamedTemporaryFile("w") as file:
@@ -88,13 +88,13 @@ class MetricsTest(unittest.TestCase):
             leader = cluster.leader_of("kv")
             left = cluster.nodes[leader.id % 2]
             leader.kill()
-            wait_until(lambda: figure(left, series) > 0.5, "time without a leader")
+            wait_until(lambda: metric(left, series) > 0.5, "time without a leader")
             leader.start()
-            wait_until(lambda: figure(left, series) == 0, "a leader")
+            wait_until(lambda: metric(left, series) == 0, "a leader")
 
     def test_queues_are_the_documented_ones_and_show_what_waits(self):
         def used(node, queue):
-            return figure(node, f'troupe_queue_used{{queue="{queue}"}}')
+            return metric(node, f'troupe_queue_used{{queue="{queue}"}}')
         page = (ROOT / "docs" / "reference" / "metrics.md").read_text().split("## Queues")[1]
         column = "".join(re.findall(r"^\| (.*?) \|", page.split("##")[0], re.M))
         with Cluster(2, ("--election-timeout-ms", "10000")) as cluster:
@@ -113,7 +113,7 @@ class MetricsTest(unittest.TestCase):
             writer.sendall(b"PUT /kv/v1/k HTTP/1.0\r\nContent-Length: 9000\r\n\r\n" + bytes(9000))
             queues = ("group_request_bytes", "uncommitted_bytes")
             wait_until(lambda: all(used(leader, queue) > 9000 for queue in queues), "the write")
-            wait_until(lambda: used(leader, "link_requests") > 0, "a question to the follower")
+            wait_until(lambda: used(leader, "link_requests") > 0, "a request to the follower")
             follower.process.send_signal(signal.SIGCONT)
             wait_until(lambda: all(used(leader, queue) == 0 for queue in queues), "empty queues")
 

@@ -1,6 +1,6 @@
 """Real nodes under a small load, and the steps of operator_steps.py carried out on them.
 
-A step fails when the product refuses what it should do, or does not say why it refuses. check()
+A step fails if the product rejects a valid operation, or gives no reason for a rejection. check()
 fails unless all members agree and every acknowledged write is there.
 """
 
@@ -24,23 +24,24 @@ from operator_steps import JOINING, LEARNER, NONE, OUT, VOTER, Plan, split
 from waiting import wait_until
 
 AGREE_S = 10
-REFUSED_S = 10
+REJECTED_S = 10
 COMMAND_S = "10"  # for each group
 COMMANDS_S = 30
-UNFINISHED = (3, 4)  # what troupectl ends with when it may be run again
-REFUSED_CODE = 4  # of a node that cannot keep its promises
-# What each says that is started with data that the cluster does not take.
+UNFINISHED = (3, 4)  # troupectl's exit codes for a command that may be repeated
+REFUSED_CODE = 4  # the exit code of a node that cannot continue safely
+# What a node logs when it is started with data that the cluster rejects.
 OTHER_CLUSTER = "different clusters of the same name"
-REFUSALS = {"alone": OTHER_CLUSTER, "three": OTHER_CLUSTER, "stale": "was a member with other data"}
-DEFECTS = ("invariant broken", "unexpected failure", "the registry ended", "starting it again",
-           "start again from disk", "Assertion", "terminate called")
+REJECTIONS = {"alone": OTHER_CLUSTER, "three": OTHER_CLUSTER,
+              "stale": "was a member with other data"}
+BUG_MESSAGES = ("invariant broken", "unexpected failure", "the registry ended", "starting it again",
+                "start again from disk", "Assertion", "terminate called")
 CRASHES = (-signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE)
 SERVICE = "walked"
 LOCKS = "nacos_lock"  # a node is ready without it, and gives no reasons about it
 
 
 class Home:
-    """A loopback address of this process alone: no other test takes its ports."""
+    """A loopback address that only this process uses, so no other test takes its ports."""
 
     prefix = ()
 
@@ -50,8 +51,7 @@ class Home:
 
 
 class Trickle:
-    """A few writes at a time, each of a key or an instance of its own; remembers which were
-    acknowledged."""
+    """A light load: each write is to a new key or instance. Records the acknowledged ones."""
 
     PAUSE_S = 0.02
 
@@ -100,10 +100,10 @@ class Trickle:
         finally:
             self.may_write.set()
 
-    def go_on(self):
-        """Waits until writes are acknowledged that begin now."""
+    def wait_for_writes(self):
+        """Waits until new writes are acknowledged."""
         enough = len(self.keys) + 4
-        wait_until(lambda: len(self.keys) >= enough, "writes go on")
+        wait_until(lambda: len(self.keys) >= enough, "more acknowledged writes")
 
     def stop(self):
         self.threads.stop()
@@ -113,12 +113,12 @@ class Trickle:
         return lost | (self.instances - (instances(node, SERVICE) or set()))
 
 
-class Strangers:
-    """Directories of other clusters of the same name, made when they are first wanted. Several
+class ForeignData:
+    """Data directories of other clusters with the same name, created on first use. Several
     processes may share one object."""
 
     def __init__(self):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="troupe-strangers-"))
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="troupe-foreign-"))
 
     def __enter__(self):
         return self
@@ -158,7 +158,7 @@ def put_one(node):
     client.close()
 
 
-def said_by(node):
+def log_of(node):
     return node.log.read_text(errors="replace") if node.log.exists() else ""
 
 
@@ -168,7 +168,7 @@ def groups_of(node):
 
 
 def has_identity(node):
-    """Its groups have agreed on what marks their cluster."""
+    """Whether its groups have committed the cluster ID."""
     groups = groups_of(node)
     return groups and all(group["level"] >= 1 for group in groups.values())
 
@@ -182,7 +182,7 @@ def ask(node, target):
 
 
 def reasons(node):
-    """Why it is not ready; empty when it is."""
+    """The reasons why the node is not ready; empty if it is ready."""
     answer = ask(node, "/health/ready")
     if answer.status == 200:
         return []
@@ -192,18 +192,18 @@ def reasons(node):
 class Walk:
     """One cluster over a sequence of steps."""
 
-    def __init__(self, size, strangers, tell=lambda line: None):
+    def __init__(self, size, foreign, log=lambda line: None):
         self.plan = Plan(size)
-        self.strangers = strangers
-        self.tell = tell
+        self.foreign = foreign
+        self.log = log
         self.cluster = Cluster(0)
         self.nodes = {each: Node(each, self.cluster.directory, Home()) for each in self.plan.nodes}
         self.cluster.nodes = [node for each, node in self.nodes.items()
                               if self.plan.nodes[each].role == VOTER]
         self.load = None
         self.has_moves = False
-        self.refusal = {}  # of nodes that run with other data than their own
-        self.said_before = {}  # the length of their logs then
+        self.rejection = {}  # of nodes that run with other data than their own
+        self.log_length = {}  # the length of their logs at that start
 
     def __enter__(self):
         return self
@@ -228,13 +228,13 @@ class Walk:
     # ---- steps ---------------------------------------------------------------------------------
 
     def take(self, step):
-        """False when it makes no sense now."""
+        """Returns False if the step is not possible now."""
         verb, node, way = split(step)
         if not self.plan.follow(step):
             return False
         begin = time.monotonic()
         getattr(self, "do_" + verb.replace("-", "_"))(self.nodes[node], *([way] if way else []))
-        self.tell(f"{step:24} {time.monotonic() - begin:5.1f} s")
+        self.log(f"{step:24} {time.monotonic() - begin:5.1f} s")
         self.assert_alive()
         return True
 
@@ -256,33 +256,33 @@ class Walk:
                         if self.plan.nodes[each].role != NONE and self.plan.nodes[each].works())
 
     def command(self, *arguments):
-        """troupectl member …; one that could not do everything is run again, as the manual says."""
-        said = []
+        """Runs troupectl member …, and repeats an unfinished command, as the manual advises."""
+        reported = []
 
         def is_done():
             done = ctl(self.endpoints(), "member", *arguments, timeout=COMMAND_S)
-            said.append((done.returncode, done.stdout.decode() + done.stderr.decode()))
+            reported.append((done.returncode, done.stdout.decode() + done.stderr.decode()))
             # A node that was restarted by the step before may not respond yet.
-            is_early = "responding majority" in said[-1][1]
+            is_early = "responding majority" in reported[-1][1]
             if done.returncode not in (0, *UNFINISHED) and not is_early:
-                raise AssertionError(f"member {' '.join(arguments)}: {said}")
+                raise AssertionError(f"member {' '.join(arguments)}: {reported}")
             return done.returncode == 0
 
         Deadline(COMMANDS_S, self.cluster.nodes).wait_until(
-            is_done, lambda: f"member {' '.join(arguments)}: {said}")
+            is_done, lambda: f"member {' '.join(arguments)}: {reported}")
 
     def members(self):
-        """Who votes or will, where they are now: as an operator would write it down."""
+        """The current and future voters at their current addresses, as an operator lists them."""
         return [self.nodes[each] for each, known in self.plan.nodes.items()
                 if known.role in (VOTER, JOINING)]
 
     def stop(self, node):
-        """One that has hardly begun ends by the signal itself."""
+        """A node that has only just started is ended by the signal itself."""
         if node.is_running() and node.terminate()[0] not in (0, -signal.SIGTERM):
-            raise AssertionError(f"node {node.id} did not stop in order")
+            raise AssertionError(f"node {node.id} did not shut down gracefully")
 
     def do_rest(self, _):
-        self.load.go_on()
+        self.load.wait_for_writes()
         self.assert_ready()
 
     def do_restart(self, node):
@@ -308,7 +308,7 @@ class Walk:
         node.start()
 
     def settle_at(self, node):
-        """Another address, which only its own settings say."""
+        """Gives the node a new address, which only its own settings contain."""
         fresh = Node(node.id, self.cluster.directory, Home())
         before = node.peer_address
         self.has_moves = True
@@ -346,16 +346,16 @@ class Walk:
 
     def do_mistype(self, node):
         self.command("add", str(node.id), node.peer_address, "--voter")
-        self.load.go_on()
+        self.load.wait_for_writes()
         self.command("remove", str(node.id))
 
     def do_intrude(self, node, kind):
-        self.strangers.put(kind, node.id, node.data)
-        self.listen_to(node)
+        self.foreign.put(kind, node.id, node.data)
+        self.mark_log(node)
         self.join(node)
         self.command("add", str(node.id), node.peer_address, "--voter")
-        self.expect_refusal(node, kind)
-        self.load.go_on()
+        self.expect_rejection(node, kind)
+        self.load.wait_for_writes()
         self.command("remove", str(node.id))
         node.kill()
         node.lose_data()
@@ -374,10 +374,10 @@ class Walk:
 
     def do_delete(self, node):
         node.kill()
-        if node.data.exists():  # it may have been removed after it lost them
+        if node.data.exists():  # it may have been removed after it lost its data
             node.lose_data()
 
-    # ---- data that are gone, old, or of others -------------------------------------------------
+    # ---- lost, old or foreign data -------------------------------------------------------------
 
     def do_lose(self, node):
         node.kill()
@@ -396,7 +396,7 @@ class Walk:
     def copy_of(self, node):
         return node.data.with_name(f"copy-{node.id}")
 
-    def aside(self, node):
+    def own_data_of(self, node):
         return node.data.with_name(f"own-{node.id}")
 
     def do_copy(self, node):
@@ -407,7 +407,7 @@ class Walk:
         node.start()
 
     def do_put_back(self, node):
-        """Somebody has to be there who knows what it promised since."""
+        """Other voters must be up, because they know what it acknowledged since the copy."""
         others = [self.nodes[each] for each, known in self.plan.nodes.items()
                   if known.role == VOTER and known.works() and each != node.id]
         self.cluster.wait_ready(others)
@@ -420,52 +420,52 @@ class Walk:
     def start_as(self, node, kind, fill):
         """Starts it with other data, and keeps its own."""
         self.stop(node)
-        node.data.rename(self.aside(node))
+        node.data.rename(self.own_data_of(node))
         fill(node.data)
         if kind == "alone":  # a cluster of one needs no other node to serve
             node.http_port = free_port()
             self.load.foreign_ports.add(node.http_port)
-        self.listen_to(node)
+        self.mark_log(node)
         node.start()
-        self.refusal[node.id] = kind
+        self.rejection[node.id] = kind
 
     def do_outlive(self, node):
         self.start_as(node, "stale", lambda where: shutil.copytree(self.copy_of(node), where))
 
     def do_swap(self, node, kind):
-        self.start_as(node, kind, lambda where: self.strangers.put(kind, node.id, where))
+        self.start_as(node, kind, lambda where: self.foreign.put(kind, node.id, where))
 
     def do_own(self, node):
-        """What the refusal says is what the operator goes by."""
-        self.expect_refusal(node, self.refusal.pop(node.id))
+        """The operator acts on the rejection in the log."""
+        self.expect_rejection(node, self.rejection.pop(node.id))
         node.kill()
         node.lose_data()
-        self.aside(node).rename(node.data)
+        self.own_data_of(node).rename(node.data)
         node.http_port = free_port()
         node.start()
 
-    def listen_to(self, node):
-        self.said_before[node.id] = len(said_by(node))
+    def mark_log(self, node):
+        self.log_length[node.id] = len(log_of(node))
 
-    def expect_refusal(self, node, kind):
-        begin, wanted = self.said_before[node.id], REFUSALS[kind]
-        Deadline(REFUSED_S, self.cluster.nodes).wait_until(
-            lambda: wanted in said_by(node)[begin:],
-            lambda: f"node {node.id} says: {wanted}; it said {node.log_tail(5)}")
+    def expect_rejection(self, node, kind):
+        begin, wanted = self.log_length[node.id], REJECTIONS[kind]
+        Deadline(REJECTED_S, self.cluster.nodes).wait_until(
+            lambda: wanted in log_of(node)[begin:],
+            lambda: f"node {node.id} logs: {wanted}; it logged {node.log_tail(5)}")
         if not node.is_running() and node.process.returncode != REFUSED_CODE:
             raise AssertionError(f"node {node.id} ended with {node.process.returncode}")
 
     # ---- the end -------------------------------------------------------------------------------
 
     def finish(self):
-        """As an operator leaves it: whoever belongs is there, with its own data."""
+        """Leaves the cluster as an operator would: every member runs with its own data."""
         for step in self.plan.ending():
             self.take(step)
-        self.load.go_on()
+        self.load.wait_for_writes()
         self.load.stop()
 
     def assert_ready(self):
-        """Whoever was removed and runs says that."""
+        """Members become ready, and removed nodes that still run report their removal."""
         self.deadline = Deadline(AGREE_S, self.cluster.nodes)
         for each, known in self.plan.nodes.items():
             node = self.nodes[each]
@@ -473,7 +473,7 @@ class Walk:
                 self.in_time(lambda at=node: not reasons(at),
                              lambda at=node: f"node {at.id}: {reasons(at)}")
             elif known.role == OUT and known.works():
-                self.in_time(lambda at=node: self.says_removed(at),
+                self.in_time(lambda at=node: self.reports_removed(at),
                              lambda at=node: f"removed node {at.id}: {reasons(at)}")
 
     def check(self):
@@ -484,7 +484,7 @@ class Walk:
             self.in_time(lambda: not self.load.missing_on(node),
                          lambda: f"lost on {node.id}: {sorted(self.load.missing_on(node))[:9]}")
         self.assert_alive()
-        self.assert_no_defect()
+        self.assert_no_bug_logged()
 
     def in_time(self, condition, describe):
         self.deadline.wait_until(condition, describe)
@@ -492,12 +492,12 @@ class Walk:
     def present(self):
         return [self.nodes[each] for each, known in self.plan.nodes.items() if known.is_member()]
 
-    def says_removed(self, node):
-        """Or that it waits: one that was removed before it had heard anything cannot know more."""
-        said = reasons(node)
-        if self.has_moves:  # it may not find the nodes that would tell it
-            return bool(said)
-        return all(f"{group}: removed" in said or f"{group}: waits to be added" in said
+    def reports_removed(self, node):
+        """Or that it waits to be added, if it was removed before it received any entry."""
+        reported = reasons(node)
+        if self.has_moves:  # it may be unable to reach the nodes that moved
+            return bool(reported)
+        return all(f"{group}: removed" in reported or f"{group}: waits to be added" in reported
                    for group in self.groups if group != LOCKS)
 
     def views(self, group):
@@ -521,8 +521,8 @@ class Walk:
         views = list(self.views(group).values())
         return all(view[0] == wanted and view == views[0] and view[1] for view in views)
 
-    def assert_no_defect(self):
+    def assert_no_bug_logged(self):
         for log in pathlib.Path(self.cluster.directory).glob("*.log"):
             for line in log.read_text(errors="replace").splitlines():
-                if any(each in line for each in DEFECTS):
-                    raise AssertionError(f"{log.name} says: {line}")
+                if any(each in line for each in BUG_MESSAGES):
+                    raise AssertionError(f"{log.name} has: {line}")

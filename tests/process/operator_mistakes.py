@@ -130,7 +130,7 @@ class WalkWithMistakes(Walk):
         self.stop(node)
         end = time.monotonic() + FOUNDING_S
         wait_until(lambda: not reasons(clone) or time.monotonic() > end, "the clone's chance")
-        self.load.go_on()
+        self.load.wait_for_writes()
         node.start()
         if way == "power":
             self.do_power(node)
@@ -138,7 +138,7 @@ class WalkWithMistakes(Walk):
             for other in [each for each in self.working_voters() if each is not node][:2]:
                 self.do_crash(other)
                 self.cluster.wait_ready([other])
-        self.load.go_on()
+        self.load.wait_for_writes()
 
         def winners():
             return [each for each in (node, clone)
@@ -160,19 +160,19 @@ class WalkWithMistakes(Walk):
         stopped = [each for each in self.working_voters() if each is not node][majority - 1:]
         for each in stopped:
             each.kill()
-        self.load.go_on()
+        self.load.wait_for_writes()
         done = ctl(self.endpoints(), "member", way, str(node.id), timeout="2")
         if done.returncode == 0:
             raise AssertionError(f"member {way} {node.id} was accepted: {done.stdout.decode()}")
         for group in self.groups:
             if (node.id, VOTER, node.peer_address) not in self.members_on(node, group):
                 raise AssertionError(f"a rejected member {way} {node.id} changed group {group}")
-        self.load.go_on()
+        self.load.wait_for_writes()
         for each in stopped:
             each.start()
 
     def do_rescue(self, node, way):
-        """A rescue loses the writes that the survivor lacks, so it gets all of them first."""
+        """A rescue loses the writes that the survivor is missing, so it gets all of them first."""
         others = [each for each in self.nodes.values() if each is not node]
         self.cluster.wait_ready([node])
         lost = [self.nodes[each] for each, role, _ in self.members_on(node, KV)
@@ -195,7 +195,7 @@ class WalkWithMistakes(Walk):
         if ghost:
             ghost.start()
             self.assert_outside(ghost)
-        self.load.go_on()
+        self.load.wait_for_writes()
         self.assert_no_crash()
         for each in others:
             self.discard(each)

@@ -1,12 +1,12 @@
-"""What an operator may do to a cluster, step by step, and what the cluster is to be afterwards.
+"""The steps that an operator can take on a cluster, and the expected state after each.
 
-Only steps are drawn after which the manual promises that nothing is lost: most voters always run
-with the newest of their data, except in a rescue. Mistakes are steps, too: the cluster has to
-reject or ignore them. Knows nothing of processes.
+Only steps for which the manual promises no data loss are drawn: except in a rescue, a majority of
+voters always runs with current data. Mistakes are steps too, which the cluster has to reject or
+ignore. Independent of processes.
 
     plan = Plan(size=3)
     plan.draw(random.Random(7), 6)          # "lose 2", "replace 2 early", …
-    plan.follow("remove 1")                 # False, and nothing changes, if it makes no sense now
+    plan.follow("remove 1")                 # False, and nothing changes, if it is not possible now
 """
 
 import dataclasses
@@ -22,10 +22,10 @@ NEWCOMERS = 2
 class Known:
     """A node as its operator knows it."""
 
-    role: str = NONE  # JOINING: it will vote by itself
+    role: str = NONE  # JOINING: it becomes a voter automatically
     runs: bool = False
-    data: str = LOST  # FOREIGN: its own directory is kept aside
-    copy: str = ""  # OWN: of an older day; STALE: of a life before this one
+    data: str = LOST  # FOREIGN: its own directory is kept elsewhere
+    copy: str = ""  # OWN: an older copy; STALE: a copy from before its data was lost
     cloned: bool = False  # a second process runs on a copy of its data
 
     def works(self):
@@ -36,11 +36,11 @@ class Known:
 
 
 class Rule(NamedTuple):
-    """`makes_sense(plan, id)`; then each way to do it, with what is so afterwards."""
+    """The precondition `is_possible(plan, id)`, and each variant of the step with its result."""
 
-    makes_sense: object
+    is_possible: object
     ways: dict
-    weight: int = 2  # how often it is drawn, beside others that make sense
+    weight: int = 2  # how often it is drawn, relative to the other possible steps
     also: object = None  # `also(plan, id, way)` changes what is known of the other nodes
 
 
@@ -49,7 +49,7 @@ def member(plan, node):
 
 
 def spare(plan, node):
-    return member(plan, node) and plan.goes_on_without(node)
+    return member(plan, node) and plan.has_majority_without(node)
 
 
 def spare_voter(plan, node):
@@ -93,7 +93,7 @@ def lost(plan, node):
 
 
 def copied(plan, node):
-    """Who comes back with old data asks the others: they have to be there."""
+    """A node that returns with old data checks with the others, so they must be up."""
     return plan.nodes[node].copy == OWN and spare(plan, node)
 
 
@@ -128,7 +128,7 @@ def first_of_two_unused(plan, node):
 
 
 def tips_the_majority(plan, node):
-    """Of an odd number of voters, a bare majority is no majority once one of it has left."""
+    """With an odd number of voters, a bare majority is lost when one of its nodes leaves."""
     voters = plan.having(VOTER)
     return (node in voters and member(plan, node) and len(voters) in (3, 5, 7)
             and not plan.having(JOINING) and not any(known.cloned for known in plan.nodes.values()))
@@ -153,10 +153,10 @@ def same_result(*ways, **result):
 
 
 NOTHING = {"": {}}
-RARE, OFTEN = 1, 6  # OFTEN: what goes on with something that was begun
+RARE, OFTEN = 1, 6  # OFTEN: steps that continue an earlier one
 NEW_LIFE = {"runs": True, "data": OWN}
 RULES = {
-    "rest": Rule(always, NOTHING, OFTEN),  # until all who belong are ready
+    "rest": Rule(always, NOTHING, OFTEN),  # until all members are ready
     "restart": Rule(member, NOTHING),
     "crash": Rule(member, NOTHING),  # kill -9, and started at once
     "power": Rule(no_clones, NOTHING, RARE),  # all of them at once
@@ -168,7 +168,7 @@ RULES = {
                          "voter": {**NEW_LIFE, "role": JOINING},
                          "early": {**NEW_LIFE, "role": JOINING}}),  # before it is started
     "await": Rule(joining, {"": {"role": VOTER}}, OFTEN),  # until it votes
-    "mistype": Rule(unused, NOTHING, RARE),  # a voter where nobody is, and removed again
+    "mistype": Rule(unused, NOTHING, RARE),  # a voter at a wrong address, then removed
     # Joins with the data of another cluster.
     "intrude": Rule(unused, {"three": {}}, RARE),
     "promote": Rule(learner, {"": {"role": VOTER}}, OFTEN),
@@ -183,7 +183,7 @@ RULES = {
                            "early": {**NEW_LIFE, "role": VOTER}}, OFTEN),
     "copy": Rule(member, {"": {"copy": OWN}}),
     "put-back": Rule(copied, NOTHING, OFTEN),
-    # With a copy from before its data were lost.
+    # Started with a copy from before its data was lost.
     "outlive": Rule(has_stale_copy, {"": {"data": FOREIGN}}, OFTEN),
     "swap": Rule(spare_voter, {"alone": {"data": FOREIGN}, "three": {"data": FOREIGN}}),
     "own": Rule(is_foreign, {"": {"data": OWN, "runs": True}}, OFTEN),
@@ -212,7 +212,7 @@ class Plan:
         self.nodes.update({size + node: Known() for node in range(1, NEWCOMERS + 1)})
 
     def decides(self, without=(), of=()):
-        """Whether most voters are there, without some, and counted without those `of` them."""
+        """Whether a majority works, with the nodes `without` down and the voters `of` removed."""
         counted = {node for node, known in self.nodes.items()
                    if known.role in (VOTER, JOINING)} - set(of)
         there = {node for node in counted
@@ -226,13 +226,13 @@ class Plan:
         """A node with a clone is left alone: "contest" covers what happens otherwise."""
         if self.nodes[node].cloned and verb not in ("rest", "unclone"):
             return False
-        return RULES[verb].makes_sense(self, node)
+        return RULES[verb].is_possible(self, node)
 
-    def goes_on_without(self, node):
+    def has_majority_without(self, node):
         return self.decides(without={node})
 
     def choices(self):
-        """{verb: steps}, of what makes sense now."""
+        """{verb: steps} for the steps that are possible now."""
         found = {}
         for verb, rule in RULES.items():
             steps = [f"{verb} {node} {way}".strip() for node in self.nodes
@@ -249,15 +249,15 @@ class Plan:
         before = dataclasses.replace(known)
         for name, value in RULES[verb].ways[way].items():
             setattr(known, name, value)
-        begins_anew = before.data == LOST and known.data == OWN
-        if begins_anew and known.copy:
+        starts_empty = before.data == LOST and known.data == OWN
+        if starts_empty and known.copy:
             known.copy = STALE
         if RULES[verb].also:
             RULES[verb].also(self, node, way)
         return True
 
     def ending(self):
-        """Steps after which every member is there with its own data."""
+        """The steps after which every member runs with its own data."""
         steps = []
         for verb in ("unclone", "own", "replace", "start"):
             for step in self.choices().get(verb, []):

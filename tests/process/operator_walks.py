@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Asks random sequences of operators' steps of real clusters under load.
+"""Runs random sequences of operator steps on real clusters under load.
 
     operator_walks.py --sequences 300 --jobs 6       seeds 1 to 300
     operator_walks.py --seed 17                      one of them again
     operator_walks.py --size 3 --steps "lose 2, replace 2 early"
 
 After each sequence, within 10 s, all members agree, every acknowledged write is there, and no
-healthy node has ended; what was refused was refused with its cause. A sequence that fails is
-printed with what it takes to run it again; --shorten leaves out what it does not need. The steps
+healthy node has exited; every rejection gave its reason. A sequence that fails is printed with
+the command that replays it; --shorten drops the steps that the failure does not need. The steps
 are in operator_steps.py.
 """
 
@@ -22,11 +22,11 @@ import time
 import traceback
 from typing import NamedTuple
 
-from operator_cluster import Strangers
+from operator_cluster import ForeignData
 from operator_mistakes import WalkWithMistakes
 from operator_steps import Plan
 
-TRIES = 2  # a shorter sequence is dropped when it passes as often
+TRIES = 2  # a shorter sequence is dropped if it passes this many times
 
 
 class Sequence(NamedTuple):
@@ -43,10 +43,10 @@ def drawn(seed, length):
     return Sequence(size, Plan(size).draw(choice, length))
 
 
-def walk(sequence, strangers, keep=None):
-    """What went wrong, with the steps until then; empty when nothing did."""
-    told = []
-    with WalkWithMistakes(sequence.size, strangers, told.append) as cluster:
+def walk(sequence, foreign, keep=None):
+    """Returns the failure with the steps before it; empty if the sequence passed."""
+    lines = []
+    with WalkWithMistakes(sequence.size, foreign, lines.append) as cluster:
         try:
             cluster.begin()
             for step in sequence.steps:
@@ -54,27 +54,27 @@ def walk(sequence, strangers, keep=None):
             cluster.finish()
             cluster.check()
             return ""
-        except Exception as failed:  # noqa: whatever it is, it is told with its sequence
+        except Exception as failed:  # noqa: every failure is reported with its sequence
             if keep:
                 shutil.copytree(cluster.cluster.directory, keep, dirs_exist_ok=True,
                                 ignore=lambda _, names: [n for n in names if n[-4:] != ".log"])
             where = traceback.extract_tb(failed.__traceback__)[-1]
             kind = "" if isinstance(failed, AssertionError) else f"{type(failed).__name__} {where} "
-            return "\n".join(["  " + line for line in told] + [kind + str(failed)])
+            return "\n".join(["  " + line for line in lines] + [kind + str(failed)])
 
 
 def kind_of(failure):
-    """What two failures of the same cause have in common."""
+    """A key that is equal for two failures with the same cause."""
     return re.sub(r"\d+", "N", failure.splitlines()[-1])[:40] if failure else ""
 
 
-def shortened(sequence, strangers, failure):
-    """The same without the steps that it fails without, too."""
+def shortened(sequence, foreign, failure):
+    """The sequence without the steps that the failure does not need."""
     at = len(sequence.steps) - 1
     while at >= 0:
         rest = sequence._replace(steps=sequence.steps[:at] + sequence.steps[at + 1:])
         for _ in range(TRIES):
-            now = walk(rest, strangers)
+            now = walk(rest, foreign)
             if kind_of(now) == kind_of(failure):
                 sequence, failure = rest, now
                 break
@@ -82,12 +82,12 @@ def shortened(sequence, strangers, failure):
     return sequence, failure
 
 
-def report(name, sequence, strangers, keep, shorten):
-    """What is to be told of one sequence, and whether it passed."""
+def report(name, sequence, foreign, keep, shorten):
+    """Returns the report on one sequence, and whether it passed."""
     begin = time.monotonic()
-    failure = walk(sequence, strangers, keep and keep / name)
+    failure = walk(sequence, foreign, keep and keep / name)
     if failure and shorten:
-        sequence, failure = shortened(sequence, strangers, failure)
+        sequence, failure = shortened(sequence, foreign, failure)
     seconds = time.monotonic() - begin
     line = f"{name}: {'failed' if failure else 'ok'}, {seconds:.0f} s: {', '.join(sequence.steps)}"
     return "\n".join([line, *([failure, sequence.again()] if failure else [])]), not failure
@@ -100,10 +100,10 @@ def arguments():
     parser.add_argument("--seed", type=int, default=1, help="the first of them")
     parser.add_argument("--length", type=int, default=8, help="steps in a sequence")
     parser.add_argument("--jobs", type=int, default=1, help="sequences at a time")
-    parser.add_argument("--size", type=int, default=3, help="nodes that --steps begins with")
-    parser.add_argument("--steps", help="these, and nothing random")
+    parser.add_argument("--size", type=int, default=3, help="initial nodes for --steps")
+    parser.add_argument("--steps", help="run these steps instead of random ones")
     parser.add_argument("--shorten", action="store_true")
-    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="logs of what fails")
+    parser.add_argument("--keep", type=pathlib.Path, metavar="DIR", help="keeps logs of failures")
     return parser.parse_args()
 
 
@@ -118,15 +118,15 @@ def sequences(given):
 def main():
     given = arguments()
     failed = 0
-    # Processes, as nodes end with the thread that started them.
-    with Strangers() as strangers, concurrent.futures.ProcessPoolExecutor(given.jobs) as jobs:
-        under_way = [jobs.submit(report, name, sequence, strangers, given.keep, given.shorten)
-                     for name, sequence in sequences(given).items()]
-        for done in concurrent.futures.as_completed(under_way):
+    # Processes rather than threads, because nodes exit with the thread that started them.
+    with ForeignData() as foreign, concurrent.futures.ProcessPoolExecutor(given.jobs) as jobs:
+        pending = [jobs.submit(report, name, sequence, foreign, given.keep, given.shorten)
+                   for name, sequence in sequences(given).items()]
+        for done in concurrent.futures.as_completed(pending):
             text, passed = done.result()
             failed += not passed
             print(text, flush=True)
-    print(f"{len(under_way) - failed} passed, {failed} failed")
+    print(f"{len(pending) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
 

@@ -6,7 +6,7 @@ from waiting import wait_until
 
 
 def supervise(nodes, until, what):
-    """Restarts the nodes that end. Returns how often each did."""
+    """Restarts the nodes that exit. Returns how often each did."""
     crashes = {node.id: 0 for node in nodes}
 
     def step():

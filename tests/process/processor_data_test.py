@@ -1,4 +1,4 @@
-"""Processors that change between releases, or whose replicas come to differ."""
+"""Processors that change between releases, or whose replicas diverge."""
 
 import threading
 
@@ -52,7 +52,7 @@ class Versions(FaultyCase):
         self.wait_all(lambda node: active_version(node) == 3, "version 3")
         self.wait_healthy(before)
 
-    def test_a_new_group_that_lacks_version_1_starts_with_its_own(self):
+    def test_a_new_group_without_version_1_starts_with_a_version_that_it_supports(self):
         one, *_ = self.start(VERSIONS="2 3")
         self.assertEqual(call(one, "add").body, b"10")
 

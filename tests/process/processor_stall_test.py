@@ -17,7 +17,7 @@ class Stalls(FaultyCase):
         self.assert_kv_serves()
         return one
 
-    def test_a_leader_that_hangs_hands_over_serves_other_groups_and_stops_on_sigterm(self):
+    def test_a_hanging_leader_steps_down_serves_other_groups_and_stops_on_sigterm(self):
         one = self.stall_leader("hang", GROUPS=f"{GROUP},other")
         self.assertEqual(call(one, "add", "other").body, b"1")
         self.assertEqual(read(one, "other"), "1")
@@ -48,7 +48,7 @@ class Stalls(FaultyCase):
         self.assertEqual(read(one, "other"), "0")
         self.assertIn("apply waited for the result of propose", one.log.read_text())
 
-    def test_a_proposal_from_apply_that_nobody_waits_for_is_applied(self):
+    def test_a_proposal_from_apply_that_is_not_awaited_is_applied(self):
         one, *_ = self.start(GROUPS=f"{GROUP},other")
         self.assertEqual(call(one, "send other").body, b"sent")
         wait_until(lambda: read(one, "other") == "3", "one command from each replica")

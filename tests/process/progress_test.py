@@ -1,4 +1,4 @@
-"""What backup, restore and import show on a terminal while they run."""
+"""The progress line of backup, restore and import on a terminal."""
 
 import contextlib
 import os
@@ -21,7 +21,7 @@ GROUP = ("--group", "naming_persistent_service_v2")
 
 
 class SlowNacos(OldNacos):
-    """Keeps its configuration back until `seen` is set."""
+    """Delays its configuration until `seen` is set."""
 
     def __init__(self, seen):
         super().__init__({("", "app"): {"content": "text"}})
@@ -51,7 +51,7 @@ class ProgressTest(unittest.TestCase):
         self.addCleanup(running.kill)
         os.close(outer)
         shown = b""
-        with contextlib.suppress(OSError):  # how a terminal ends
+        with contextlib.suppress(OSError):  # reading a closed terminal fails
             while select.select([inner], [], [], PATIENCE_S)[0]:
                 shown += os.read(inner, 65_536)
                 if CLEAR.encode() in shown:
@@ -59,12 +59,12 @@ class ProgressTest(unittest.TestCase):
         self.assertEqual(running.wait(PATIENCE_S), code, shown)
         return shown.decode()
 
-    def assert_progress(self, figure, result, *command):
+    def assert_progress(self, amount, result, *command):
         # A serial line has 0 columns.
         for columns, bar in ((100, True), (0, True), (20, False)):
             shown = self.on_a_terminal(columns, *command)
             lines = re.findall(f"(?<={re.escape(CLEAR)})[^\r]+(?={re.escape(CLEAR)})", shown)
-            self.assertRegex(lines[0], (r"^\[[#.]{20}\] " if bar else "^") + figure)
+            self.assertRegex(lines[0], (r"^\[[#.]{20}\] " if bar else "^") + amount)
             self.assertLess(max(map(len, lines)), columns or 80, lines)
             left = "\n".join(line.split(CLEAR)[-1] for line in shown.split("\r\n"))
             self.assertRegex(left, result)
@@ -74,7 +74,7 @@ class ProgressTest(unittest.TestCase):
         self.assert_progress(r"\d+ B, ", "^GROUP ", "backup", *GROUP, self.file)
         self.assert_progress(r"[1-9]\d* B, ", "^GROUP ", "restore", self.file)
 
-    def test_so_does_import(self):
+    def test_import_keeps_to_one_line_and_leaves_only_its_result(self):
         with SlowNacos(self.seen) as nacos:
             self.assert_progress(r"\d of \d, ", "\nNothing is missing", "import", "nacos",
                                  "--from", nacos.address, "--only", "configs", "--jobs", "1")

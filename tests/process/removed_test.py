@@ -1,4 +1,4 @@
-"""Nodes that were removed, and nodes that were replaced: what is said of them, and by whom."""
+"""Removed and replaced nodes: what they and their peers report."""
 
 import unittest
 
@@ -27,7 +27,7 @@ class Members(unittest.TestCase):
         return ",".join(each.http_address for each in self.cluster.nodes if each is not node)
 
     def voters(self, endpoints):
-        """{group: ids}, once nothing is under way."""
+        """{group: voter ids}, for the groups with no change in progress."""
         shown = ctl_json(endpoints, "member", "list")["groups"]
         return {group["group"]: {each["id"] for each in group["members"]
                                  if each["role"] == "voter"}
@@ -42,7 +42,7 @@ def ask(node, target):
         client.close()
 
 
-def says_removed(node):
+def reports_removed(node):
     answer = ask(node, "/health/ready")
     return answer.status == 503 and f"{KV}: removed" in answer.json()["reasons"]
 
@@ -50,21 +50,21 @@ def says_removed(node):
 class RemovedTest(Members):
     CONFIGURATION = "/nacos/v1/cs/configs?dataId=d&group=g"
 
-    def assert_out(self, node):
-        """It lives, says that it was removed, and sends clients elsewhere."""
-        wait_until(lambda: says_removed(node), f"node {node.id} says that it was removed")
-        answer = wait_until(lambda: self.refusal(node), "no old configuration is shown")
+    def assert_removed(self, node):
+        """The node keeps running, reports its removal, and makes clients try another node."""
+        wait_until(lambda: reports_removed(node), f"node {node.id} reports its removal")
+        answer = wait_until(lambda: self.rejection(node), "no old configuration is shown")
         self.assertTrue(answer.json()["retriable"])
         status = ctl(node.http_address, "status")
         self.assertIn(f"{KV}: removed", status.stdout.decode())
         self.assertIn(f"group {KV}: this node was removed", node.log.read_text())
         self.assertTrue(node.is_running())
 
-    def refusal(self, node):
+    def rejection(self, node):
         answer = ask(node, self.CONFIGURATION)
         return answer if answer.status == 503 else None
 
-    def test_a_removed_node_says_so_and_clients_go_on_to_the_next_endpoint(self):
+    def test_a_removed_node_reports_it_and_clients_use_the_next_endpoint(self):
         first = self.cluster.leader_of(KV)
         client = first.client()
         self.assertEqual(client.request("POST", self.CONFIGURATION + "&content=old").status, 200)
@@ -73,18 +73,18 @@ class RemovedTest(Members):
         joins.start()
         self.member(self.cluster.endpoints(), "add", "4", joins.peer_address, "--promote")
         leaves = next(node for node in self.cluster.nodes if node not in (first, joins))
-        for node in (leaves, first):  # a follower hears nothing of its removal, a leader does
+        for node in (leaves, first):  # only a leader receives its own removal
             self.member(self.cluster.endpoints(), "remove", str(node.id))
-            self.assert_out(node)
+            self.assert_removed(node)
             endpoints = f"{node.http_address},{self.others(node)}"
             done = ctl(endpoints, "kv", "put", "k", "v", timeout="10")
             self.assertEqual(done.returncode, 0, done.stderr.decode())
-            self.member(endpoints, "remove", str(node.id))  # nothing to do, and that is found out
+            self.member(endpoints, "remove", str(node.id))  # a repeated removal succeeds
             groups = ctl_json(endpoints, "status")["groups"]
             self.assertTrue(all(group["leader"] for group in groups), groups)
         leaves.terminate()
         leaves.start()
-        self.assert_out(leaves)
+        self.assert_removed(leaves)
         self.member(self.others(leaves), "add", str(leaves.id), leaves.peer_address, "--promote")
         self.cluster.wait_ready([leaves])
 
@@ -92,19 +92,19 @@ class RemovedTest(Members):
 class ReplacedTest(Members):
     size = 5
 
-    def test_a_node_with_an_old_record_neither_ends_a_replaced_one_nor_stays_away(self):
-        replaced, away = self.cluster.nodes[1], self.cluster.nodes[4]
-        away.terminate()
+    def test_a_node_with_a_stale_peer_record_rejoins_and_does_not_stop_a_replaced_node(self):
+        replaced, stale = self.cluster.nodes[1], self.cluster.nodes[4]
+        stale.terminate()
         replaced.kill()
         replaced.lose_data()
         replaced.flags = ["--join"]
         replaced.start()
         endpoints = ",".join(node.http_address for node in self.cluster.nodes[:4])
         self.member(endpoints, "replace", str(replaced.id))
-        for group in self.groups:  # nobody else could tell the one that was away
+        for group in self.groups:  # so that only this node can update the stale one
             self.cluster.transfer(group, replaced)
-        away.start()
-        self.cluster.wait_ready([away, replaced])
+        stale.start()
+        self.cluster.wait_ready([stale, replaced])
         self.assertTrue(replaced.is_running())
 
 
@@ -113,9 +113,9 @@ class ReplaceTest(Members):
         node.kill()
         node.lose_data()
 
-    def test_a_lost_disk_is_replaced_whichever_is_there_first(self):
+    def test_a_lost_disk_is_replaced_whether_the_node_or_the_command_starts_first(self):
         node = self.cluster.nodes[1]
-        everybody = {group: {1, 2, 3} for group in self.groups}
+        all_voters = {group: {1, 2, 3} for group in self.groups}
         others = self.others(node)
         self.assertIn("nothing to do", self.member(others, "replace", "2"))
 
@@ -123,7 +123,7 @@ class ReplaceTest(Members):
         node.flags = ["--join"]
         node.start()
         self.member(others, "replace", "2")
-        self.assertEqual(self.voters(others), everybody)
+        self.assertEqual(self.voters(others), all_voters)
 
         self.lose(node)
         unfinished = ctl(others, "member", "replace", "2", timeout="4")
@@ -131,9 +131,9 @@ class ReplaceTest(Members):
         self.assertIn("waits for node 2", unfinished.stdout.decode())
         node.start()
         self.cluster.wait_ready([node])
-        wait_until(lambda: self.voters(others) == everybody, "node 2 votes by itself")
+        wait_until(lambda: self.voters(others) == all_voters, "node 2 votes by itself")
 
-    def test_a_lost_disk_decides_nothing_with_a_node_that_never_knew_it(self):
+    def test_an_emptied_node_forms_no_majority_with_a_node_that_never_knew_it(self):
         first, lost, third = self.cluster.nodes
         lost.terminate()
         joined = self.cluster.add_node()
@@ -159,7 +159,7 @@ class ReplaceTest(Members):
         self.assertEqual(ctl(joined.http_address, "kv", "get", "k").stdout.decode().strip(), "v")
 
     def lose_and_join(self):
-        """Node 2 without its data, not started, and a node 4 that never met them."""
+        """Returns node 2, emptied and not started, and a node 4 that never saw its old data."""
         for group in self.groups:
             wait_until(lambda: all(node.group(group)["level"] >= 1 for node in self.cluster.nodes),
                        "the level at which members are known by their data")
@@ -175,24 +175,24 @@ class ReplaceTest(Members):
         wait_until(lambda: ask(node, "/health/live").status == 200, "node 2 is up")
         wait_until(lambda: node.group(KV)["last"] > 0
                    or "node 2 was a member with other data" in joined.log.read_text(),
-                   "node 4 takes or refuses node 2")
+                   "node 4 accepts or rejects node 2")
         self.assertEqual(ctl(joined.http_address, "kv", "put", "k", "v").returncode, 0)
         self.assertEqual(node.group(KV)["last"], 0)
         others = self.others(node)
         self.member(others, "replace", "2")
         self.assertEqual(self.voters(others), {group: {1, 2, 3, 4} for group in self.groups})
 
-    def test_a_leader_that_never_met_a_lost_disk_refuses_the_empty_one(self):
+    def test_a_leader_that_never_saw_the_lost_disk_rejects_the_empty_one(self):
         node, joined = self.lose_and_join()
         self.member(self.others(node), "add", "4", joined.peer_address, "--promote")
         self.cluster.transfer(KV, joined)
         node.start()
         self.assert_counts_only_once_replaced(node, joined)
 
-    def test_a_node_that_met_the_empty_disk_first_refuses_it_once_it_votes(self):
+    def test_a_node_that_saw_the_empty_disk_first_rejects_it_once_it_is_a_voter(self):
         node, joined = self.lose_and_join()
         node.start()
-        wait_until(lambda: "link to node 2 is up" in joined.log.read_text(), "the two meet")
+        wait_until(lambda: "link to node 2 is up" in joined.log.read_text(), "a link")
         self.member(self.others(node), "add", "4", joined.peer_address, "--promote")
         moved = ctl(self.others(node), "leader", "transfer", KV, "--to", "4")
         self.assertEqual(moved.returncode, 0, moved.stderr.decode())
@@ -221,7 +221,7 @@ class ReplaceTest(Members):
         self.cluster.wait_ready([node])
         self.assertEqual(node.group(KV)["members"][1]["address"], node.peer_address)
 
-    def test_a_disk_is_replaced_though_the_lost_one_had_seen_more_starts(self):
+    def test_a_disk_is_replaced_although_the_lost_one_had_a_higher_start_count(self):
         node = self.cluster.nodes[1]
         for _ in range(2):
             node.terminate()
@@ -233,13 +233,13 @@ class ReplaceTest(Members):
         self.member(self.others(node), "replace", "2")
         self.cluster.wait_ready([node])
 
-    def test_a_voter_that_is_not_there_holds_up_nobody_and_can_be_removed(self):
-        away = self.cluster.nodes[2]
-        away.terminate()
-        others = self.others(away)
-        nobody = self.cluster.add_node().peer_address
+    def test_a_voter_that_never_starts_blocks_nothing_and_can_be_removed(self):
+        stopped = self.cluster.nodes[2]
+        stopped.terminate()
+        others = self.others(stopped)
+        unused = self.cluster.add_node().peer_address
         self.cluster.nodes.pop()
-        self.member(others, "add", "4", nobody, "--voter")
+        self.member(others, "add", "4", unused, "--voter")
         self.assertEqual(ctl(others, "kv", "put", "k", "v").returncode, 0)
         self.member(others, "remove", "4")
         self.assertEqual(ctl(others, "kv", "put", "k", "v").returncode, 0)

@@ -1,4 +1,4 @@
-"""What troupectl restore says of hashes, and a restore that is killed while accounts change."""
+"""How troupectl restore verifies hashes, and a restore that is killed while accounts change."""
 
 import json
 import os
@@ -20,7 +20,7 @@ VERIFIED = b"every endpoint has these hashes"
 
 
 class RestoredNode(FakeNode):
-    """Has restored whatever it is asked about; its answers are those for a hash."""
+    """Reports every restore as done. `answers` are its responses to requests for a hash."""
 
     hashing_s = 0
     verified_at = None
@@ -43,7 +43,7 @@ class HashesTest(unittest.TestCase):
         self.file = pathlib.Path(self.old.directory) / "backup"
 
     def save(self):
-        """The answer with the right hash."""
+        """Makes a backup, and returns the response with its hash."""
         saved = ctl_json(self.old.endpoints(), "backup", "--group", KV, self.file)
         return 200, json.dumps(saved["groups"][0]).encode()
 
@@ -64,7 +64,7 @@ class HashesTest(unittest.TestCase):
             new.start()
             self.assertNotIn("written_since", ctl_json(new.endpoints(), "restore", self.file))
             ctl_json(new.endpoints(), "kv", "put", "later", "1")
-            # Without --replace the command only compares, so the write surely comes first.
+            # Without --replace the command only compares, so the write certainly comes first.
             self.assertEqual(ctl_json(new.endpoints(), "restore", self.file)["written_since"], [KV])
 
     def test_later_writes_excuse_only_replicas_that_are_past_the_restore_and_agree(self):
@@ -81,7 +81,7 @@ class HashesTest(unittest.TestCase):
         with RestoredNode([(200, b'{"hash":"0"}'), None, self.save()]) as node:
             self.assertIn(VERIFIED, ctl(node.address, "restore", self.file).stdout)
 
-    def test_a_restore_under_way_is_waited_for_without_a_token(self):
+    def test_a_restore_in_progress_is_awaited_without_a_token(self):
         right = self.save()
         ctl_json(self.old.endpoints(), "restore", self.file)
         shown = self.old.nodes[0].get_json("/health/restore")
@@ -121,7 +121,7 @@ class KilledWithAuthTest(unittest.TestCase):
     def test_the_same_command_finishes_a_restore_whose_node_was_killed(self):
         old = self.start(1, "oldk")
         file = pathlib.Path(old.directory) / "backup"
-        # So that tokens of the new cluster stop working on the way.
+        # So that the new cluster's tokens become invalid during the restore.
         self.as_admin(old, "user", "password", "nacos")
         self.as_admin(old, "kv", "put", "key", "value")
         self.as_admin(old, "backup", file)

@@ -1,5 +1,5 @@
-"""Ephemeral instances are on every node, however they were registered. A node that is killed,
-stopped or cut off takes none along whose client lives."""
+"""Ephemeral instances are on every node, however they were registered. When a node is killed,
+stopped or partitioned, the instances of live clients stay."""
 
 import json
 import pathlib
@@ -37,7 +37,7 @@ def ips(node):
 
 
 def connect(node, ip):
-    """A client of Nacos that speaks gRPC and has registered."""
+    """A Nacos gRPC client that has registered an instance."""
     link = Link(node.http_host, node.http_port + GRPC_OFFSET)
     link.ask("ServerCheckRequest", {})
     link.set_up({"clientVersion": "test", "labels": {"module": "naming"}})
@@ -60,7 +60,7 @@ class SharedInstancesTest(unittest.TestCase):
             wait_until(lambda: ips(node) == wanted, f"node {node.id} shows {wanted}: {what}")
         print(f"      {what}: {time.monotonic() - begin:.2f} s")
 
-    def test_every_node_shows_all_instances_and_keeps_those_that_live(self):
+    def test_every_node_lists_all_instances_and_keeps_those_of_live_clients(self):
         nodes = first, second, third = self.start()
         print()
         self.assertEqual(call(first, "POST", ip="127.0.0.1", port=80, metadata=json.dumps(LONG)),
@@ -77,8 +77,8 @@ class SharedInstancesTest(unittest.TestCase):
         moved = connect(third, "127.0.0.3")
         alive = everyone[:3]
 
-        def has_lost_the_dead():
-            """Whoever lives beats, or is connected, and is always there."""
+        def only_live_ones_are_left():
+            """An instance with heartbeats or a connection must be listed at all times."""
             beat = json.loads(call(third, "PUT", "instance/beat", ip="127.0.0.1", port=80))
             self.assertEqual(beat["code"], 10200)
             lists = [ips(second), ips(third)]
@@ -86,7 +86,7 @@ class SharedInstancesTest(unittest.TestCase):
                 self.assertEqual([ip for ip in shown if ip in alive], alive)
             return lists == [alive, alive]
 
-        wait_until(has_lost_the_dead, "what died with its node is gone")
+        wait_until(only_live_ones_are_left, "the dead client's instance is gone")
         first.start()
         self.cluster.wait_ready()
         self.wait_for(alive, nodes, "the node is back")
@@ -98,7 +98,7 @@ class SharedInstancesTest(unittest.TestCase):
         staying.close()
         self.wait_for([], nodes, "the last one ended")
 
-    def test_a_node_that_stops_in_order_leaves_its_clients_time_to_move(self):
+    def test_a_graceful_shutdown_leaves_clients_time_to_move(self):
         first, *others = self.start()
         links = [connect(first, "127.0.0.1"), connect(first, "127.0.0.2")]
         self.wait_for(["127.0.0.1", "127.0.0.2"], others, "registered")
@@ -106,25 +106,25 @@ class SharedInstancesTest(unittest.TestCase):
         for node in others:
             self.assertEqual(ips(node), ["127.0.0.1", "127.0.0.2"])
         moved = connect(others[0], "127.0.0.1")
-        self.wait_for(["127.0.0.1"], others, "only who has moved is left")
+        self.wait_for(["127.0.0.1"], others, "only the client that moved is left")
         for link in (*links, moved):
             link.close()
 
-    def test_a_connection_that_its_client_has_left_is_asked_at_once_and_dropped(self):
+    def test_an_abandoned_connection_is_probed_at_once_and_dropped(self):
         nodes = first, second, _ = self.start()
         blocked = {"127.0.0.1": connect(first, "127.0.0.1"),
                    "127.0.0.2": connect(second, "127.0.0.2")}
         self.wait_for(list(blocked), nodes, "registered")
         for ip, old in blocked.items():
             moved = connect(second, ip)
-            # An idle connection is pinged after 10 s, and asked after 20.
+            # An idle connection is pinged after 10 s, and probed after 20 s.
             old.socket.settimeout(9)
             self.assertEqual(old.next(old.stream)[0], "ClientDetectionRequest")
             moved.close()
             self.addCleanup(old.close)
         self.wait_for([], nodes, "the old connections do not answer")
 
-    def test_instances_outlive_a_power_failure_of_all_nodes_and_a_damaged_file(self):
+    def test_instances_survive_a_power_failure_of_all_nodes_and_a_corrupt_file(self):
         self.cluster = self.enterContext(Cluster(3))
         self.cluster.start()
         nodes = first, *others = self.cluster.nodes
@@ -136,10 +136,10 @@ class SharedInstancesTest(unittest.TestCase):
         self.cluster.start()
         for node in others:
             self.assertEqual(ips(node), ["127.0.0.1"])
-        self.wait_for(["127.0.0.1"], [first], "the others tell the node with the damaged file")
+        self.wait_for(["127.0.0.1"], [first], "the node with the corrupt file has caught up")
         self.assertIn("ephemeral: wrong checksum", first.log.read_text())
 
-    def test_a_node_that_restarts_at_once_shows_what_it_had(self):
+    def test_a_node_that_restarts_at_once_lists_its_previous_instances(self):
         self.cluster = self.enterContext(Cluster(3))
         self.cluster.start()
         self.addCleanup(connect(self.cluster.nodes[0], "127.0.0.1").close)
@@ -151,7 +151,7 @@ class SharedInstancesTest(unittest.TestCase):
             self.cluster.wait_ready([node])
             self.assertEqual(ips(node), ["127.0.0.1"])
 
-    def test_a_node_that_is_cut_off_keeps_its_lists_for_longer(self):
+    def test_a_partitioned_node_keeps_its_lists_for_longer(self):
         reason = network.why_not()
         if reason:
             self.skipTest(reason)
@@ -162,7 +162,7 @@ class SharedInstancesTest(unittest.TestCase):
         both = ["127.0.0.1", "127.0.0.2"]
         self.wait_for(both, self.cluster.nodes, "registered")
         paths.unplug(first.id)
-        self.wait_for(["127.0.0.2"], others, "the others give it up")
+        self.wait_for(["127.0.0.2"], others, "the others expire its instance")
         self.assertEqual(ips(first), both)
         links.append(connect(first, "127.0.0.3"))
         self.assertEqual(ips(first), [*both, "127.0.0.3"])

@@ -1,4 +1,4 @@
-"""Operations on the state's files fail (failing_files.c). The node never aborts: it goes on, or
+"""Operations on the state's files fail (failing_files.c). The node never aborts: it recovers, or
 exits with a message, and loses no acknowledged write.
 
 TROUPE_ALL_FAULTS=1 tries every combination of error, operation and file instead of a selection.
@@ -105,7 +105,7 @@ class StateWriteErrorsTest(unittest.TestCase):
             wait_until(lambda: self.put() == DISK_FULL, "disk_full")
             self.assertEqual(self.ask("GET", kv_target("k0")), 200)
             self.rule.unlink()
-            wait_until(lambda: self.put() == 200, "writes go on")
+            wait_until(lambda: self.put() == 200, "writes succeed again")
             self.stop_and_check()
 
     def test_a_node_exits_if_the_write_ahead_log_of_its_database_cannot_be_written(self):

@@ -1,5 +1,4 @@
-"""What a node owes when it is told to stop, and what the signals of a terminal and of log rotation
-do."""
+"""Graceful shutdown, and SIGHUP from a terminal or from log rotation."""
 
 import contextlib
 import signal
@@ -28,7 +27,7 @@ def is_closed(node):
 
 
 def read_to_end(connection):
-    """What the node sent until it closed."""
+    """Everything that the node sent before it closed the connection."""
     with connection.makefile("rb") as stream:
         return stream.read().decode()
 
@@ -37,28 +36,28 @@ class StoppingTest(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1))
         self.node = self.cluster.nodes[0]
-        # Whatever ran the tests may ignore it.
+        # The test runner may have been started with SIGHUP ignored.
         self.node.prefix = ["env", "--default-signal=HUP"]
 
     def start(self, *flags):
         self.node.flags = list(flags)
         self.cluster.start()
 
-    def ends(self):
+    def assert_exits_cleanly(self):
         self.assertEqual(self.node.process.wait(PATIENCE_S), 0)
 
-    def test_what_was_taken_is_answered_before_the_end(self):
+    def test_accepted_requests_are_answered_before_the_node_exits(self):
         self.start()
         with contextlib.ExitStack() as open_ones:
             idle, write, poll = (open_ones.enter_context(connect(self.node)) for _ in range(3))
             poll.sendall(POLL.encode())
             wait_until(lambda: self.node.get_json(LISTENERS)["lisentersGroupkeyStatus"],
-                       "the poll hangs")
+                       "the long poll is waiting")
             write.sendall(b"PUT /kv/v1/k HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nva")
-            # Its half is read once a request that came later is answered.
+            # Once a later request is answered, the first half of this one has been read.
             self.assertTrue(self.node.is_ready())
             self.node.process.send_signal(signal.SIGTERM)
-            wait_until(lambda: is_closed(self.node), "nobody new is let in")
+            wait_until(lambda: is_closed(self.node), "new connections are refused")
             write.sendall(b"lue")
             answer = read_to_end(write)
             self.assertTrue(answer.startswith("HTTP/1.1 200 "), answer)
@@ -67,13 +66,13 @@ class StoppingTest(unittest.TestCase):
             self.assertTrue(answer.startswith("HTTP/1.1 200 "), answer)
             self.assertTrue(answer.endswith("\r\n\r\n"), answer)
             self.assertEqual(read_to_end(idle), "")
-        self.ends()
+        self.assert_exits_cleanly()
         self.cluster.start()
         client = self.node.client()
         self.assertEqual(client.request("GET", "/kv/v1/k").body, b"value")
         client.close()
 
-    def test_sighup_opens_the_log_file_again(self):
+    def test_sighup_reopens_the_log_file(self):
         log = self.node.directory / "trouped.log"
         moved = self.node.directory / "trouped.log.1"
         self.start("--log-file", str(log))
@@ -84,10 +83,10 @@ class StoppingTest(unittest.TestCase):
         self.assertEqual(self.node.terminate()[0], 0)
         self.assertIn("signal 15", log.read_text())
 
-    def test_sighup_without_a_log_file_stops_in_order(self):
+    def test_sighup_without_a_log_file_shuts_down_gracefully(self):
         self.start()
         self.node.process.send_signal(signal.SIGHUP)
-        self.ends()
+        self.assert_exits_cleanly()
         self.assertIn("signal 1: handing leadership over", self.node.log.read_text())
 
     def test_sighup_does_nothing_to_a_node_that_nohup_started(self):

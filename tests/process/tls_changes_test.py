@@ -1,4 +1,4 @@
-"""TLS changes in a cluster under load, by the steps of docs/tls.md."""
+"""TLS changes in a cluster under load, following the steps of docs/tls.md."""
 
 import collections
 import ssl
@@ -19,7 +19,7 @@ def logged(node, text):
     return node.log.read_text().count(text)
 
 
-def shown_by(node):
+def certificate_of(node):
     return ssl.get_server_certificate((node.http_host, node.http_port))
 
 
@@ -32,7 +32,7 @@ def restart(node, *flags):
 
 
 class TlsChangesTest(unittest.TestCase):
-    def test_certificates_and_authority_are_replaced_without_a_failed_write(self):
+    def test_certificates_and_ca_are_replaced_without_a_failed_write(self):
         # A slow disk is no reason to move leaders here.
         cluster = self.enterContext(Cluster(3, ["--disk-stall-max-ms", "0"]))
         nodes, old, new = cluster.nodes, secure(cluster), Authority(cluster, "new")
@@ -59,7 +59,7 @@ class TlsChangesTest(unittest.TestCase):
         load = Threads(4, write)
         self.addCleanup(load.stop)
         on_all(lambda node: install(node, new.files_of(node.id)), "stays in use")
-        self.assertEqual(shown_by(nodes[0]), old.files_of(1)[0].read_text())
+        self.assertEqual(certificate_of(nodes[0]), old.files_of(1)[0].read_text())
         old.issue(nodes[0].members)
         on_all(old.equip)
         on_all(lambda node: trust(node, old, new))
@@ -69,7 +69,7 @@ class TlsChangesTest(unittest.TestCase):
         print(f"\n      {len(statuses)} writes")
         self.assertEqual(collections.Counter(statuses), {200: len(statuses)})
         for node in nodes:
-            self.assertEqual(shown_by(node), new.files_of(node.id)[0].read_text())
+            self.assertEqual(certificate_of(node), new.files_of(node.id)[0].read_text())
             self.assertEqual((logged(node, " is down"), logged(node, "stays in use")), (0, 1))
 
         restart(nodes[0])
@@ -113,8 +113,8 @@ class TlsChangesTest(unittest.TestCase):
         for flags, nodes in ((AUTH, cluster.nodes[1:]), ((), cluster.nodes)):
             for node in nodes:
                 restart(node, *flags)
-                stranger = ctl(node.http_address, *tls, "kv", "put", "a", "1")
-                self.assertEqual(stranger.returncode, 1 if flags else 0)
+                anonymous = ctl(node.http_address, *tls, "kv", "put", "a", "1")
+                self.assertEqual(anonymous.returncode, 1 if flags else 0)
                 for asked in cluster.nodes:
                     ctl_json(asked.http_address, *tls, "--token", token, "kv", "put", "a", "1")
 

@@ -7,7 +7,7 @@ import subprocess
 
 from ctl import ctl_json
 
-NOWHERE = "127.0.0.1:1"  # making certificates asks no node
+NOWHERE = "127.0.0.1:1"  # creating certificates contacts no node
 
 
 def openssl(*arguments):
@@ -15,7 +15,7 @@ def openssl(*arguments):
 
 
 class Authority:
-    """Made by troupectl, with a certificate for each node of the cluster."""
+    """A CA created by troupectl, with a certificate for each node of the cluster."""
 
     def __init__(self, cluster, name="authority"):
         self.directory = pathlib.Path(cluster.directory) / name
@@ -64,7 +64,7 @@ def flags_of(node, mode="all"):
 
 
 def trusting(*authorities, shows=None):
-    """What a client connects with."""
+    """An SSL context for a client; `shows` is its certificate and key."""
     context = ssl.create_default_context(
         cadata="".join(one.file.read_text() for one in authorities))
     context.verify_flags |= ssl.VERIFY_X509_STRICT
@@ -74,7 +74,7 @@ def trusting(*authorities, shows=None):
 
 
 def secure(cluster, mode="all"):
-    """Before the nodes start; their authority."""
+    """Configures TLS on nodes that have not started yet, and returns their CA."""
     authority = Authority(cluster)
     for node in cluster.nodes:
         authority.equip(node)

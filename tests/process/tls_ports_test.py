@@ -1,4 +1,4 @@
-"""Whom the ports of a node with TLS serve, whom they refuse, and what the log says of it."""
+"""Which connections a node with TLS accepts and rejects, and what it logs."""
 
 import ctypes
 import os
@@ -26,7 +26,7 @@ WELCOME, REFUSED = 0, 69
 
 
 def hello(node_id, address="", frame_bytes=100):
-    """As docs/wire-format.md has it, filled up with a field of a later version."""
+    """A hello as in docs/wire-format.md, padded with a field of a later version."""
     body = (b"\x9d\x03\xa6troupe" + bytes([node_id, 0, 1, 0xa0 + len(address)]) + address.encode()
             + b"\x07\x01\0\0\xa0\xa0\xda")
     filling = frame_bytes - 16 - len(body) - 2
@@ -40,11 +40,11 @@ def connect(port, tls):
     return tls.wrap_socket(plain, server_hostname=LOOPBACK) if tls else plain
 
 
-def code_for(node, said, tls):
-    """Of the reply to a hello; None when the node closes instead."""
+def code_for(node, message, tls):
+    """The code in the reply to a hello; None if the node closes the connection instead."""
     try:
         with connect(node.peer_port, tls) as connection:
-            connection.sendall(said)
+            connection.sendall(message)
             reply = connection.recv(4096)
             return reply[17] if reply else None
     except (ssl.SSLError, ConnectionError):
@@ -69,7 +69,7 @@ class TlsPortsTest(unittest.TestCase):
                          [1] * len(lines))
 
     def served(self, has_tls):
-        """Whether HTTP, gRPC and the native protocol are."""
+        """Whether HTTP, gRPC and the native protocol are served."""
         tls = self.node.tls if has_tls else None
         client = Client(self.node.http_port, tls=tls)
         self.addCleanup(client.close)
@@ -84,11 +84,11 @@ class TlsPortsTest(unittest.TestCase):
                 b"ServerCheckResponse" in grpc.stdout,
                 code_for(self.node, hello(0), tls) == WELCOME]
 
-    def test_each_port_takes_clients_with_tls_and_without(self):
+    def test_each_port_accepts_clients_with_and_without_tls(self):
         self.start("nodes")
         self.assertEqual(self.served(True) + self.served(False), [True] * 6)
 
-    def test_plain_clients_are_refused_where_all_need_tls(self):
+    def test_plain_clients_are_rejected_in_mode_all(self):
         self.start()
         self.assertEqual(self.served(True), [True] * 3)
         self.assertEqual(self.served(False) + self.served(False), [False] * 6)
@@ -127,14 +127,14 @@ class TlsPortsTest(unittest.TestCase):
             own.issue(hosts)
             self.node.start()
             wait_until(lambda: self.node.get_json("/admin/v1/node"), "the node listens")
-            said = hello(2, f"127.0.0.9:{self.cluster.nodes[1].peer_port}")
-            self.assertEqual(code_for(self.node, said, trusting(own, shows=own.files_of(2))),
+            message = hello(2, f"127.0.0.9:{self.cluster.nodes[1].peer_port}")
+            self.assertEqual(code_for(self.node, message, trusting(own, shows=own.files_of(2))),
                              WELCOME)
             roster = self.node.data / "roster"
             wait_until(lambda: roster.exists() and b"127.0.0.9" in roster.read_bytes(), "noted")
             self.node.terminate()
 
-    def test_a_node_says_nothing_to_a_server_with_a_bad_certificate(self):
+    def test_a_node_sends_nothing_to_a_server_with_a_bad_certificate(self):
         self.prepare(2)
         own, other = self.authority, self.cluster.nodes[1]
         own.issue("9=127.0.0.9")
@@ -153,7 +153,7 @@ class TlsPortsTest(unittest.TestCase):
         self.assert_logged_once(*(f"cannot connect to {other.peer_address}: TLS: its certificate "
                                   f"is refused: {why}" for why in cases))
 
-    def test_little_is_read_of_a_stranger(self):
+    def test_the_handshake_of_an_unknown_peer_has_a_size_limit(self):
         self.start("nodes")
         for tls in (None, self.node.tls):
             self.assertEqual(code_for(self.node, hello(0, frame_bytes=4096), tls), WELCOME)
@@ -163,7 +163,7 @@ class TlsPortsTest(unittest.TestCase):
         self.assertIsNone(code_for(self.node, hello(0), wordy))
         self.assert_logged_once("the handshake has more than 16384 bytes")
 
-    def test_large_answers_to_pipelined_requests_arrive_whole(self):
+    def test_large_responses_to_pipelined_requests_arrive_complete(self):
         self.start()
         value, client = os.urandom(1 << 20), self.node.client()
         self.addCleanup(client.close)
@@ -176,7 +176,7 @@ class TlsPortsTest(unittest.TestCase):
                 with connection.makefile("rb") as answers:
                     self.assertEqual(answers.read().count(value), 40)
 
-    def test_a_long_poll_ends_when_its_client_says_goodbye(self):
+    def test_a_long_poll_ends_when_its_client_sends_close_notify(self):
         self.start()
         body = b"Listening-Configs=a%02g%02%01"
         with connect(self.node.http_port, self.node.tls) as connection:
@@ -197,18 +197,18 @@ class TlsPortsTest(unittest.TestCase):
                 pass
             wait_until(lambda: not is_listening(), "the poll has ended")
 
-    def test_troupectl_checks_authority_and_name(self):
+    def test_troupectl_checks_the_ca_and_the_host_name(self):
         self.start()
         own, foreign = self.authority, Authority(self.cluster, "foreign")
         at = self.node.http_address
-        for endpoint, authority, code, said in (
+        for endpoint, authority, code, message in (
                 (f"https://{at}", own, 0, b""), (at, own, 0, b""),
                 (f"https://{at}", None, 3, b"issuer"), (at, foreign, 3, b"issuer"),
                 (f"localhost:{self.node.http_port}", own, 3, b"hostname mismatch")):
             trust = ["--tls-authority", str(authority.file)] if authority else []
             done = ctl(endpoint, *trust, "kv", "put", "a", "1")
             self.assertEqual(done.returncode, code, done.stderr)
-            self.assertIn(said, done.stderr)
+            self.assertIn(message, done.stderr)
 
     def test_the_native_client_speaks_tls(self):
         self.start()
@@ -217,7 +217,7 @@ class TlsPortsTest(unittest.TestCase):
                         "--warmup", "0", "--seconds", "1", "--clients", "1", "--reads", "1"],
                        stdout=subprocess.DEVNULL, timeout=PATIENCE_S, check=True)
 
-    def test_a_node_does_not_start_with_files_that_others_would_refuse(self):
+    def test_a_node_does_not_start_with_files_that_others_would_reject(self):
         self.prepare()
         own = self.authority
         own.issue("9=127.0.0.9")
@@ -246,7 +246,7 @@ class TlsPortsTest(unittest.TestCase):
         self.authority.equip(self.node)
         self.cluster.start()
 
-    def test_certificates_are_renewed_by_the_same_authority(self):
+    def test_certificates_are_renewed_by_the_same_ca(self):
         self.prepare()
         own = self.authority
         before = own.file.read_bytes()

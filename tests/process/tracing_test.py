@@ -20,7 +20,7 @@ def traceparent(flags="01"):
 
 
 def spans(node, header):
-    """Of that trace: span, parent, and the stages without their times."""
+    """The spans of that trace: id, parent, and the stages without their times."""
     lines = re.findall(rf"trace {header[3:35]} span (\w+) parent (\w+) .*?: (.*)",
                        node.log.read_text(), re.I)
     return [(span, parent, re.sub(r"[\d.]+ ms ", "", stages)) for span, parent, stages in lines]
@@ -45,14 +45,14 @@ class TracingTest(unittest.TestCase):
         return span
 
     def assert_led(self, stages, group, outcome):
-        # The followers may be a majority before the leader's own disk is done.
+        # The followers may be a majority before the leader's own write is durable.
         self.assertRegex(stages, rf"^proposed to {group}; appended as entry (\d+) of term \d+; "
                                  r"(durable on node \d; ){2,3}committed; (durable on node 1; )?"
                                  rf"applied as entry \1; answered {outcome}$")
         self.assertEqual(stages.count("durable on node 1"), 1)
 
     def assert_forwarded(self, header, group, outcome):
-        """The follower's span."""
+        """Returns the follower's span."""
         span, parent, stages = self.span_at(self.follower, header)
         _, leaders_parent, leaders_stages = self.span_at(self.leader, header)
         self.assertEqual((parent, leaders_parent), (CALLER, span))
@@ -67,7 +67,7 @@ class TracingTest(unittest.TestCase):
         answer = ask(self.leader, "PUT", "/kv/v1/here", "v", TraceParent=header)
         self.assert_led(self.span_at(self.leader, header)[2], KV, answer.status)
 
-    def test_writes_over_http_are_followed_to_their_leader(self):
+    def test_http_writes_are_traced_to_the_leader(self):
         for group, *request in (
                 (KV, "PUT", "/kv/v1/there", "v"),
                 (CONFIGS, "POST", "/nacos/v1/cs/configs", "dataId=a&group=G&content=c"),
@@ -103,7 +103,7 @@ class TracingTest(unittest.TestCase):
         self.assertLessEqual(sum(traced), 10 * (1 + int(time.monotonic() - begun)))
         wait_until(is_traced, "the next second")
 
-    def test_writes_over_grpc_are_followed_to_their_leader(self):
+    def test_grpc_writes_are_traced_to_the_leader(self):
         header = traceparent()
         call(self.follower, "ConfigPublishRequest", '{"dataId":"g","group":"G","content":"c"}',
              {"traceparent": header})

@@ -91,7 +91,7 @@ class UnregisteredTest(unittest.TestCase):
         restart(cluster, cluster.nodes, has_processor=True)
         self.assertEqual(total(cluster), 0)
 
-    def test_a_backup_has_the_newest_replica_and_restore_reports_where_it_has_no_place(self):
+    def test_a_backup_has_the_newest_replica_and_restore_reports_an_unregistered_group(self):
         cluster = self.start_with_writes(3)
         restart(cluster, cluster.nodes[:1], has_processor=False)
         call(cluster, "POST", "command", "add")
@@ -113,7 +113,7 @@ class UnregisteredTest(unittest.TestCase):
         ctl_json(new.endpoints(), "restore", "--group", GROUP, self.file)
         self.assertEqual(total(new), 4)
 
-    def test_restore_changes_nothing_if_a_registered_group_has_no_place(self):
+    def test_restore_changes_nothing_if_the_target_has_no_processor_for_a_registered_group(self):
         ctl_json(self.start_with_writes(1).endpoints(), "backup", self.file)
         new = self.start(1, has_processor=False)
         done = ctl(new.endpoints(), "restore", self.file)

@@ -41,7 +41,7 @@ class UpgradeTest(unittest.TestCase):
                 node.program = released
             cluster.start()
             puts = Puts(cluster.nodes, "k", threads=4)
-            self.go_on(puts)
+            self.wait_for_writes(puts)
             old_level = newest_level_of(released)
             self.wait_for_level(cluster, old_level)
             held = ["--level-max", str(old_level)]
@@ -50,7 +50,7 @@ class UpgradeTest(unittest.TestCase):
             self.replace(second, None, [], puts)
             for node in (second, first):
                 self.replace(node, released, [], puts)
-            # With the flag, the way back stays open after the last node.
+            # With the flag, a rollback stays possible after the last node.
             for node in cluster.nodes:
                 self.replace(node, None, held, puts)
             self.wait_for_level(cluster, old_level)
@@ -58,12 +58,12 @@ class UpgradeTest(unittest.TestCase):
             for node in (third, first, second):
                 self.replace(node, None, [], puts)
             self.wait_for_level(cluster, NEWEST_LEVEL)
-            self.go_on(puts)
+            self.wait_for_writes(puts)
             puts.stop()
             for node in cluster.nodes:
                 self.assertEqual(puts.missing_on(node), set())
             wait_until(lambda: contents_agree(cluster.nodes), "equal contents")
-            self.cannot_go_back(third, released)
+            self.assert_no_rollback(third, released)
 
     def wait_for_level(self, cluster, level):
         for node in cluster.nodes:
@@ -74,14 +74,14 @@ class UpgradeTest(unittest.TestCase):
         node.program, node.flags = program, flags
         node.start()
         wait_until(node.is_ready, f"node {node.id} ready")
-        self.go_on(puts)
+        self.wait_for_writes(puts)
 
-    def go_on(self, puts):
+    def wait_for_writes(self, puts):
         enough = len(puts.acknowledged) + 200
         wait_until(lambda: len(puts.acknowledged) > enough, "more writes")
 
-    def cannot_go_back(self, node, released):
-        """An old program would not understand what it finds: it says so, and changes nothing."""
+    def assert_no_rollback(self, node, released):
+        """The old program reports that it cannot read the directory, and changes nothing."""
         node.terminate()
         node.program = released
         tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=60,

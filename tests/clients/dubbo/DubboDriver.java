@@ -18,8 +18,8 @@ import org.apache.dubbo.config.ServiceConfig;
 import org.apache.dubbo.config.bootstrap.DubboBootstrap;
 
 /**
- * An application of Dubbo, provider or consumer, that does what it is told: one JSON command a line in,
- * one answer a line out.
+ * A Dubbo provider or consumer. Reads one JSON command per line, and prints
+ * one response per line.
  *
  * <pre>
  * {"id":1,"do":"provide","application":"a","registry":"nacos://…","ports":[1,2]}
@@ -82,7 +82,7 @@ public final class DubboDriver {
     application.setQosEnable(false); // It would listen on all addresses.
     application.setMetadataType("remote"); // In the metadata centre.
     RegistryConfig registry = new RegistryConfig(command.get("registry").asText());
-    registry.setRegisterMode("all"); // By interface, as ever, and by application.
+    registry.setRegisterMode("all"); // By interface, as before Dubbo 3, and by application.
     return DubboBootstrap.getInstance().application(application).registry(registry);
   }
 

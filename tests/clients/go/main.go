@@ -53,7 +53,7 @@ type command struct {
 	MD5       string     `json:"md5"`
 }
 
-// What `connect` makes.
+// Created by the command `connect`.
 type connection struct {
 	naming      naming_client.INamingClient
 	config      config_client.IConfigClient

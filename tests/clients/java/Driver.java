@@ -36,7 +36,7 @@ public final class Driver {
   private static final PrintStream OUT =
       new PrintStream(System.out, true, StandardCharsets.UTF_8);
 
-  /** What `connect` makes. */
+  /** Created by the command `connect`. */
   private static final class Connection {
     final Properties properties;
     final NamingService naming;
@@ -61,7 +61,7 @@ public final class Driver {
     for (String line = commands.readLine(); line != null; line = commands.readLine()) {
       driver.perform(JSON.readTree(line));
     }
-    System.exit(0); // The threads of clients would go on.
+    System.exit(0); // The clients' threads would keep running.
   }
 
   static void say(Object... namesAndValues) {

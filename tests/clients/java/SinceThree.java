@@ -12,7 +12,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Properties;
 import java.util.concurrent.TimeUnit;
 
-/** What clients since 3.0 can do; apart, as older ones lack its types. */
+/** The calls of clients since 3.0; a separate class, because older clients lack its types. */
 final class SinceThree {
   private static final long PATIENCE_S = 5;
   private static final long LOCK_MS = 60000;

@@ -1,5 +1,5 @@
-"""One connection of a client of Nacos that speaks gRPC, with nothing but a socket: HTTP/2 frames
-and protobuf by hand, as far as small messages need them."""
+"""One Nacos gRPC connection over a plain socket, with just enough HTTP/2 and protobuf for small
+messages."""
 
 import functools
 import json
@@ -24,7 +24,7 @@ def field(at, value):
 
 
 def fields(data):
-    """Of a message that has texts, bytes and messages alone."""
+    """The fields of a message that has only strings, bytes and messages."""
     at = 0
     while at < len(data):
         key = data[at]
@@ -79,7 +79,7 @@ class Link:
         self.socket.sendall(frame(kind, flags, call, payload))
 
     def open(self, path, flags, message):
-        """A call with its first message."""
+        """Opens a call with its first message."""
         self.last_call += 2
         self.socket.sendall(frame(HEADERS, END_HEADERS, self.last_call, header_block(path))
                             + frame(DATA, flags, self.last_call, message))
@@ -126,15 +126,15 @@ class Link:
                                 written("ConnectionSetupRequest", body))
 
     def begin(self, kind, body):
-        """Sends a request; the call that will have its answer."""
+        """Sends a request, and returns the call that will carry the response."""
         return self.open("/Request/request", END_STREAM, written(kind, body))
 
     def ask(self, kind, body):
-        """Type and body of the answer."""
+        """Returns the type and body of the response."""
         return self.next(self.begin(kind, body))
 
     def hear(self):
-        """Type and body of the next push, which is answered."""
+        """Acknowledges the next push, and returns its type and body."""
         kind, body = self.next(self.stream)
         answer = {"resultCode": 200, "requestId": body["requestId"]}
         self.send(DATA, 0, self.stream, written(kind.replace("Request", "Response"), answer))

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""What clients of Nacos say over gRPC to running nodes, without a client: needs Python alone.
+"""Sends the gRPC messages of Nacos clients to running nodes. Needs only Python.
 
 try_messages.py ADDRESS...   HTTP addresses of the nodes, 127.0.0.1:8101 and the like
 
 Services are tried at the first node; configurations are published there and listened to at the last
-one. Prints a line for each step that went as it should, and ends with 1 at the first that did not.
+one. Prints a line for each step that passes, and exits with 1 at the first that fails.
 """
 
 import sys
@@ -16,21 +16,21 @@ def connected(address, **setup):
     host, port = address.rsplit(":", 1)
     link = Link(host, int(port) + 1000)
     kind, body = link.ask("ServerCheckRequest", {})
-    require("the node lets clients in", kind == "ServerCheckResponse" and body["success"])
+    require("the node accepts clients", kind == "ServerCheckResponse" and body["success"])
     link.set_up({"clientVersion": "try", **setup})
     return link
 
 
 def require(what, holds):
     if not holds:
-        sys.exit(f"not so: {what}")
+        sys.exit(f"failed: {what}")
     print("ok:", what, flush=True)
 
 
 def done(link, kind, **body):
-    answered, says = link.ask(kind, body)
-    require(f"{kind}: {answered}", says["success"])
-    return says
+    answered, response = link.ask(kind, body)
+    require(f"{kind}: {answered}", response["success"])
+    return response
 
 
 def instance(port):
@@ -44,15 +44,15 @@ def hosts_until(link, count):
         kind, body = link.hear()
         info = body["serviceInfo"]
         if kind != "NotifySubscriberRequest" or info["lastRefTime"] <= stamp:
-            sys.exit(f"not so: each list is newer than the one before: {body}")
+            sys.exit(f"failed: each list is newer than the one before: {body}")
         stamp = info["lastRefTime"]
         if len(info["hosts"]) == count:
-            return print(f"ok: the subscriber hears of {count}", flush=True)
+            return print(f"ok: the subscriber receives {count}", flush=True)
 
 
 def services(address):
     own, other = connected(address, abilityTable={}), connected(address)
-    require("abilities are told", own.hear()[0] == "SetupAckRequest")
+    require("the node sends its abilities", own.hear()[0] == "SetupAckRequest")
     done(other, "SubscribeServiceRequest", serviceName="try-messages", subscribe=True)
     done(own, "InstanceRequest", serviceName="try-messages", type="registerInstance",
          instance=instance(8081))
@@ -74,7 +74,7 @@ def configurations(first, last):
     for content in ("a: 1\r\n", "a: \U0001f600"):
         done(own, "ConfigPublishRequest", **named, content=content)
         kind, body = other.hear()
-        require("the listener hears of it", kind == "ConfigChangeNotifyRequest"
+        require("the listener is notified", kind == "ConfigChangeNotifyRequest"
                 and body["tenant"] == "public")
         require("and reads it", done(other, "ConfigQueryRequest", **named)["content"] == content)
     done(own, "ConfigRemoveRequest", **named)

@@ -17,19 +17,19 @@ OUT = os.fdopen(os.dup(1), "w", encoding="utf-8")
 os.dup2(2, 1)
 
 
-def say(**told):
-    OUT.write(json.dumps(told) + "\n")
+def emit(**message):
+    OUT.write(json.dumps(message) + "\n")
     OUT.flush()
 
 
 def instance_of(given):
-    """What registrations and deregistrations share."""
+    """The fields that registrations and deregistrations share."""
     return {"ip": given["ip"], "port": given["port"], "ephemeral": given.get("ephemeral", True),
             "cluster_name": given.get("clusterName", "")}
 
 
 class Connection:
-    """What `connect` makes."""
+    """Created by the command `connect`."""
 
     def __init__(self, name):
         self.name = name
@@ -58,9 +58,9 @@ class Connection:
         return "UP" if await self.naming.server_health() else "DOWN"
 
     async def close(self):
-        with contextlib.suppress(TypeError):  # of 2.0.11, after it has closed the connection
+        with contextlib.suppress(TypeError):  # raised by 2.0.11 after it has closed the connection
             await self.naming.shutdown()
-        # It takes until the client next looks at its listeners: up to 5 s.
+        # Finishes when the client next checks its listeners, after up to 5 s.
         self.closing = asyncio.create_task(self.config.shutdown())
 
     def _registration(self, service, instance):
@@ -96,8 +96,8 @@ class Connection:
 
     async def subscribe(self, service):
         async def changed(instances):
-            say(event="hosts", service=service, hosts=[each.model_dump() for each in instances],
-                **{"as": self.name})
+            emit(event="hosts", service=service, hosts=[each.model_dump() for each in instances],
+                 **{"as": self.name})
 
         self.subscribers[service] = SubscribeServiceParam(service_name=service,
                                                           subscribe_callback=changed)
@@ -121,7 +121,7 @@ class Connection:
 
     async def watch(self, dataId):
         async def changed(tenant, group, data_id, content):
-            say(event="config", dataId=data_id, content=content, **{"as": self.name})
+            emit(event="config", dataId=data_id, content=content, **{"as": self.name})
 
         self.watchers[dataId] = changed
         await self.config.add_listener(dataId, "DEFAULT_GROUP", changed)
@@ -136,9 +136,9 @@ async def perform(directory, connections, command):
         if verb == "connect":
             connections[name] = Connection(name)
             command["directory"] = directory
-        say(id=number, value=await getattr(connections[name], verb)(**command))
-    except Exception as failure:  # whatever it is, the test wants to know
-        say(id=number, error=f"{type(failure).__name__}: {failure}")
+        emit(id=number, value=await getattr(connections[name], verb)(**command))
+    except Exception as failure:  # every failure is reported to the test
+        emit(id=number, error=f"{type(failure).__name__}: {failure}")
 
 
 async def main(directory):
@@ -146,7 +146,7 @@ async def main(directory):
     loop = asyncio.get_running_loop()
     while line := await loop.run_in_executor(None, sys.stdin.readline):
         await perform(directory, connections, json.loads(line))
-    os._exit(0)  # the tasks of clients would go on
+    os._exit(0)  # the clients' tasks would keep running
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestTemplate;
 
-/** An application of Spring Cloud that shows over HTTP what it knows. */
+/** A Spring Cloud application that serves its configuration and discovered services over HTTP. */
 @SpringBootApplication
 public class Shop {
   public static void main(String[] arguments) {
@@ -59,7 +59,7 @@ public class Shop {
       return discovery.getInstances(service).stream().map(ServiceInstance::getPort).toList();
     }
 
-    /** What one instance of the service answers. */
+    /** The response of one instance of the service. */
     @GetMapping("/call/{service}")
     String call(@PathVariable String service) {
       return balanced.getForObject("http://" + service + "/", String.class);

@@ -1,4 +1,4 @@
-"""Bytes change on one node's disk: it makes its state again, or says what to do."""
+"""Corruption on one node's disk: the node rebuilds its state, or logs what to do."""
 
 import pathlib
 import random
@@ -22,7 +22,7 @@ def flip(path, at):
         file.write(bytes([byte[0] ^ 0x10]))
 
 
-class DamageTest(unittest.TestCase):
+class CorruptionTest(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(3))
         self.cluster.start()
@@ -32,25 +32,25 @@ class DamageTest(unittest.TestCase):
         client.close()
         self.node = self.cluster.nodes[2]
         self.assertEqual(self.node.terminate()[0], 0)
-        self.whole = pathlib.Path(self.cluster.directory) / "whole"
-        shutil.copytree(self.node.data, self.whole)
+        self.intact = pathlib.Path(self.cluster.directory) / "intact"
+        shutil.copytree(self.node.data, self.intact)
 
-    def start_damaged(self, file, at):
+    def start_corrupted(self, file, at):
         shutil.rmtree(self.node.data)
-        shutil.copytree(self.whole, self.node.data)
+        shutil.copytree(self.intact, self.node.data)
         flip(self.node.data / file, at)
         self.node.log.unlink(missing_ok=True)
         self.node.start()
 
-    def has_come_to_something(self):
+    def is_ready_or_exited(self):
         return not self.node.is_running() or self.node.get_json("/health/ready") is not None
 
     def content(self, node):
         return node.get_json(f"/admin/v1/groups/{KV}/content")
 
-    def test_a_state_with_one_byte_changed_is_noticed_before_anybody_asks_and_made_again(self):
-        table = max((self.whole / "state").glob("*.sst"), key=lambda path: path.stat().st_size)
-        self.start_damaged(table.relative_to(self.whole), table.stat().st_size // 3)
+    def test_a_corrupt_state_is_detected_before_any_request_and_rebuilt(self):
+        table = max((self.intact / "state").glob("*.sst"), key=lambda path: path.stat().st_size)
+        self.start_corrupted(table.relative_to(self.intact), table.stat().st_size // 3)
         self.assertEqual(self.node.process.wait(PATIENCE_S), START_AGAIN)
         self.assertRegex(self.node.log_tail(1), REMEDIES)
         client = self.cluster.nodes[0].client()
@@ -61,12 +61,12 @@ class DamageTest(unittest.TestCase):
         wait_until(lambda: self.content(self.node) == self.content(self.cluster.nodes[0]),
                    "the same state as before")
 
-    def test_whichever_file_is_damaged_the_node_is_whole_or_says_what_to_do(self):
+    def test_with_any_file_corrupt_the_node_recovers_or_logs_a_remedy(self):
         for file in self.files():
-            size = (self.whole / file).stat().st_size
+            size = (self.intact / file).stat().st_size
             with self.subTest(file=str(file)):
-                self.start_damaged(file, random.Random(size).randrange(size))
-                wait_until(self.has_come_to_something, "an outcome")
+                self.start_corrupted(file, random.Random(size).randrange(size))
+                wait_until(self.is_ready_or_exited, "an outcome")
                 if not self.node.is_running():
                     self.assertIn(self.node.process.returncode, (3, 4, START_AGAIN))
                     self.assertRegex(self.node.log_tail(2), REMEDIES)
@@ -74,16 +74,16 @@ class DamageTest(unittest.TestCase):
                 self.node.kill()
 
     def files(self):
-        """One of each kind; not the texts that RocksDB leaves for people."""
+        """One file of each kind, except RocksDB's text logs and option dumps."""
         kinds = {}
-        for path in sorted(self.whole.rglob("*")):
+        for path in sorted(self.intact.rglob("*")):
             if path.is_file() and path.stat().st_size > 0 and path.name[:3] not in ("LOG", "OPT"):
                 kinds[path.suffix or path.name.rstrip("0123456789")] = path
-        return [path.relative_to(self.whole) for path in kinds.values()]
+        return [path.relative_to(self.intact) for path in kinds.values()]
 
 
-class SingleNodeDamageTest(unittest.TestCase):
-    def test_a_single_node_with_a_corrupt_log_is_told_to_keep_it_and_restore_a_backup(self):
+class SingleNodeCorruptionTest(unittest.TestCase):
+    def test_a_single_node_with_a_corrupt_log_advises_to_keep_it_and_restore_a_backup(self):
         with Cluster(1) as cluster:
             cluster.start()
             node, = cluster.nodes

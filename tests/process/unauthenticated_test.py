@@ -1,5 +1,5 @@
-"""With --auth a large body is parsed only once its sender is known: SECURITY.md. A body that is
-malformed shows whether it was parsed."""
+"""With --auth a large body is parsed only after its sender is authenticated: SECURITY.md. The
+response to a malformed body shows whether it was parsed."""
 
 import json
 import unittest
@@ -15,7 +15,7 @@ LIMIT = 4096
 LARGE = "x" * 2 * LIMIT
 
 
-class StrangersTest(unittest.TestCase):
+class UnauthenticatedTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cluster = cls.enterClassContext(Cluster(1, AUTH))
@@ -35,18 +35,18 @@ class StrangersTest(unittest.TestCase):
             self.assertEqual(self.post(malformed + more), 403, more)
         self.assertEqual(self.post(f"{malformed}&accessToken={self.token}"), 400)
 
-    def test_credentials_count_wherever_clients_put_them(self):
+    def test_credentials_are_accepted_wherever_clients_put_them(self):
         form = f"dataId=a&group=G&content={LARGE}"
-        for said in (f"accessToken={self.token}", "password=a+b%26c&username=nacos"):
-            for body in (f"{said}&{form}", f"{form}&{said}", f"{form}&{said}&type=text"):
+        for login in (f"accessToken={self.token}", "password=a+b%26c&username=nacos"):
+            for body in (f"{login}&{form}", f"{form}&{login}", f"{form}&{login}&type=text"):
                 self.assertEqual(self.post(body), 200)
-            self.assertEqual(self.post(form, f"{CONFIGS}?{said}"), 200)
-            self.assertEqual(self.post("", f"{CONFIGS}?{form}&{said}"), 200)
+            self.assertEqual(self.post(form, f"{CONFIGS}?{login}"), 200)
+            self.assertEqual(self.post("", f"{CONFIGS}?{form}&{login}"), 200)
         self.assertEqual(self.post(form, Authorization=f"Bearer {self.token}"), 200)
         put = ask(self.node, "PUT", "/kv/v1/k", f"{LARGE}&password=%", accessToken=self.token)
         self.assertIn(put.status, (200, 201))
 
-    def test_a_token_is_found_after_large_parts_but_not_after_countless_ones(self):
+    def test_a_token_is_found_after_large_parts_but_not_after_too_many_parts(self):
         def post(*parts):
             body = "".join(f'--b\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{text}\r\n'
                            for name, text in parts)
@@ -55,7 +55,7 @@ class StrangersTest(unittest.TestCase):
         self.assertEqual(post(*form), 200)
         self.assertEqual(post(*200 * [("more", "")], *form), 403)
 
-    def test_rights_are_judged_by_the_whole_form(self):
+    def test_permissions_are_checked_against_the_whole_form(self):
         for what, form in (("users", "username=shop&password=p"), ("roles", "role=r&username=shop"),
                            ("permissions", "role=r&resource=public:G:config/own&action=rw")):
             self.assertEqual(self.post(form, f"/nacos/v1/auth/{what}", accessToken=self.token), 200)
@@ -63,7 +63,7 @@ class StrangersTest(unittest.TestCase):
         wait_until(lambda: self.post(form + "own") == 200, "the permission")
         self.assertEqual(self.post(form + "other"), 403)
 
-    def test_a_route_without_token_takes_no_large_body(self):
+    def test_a_route_that_needs_no_token_accepts_no_large_body(self):
         login = "/nacos/v1/auth/login"
         form = "username=nacos&password=a+b%26c&more=".ljust(LIMIT - len(login), "x")
         self.assertEqual(self.post(form, login), 200)
