@@ -89,7 +89,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   // An earlier release may have stored its flags with a vote.
   if (loaded.state->last.is_none()) loaded.state->snapshot.peers = start_.initial;
   if (base.is_none()) logged_initial_ = loaded.state->snapshot.peers;
-  log_bytes_ = loaded.log_bytes;
+  compaction_.loaded(loaded.log_bytes);
   last_term_ = raft::term_runs(*loaded.state).last_term();
   core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
   report_replica();
@@ -125,7 +125,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
 }
 
 void member::advance(clock::time_point now) {
-  hear_of_storage();
+  writes_.poll(*core_);
   const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
   const auto unfit_for = node_.room->short_for(now);
   const bool yields =
@@ -275,18 +275,7 @@ void member::refuse_while_loading(query_request&& r) {
 }
 
 void member::read_collected() {
-  if (queries_.empty()) return;
-  const raft::read_id id{next_read_++};
-  auto& waiting = reads_[id] = std::exchange(queries_, {});
-  if (core_->read(id)) return;
-  for (auto& q : waiting) send(node_.forwarder, retry_query{spec_.name, std::move(q)});
-  reads_.erase(id);
-}
-
-void member::ask_when_caught_up() {
-  if (caught_up_at_ || !catch_up_read_.is_none() || core_->soft().leader.is_none()) return;
-  const raft::read_id id{next_read_++};
-  if (core_->read(id)) catch_up_read_ = id;
+  if (!queries_.empty()) retry_queries(reads_.start(*core_, std::exchange(queries_, {})));
 }
 
 void member::raise_level(clock::time_point now) {
@@ -334,7 +323,7 @@ void member::peer_lost(raft::node_id peer, clock::time_point now) {
 void member::peer_gone(raft::node_id peer, clock::time_point now) {
   const bool has_led = core_->soft().leader == peer;
   if (has_led) core_->forget_leader();
-  if (newest_leader_ == peer && core_->soft().leader.is_none()) newest_leader_gone_ = true;
+  if (core_->soft().leader.is_none()) last_leader_.lost(peer);
   if (has_led) candidacy_->stand_soon(core_->peers(), now, peer);
 }
 
@@ -344,23 +333,23 @@ void member::flush(clock::time_point now) {
   if (stands && !spec_.is_stand_in && core_->soft().role != raft::role::candidate)
     core_->campaign();
   raise_level(now);
-  judge_standing(now);
-  if (standing_ != standing::belongs) refuse_collected();
+  update_membership(now);
+  if (!membership_.is_member()) refuse_collected();
   tend_processor(now);
   propose_collected(now);
   read_collected();
   gate_.resume(*core_, spec_.name, now, [this](change_request&& r) { change(std::move(r)); });
   promote_learner(now);
-  ask_when_caught_up();
+  reads_.check_catch_up(*core_);
   heal_another();
   tell_of_trouble(now);
   do {
     // Before entries are handed on: another thread may apply and answer them at once.
     if (!traced_.empty()) traced_.follow(core_->status());
     if (!carry_out(now)) return;
-  } while (!wait_for_storage());
+  } while (!writes_.wait(*core_));
   if (origin_ != raft::log_origin::own) clear_copy();
-  fresh_snapshot_.reset();
+  export_.release();
   measure(now);
   rearm();
 }
@@ -381,7 +370,7 @@ bool member::carry_out(clock::time_point now) {
     want_snapshots(out.snapshots);
     if (!out.committed.empty()) send(*fsm_caller_, actors::committed{std::move(out.committed)});
     serve_reads(out.reads);
-    retry_reads(out.reads_failed);
+    for (const auto id : out.reads_failed) retry_queries(reads_.failed(id));
     if (out.makes_way_to) make_way(*out.makes_way_to, now);
     if (out.differs_at) {
       actors::log_critical(
@@ -434,36 +423,23 @@ void member::fetch(const std::vector<raft::fetch>& wanted) {
 
 void member::serve_reads(const std::vector<raft::read_ready>& ready) {
   for (const auto& r : ready) {
-    if (r.id == catch_up_read_) {
-      caught_up_at_ = r.index;
-      continue;
-    }
-    const auto found = reads_.find(r.id);
-    if (found == reads_.end()) continue;
     actors::serve_queries job{r.index, {}};
-    for (auto& q : found->second) {
+    for (auto& q : reads_.ready(r)) {
       job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
     }
-    reads_.erase(found);
-    send(*fsm_caller_, std::move(job));
+    if (!job.queries.empty()) send(*fsm_caller_, std::move(job));
   }
 }
 
-void member::retry_reads(const std::vector<raft::read_id>& failed) {
-  for (const auto id : failed) {
-    if (id == catch_up_read_) catch_up_read_ = {};
-    const auto found = reads_.find(id);
-    if (found == reads_.end()) continue;
-    for (auto& q : found->second) send(node_.forwarder, retry_query{spec_.name, std::move(q)});
-    reads_.erase(found);
-  }
+void member::retry_queries(std::vector<query_request> queries) {
+  for (auto& q : queries) send(node_.forwarder, retry_query{spec_.name, std::move(q)});
 }
 
 void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   const bool leads = soft.role == raft::role::leader;
   if (!leads && candidacy_->made_way()) ++node_.figures->made_way;
   const bool votes = core_->peers().is_voter(node_.facts->self);
-  if (const auto line = story_->changed(soft, votes, newest_leader_gone_, now)) tell(*line);
+  if (const auto line = story_->changed(soft, votes, last_leader_.is_gone(), now)) tell(*line);
   if (leads) {
     level_.look_soon();
   } else {
@@ -479,9 +455,6 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     }
   }
   if (!soft.leader.is_none()) tell_of_leader(soft.leader);
-  if (!soft.leader.is_none() && !std::exchange(has_settled_, true)) {
-    send(node_.registry, group_settled{spec_.id});
-  }
   actors::leadership told;
   told.state.group = spec_.name;
   told.state.node = node_.facts->self;
@@ -508,7 +481,9 @@ void member::make_way(raft::node_id successor, clock::time_point now) {
 
 void member::rearm() {
   auto deadline = std::min(ticks_->after(core_->ticks_until_due()), candidacy_->next());
-  if (may_be_joining()) deadline = std::min(deadline, may_join_until());
+  if (const auto until = membership_.joining_until(*core_, *node_.facts)) {
+    deadline = std::min(deadline, *until);
+  }
   if (deadline >= armed_) return;
   armed_ = deadline;
   send(*timer_, actors::arm{deadline});
@@ -517,34 +492,14 @@ void member::rearm() {
 // ---- the log writer ----------------------------------------------------------------------------
 
 void member::write(raft::write&& w, clock::time_point now) {
-  writes_.push_back({w.sequence, now});
   if (!w.entries.empty()) last_term_ = w.entries.back()->term;
   meet_new_members(w.entries);
   actors::append_job job;
   job.group = spec_.id;
+  job.mark = writes_.add(w.sequence, now);
   job.write = std::make_shared<const raft::write>(std::move(w));
   job.member = host_->self;
-  job.mark = mark_;
   send(node_.log_writer, std::move(job));
-}
-
-void member::stable(raft::write_sequence through) {
-  if (through <= durable_) return;
-  durable_ = through;
-  core_->log_stable(through);
-}
-
-/// False: nothing is durable that we had not heard of.
-bool member::hear_of_storage() {
-  const auto before = durable_;
-  stable(mark_->reached());
-  return durable_ != before;
-}
-
-/// False: what we wait for is durable by now.
-bool member::wait_for_storage() {
-  mark_->want_news(core_->awaits_storage());
-  return !hear_of_storage();
 }
 
 // ---- how long writes take ----------------------------------------------------------------------
@@ -560,11 +515,7 @@ void member::taken(const std::vector<propose_request>& batch, raft::log_index la
 }
 
 void member::measure(clock::time_point now) {
-  // A follower hears of it with its next input, whenever that is.
-  const bool is_told = core_->soft().role == raft::role::leader;
-  for (; !writes_.empty() && writes_.front().sequence <= durable_; writes_.pop_front()) {
-    if (is_told) node_.figures->stages.log.add(now - writes_.front().at);
-  }
+  writes_.measure(core_->soft().role == raft::role::leader, now, node_.figures->stages);
   proposal_times_->committed(core_->commit(), now);
 }
 

@@ -5,23 +5,26 @@
 // connects it to the founder; group_actor.cpp routes messages.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "actors/election_timer.hpp"
 #include "groups/cluster/level_agreement.hpp"
-#include "groups/cluster/standing.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/change_gate.hpp"
 #include "groups/member/follower_lag.hpp"
+#include "groups/member/last_leader.hpp"
 #include "groups/member/leadership_story.hpp"
+#include "groups/member/log_compaction.hpp"
+#include "groups/member/membership_watch.hpp"
+#include "groups/member/pending_reads.hpp"
+#include "groups/member/pending_writes.hpp"
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
+#include "groups/member/snapshot_export.hpp"
 #include "groups/member/traced_entries.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/services.hpp"
@@ -70,7 +73,7 @@ class member {
   void installed(const persistence::status& outcome);
   void snapshot_sent(const actors::snapshot_sent& s);
   void compacted(const actors::log_compacted& c);
-  void stable(raft::write_sequence through);
+  void stable(raft::write_sequence through) { writes_.stable(*core_, through); }
   void fetched(actors::fetched& f) { core_->fetched(f.request, std::move(f.found)); }
   void applied(const actors::applied& batch, clock::time_point now);
   void peer_lost(raft::node_id peer, clock::time_point now);
@@ -109,10 +112,7 @@ class member {
   void pass_on(Request&& r, raft::node_id leader);
   void refuse_transfer(transfer_request&& r, const raft::refusal& why);
   void refuse_change(change_request&& r, const raft::refusal& why);
-  void judge_standing(clock::time_point now);
-  void tell_of_standing(standing before);
-  [[nodiscard]] bool may_be_joining() const;
-  [[nodiscard]] clock::time_point may_join_until() const;
+  void update_membership(clock::time_point now);
   [[nodiscard]] error not_a_member() const;
   void refuse_collected();
   void follow_book(const persistence::group_state& data);
@@ -121,7 +121,6 @@ class member {
   void promote_learner(clock::time_point now);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
                                        const std::vector<raft::node_id>& to_vote) const;
-  void ask_when_caught_up();
   /// Tells the node once the core no longer takes its log for a copy.
   void clear_copy();
   [[nodiscard]] bool is_foreign_election(const raft::message& m) const;
@@ -137,8 +136,6 @@ class member {
   bool keep_replica(actors::promise& done);
 
   bool carry_out(clock::time_point now);
-  bool hear_of_storage();
-  bool wait_for_storage();
   void write(raft::write&& w, clock::time_point now);
   void send_messages(std::vector<raft::message>&& messages);
   void fetch(const std::vector<raft::fetch>& wanted);
@@ -150,14 +147,13 @@ class member {
   /// Ends this life of the member: it begins again with the state of the snapshot.
   void install(const raft::install_snapshot& snapshot);
   void compact_if_long();
-  void compact_up_to(raft::log_index limit);
-  void compact_as_asked();
+  void compact_up_to(std::optional<raft::log_index> limit);
   void make_way(raft::node_id successor, clock::time_point now);
   void taken(const std::vector<propose_request>& batch, raft::log_index last,
              clock::time_point now);
   void measure(clock::time_point now);
   void serve_reads(const std::vector<raft::read_ready>& ready);
-  void retry_reads(const std::vector<raft::read_id>& failed);
+  void retry_queries(std::vector<query_request> queries);
   void role_changed(const raft::soft_state& soft, clock::time_point now);
   void tell(const story_line& line) const;
   void tell_of_trouble(clock::time_point now);
@@ -182,9 +178,8 @@ class member {
   level_agreement level_;
   std::vector<raft::node_id> to_vote_;  ///< learners, as soon as they have caught up
   clock::time_point look_at_learners_at_{};
-  standing standing_ = standing::belongs;
-  /// No leader is known since then; none: one is.
-  std::optional<clock::time_point> leaderless_since_;
+  membership_watch membership_;
+  last_leader last_leader_;
 
   std::shared_ptr<actors::apply_monitor> monitor_;
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
@@ -194,42 +189,23 @@ class member {
   std::optional<actors::election_timer_actor> timer_;
   std::map<raft::node_id, actors::replicator_actor> replicators_;  ///< while leading
 
-  bool exporting_ = false;
-  std::vector<raft::node_id> wait_for_export_;
-  raft::node_id to_heal_;  ///< gets the next export, too, although it has the log
-  std::shared_ptr<const actors::exported_snapshot> fresh_snapshot_;  ///< until it is being sent
+  snapshot_export export_;
   std::map<raft::node_id, actors::snapshot_sender_actor> senders_;
   raft::log_index installing_;  ///< the snapshot that ends this life of the member
-  bool compacting_ = false;
-  std::vector<snapshot_request> wait_for_snapshot_;  ///< for the next compaction
-  std::vector<snapshot_request> in_snapshot_;        ///< for the one under way
-  std::uint64_t log_bytes_ = 0;                      ///< about, of the log on disk
+  log_compaction compaction_;
 
   persistence::leader_clock stamps_;
   std::vector<propose_request> proposals_;
   std::vector<query_request> queries_;
-  std::unordered_map<raft::read_id, std::vector<query_request>> reads_;
-  std::uint64_t next_read_ = 1;
+  pending_reads reads_;
+  pending_writes writes_;
 
-  /// A read of our own tells when everything committed before our start is applied.
-  raft::read_id catch_up_read_;
   raft::log_index applied_;
   raft::term last_term_;  ///< of the last entry that the log writer was given
   recent_longest apply_times_;
   std::optional<proposal_times> proposal_times_;
   traced_entries traced_;
-  struct timed_write {
-    raft::write_sequence sequence;
-    clock::time_point at;
-  };
-  std::deque<timed_write> writes_;  ///< with the log writer
-  std::shared_ptr<actors::durable_mark> mark_ = std::make_shared<actors::durable_mark>();
-  raft::write_sequence durable_;  ///< of it, what the core knows
-  std::optional<raft::log_index> caught_up_at_;
   raft::log_origin origin_ = raft::log_origin::own;
-  bool has_settled_ = false;
-  raft::node_id newest_leader_;      ///< whom we know to lead, or knew last
-  bool newest_leader_gone_ = false;  ///< nothing is heard from its node any more
 };
 
 }  // namespace troupe::groups

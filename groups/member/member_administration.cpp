@@ -27,7 +27,7 @@ void member::pass_on(Request&& r, raft::node_id leader) {
 // ---- leadership --------------------------------------------------------------------------------
 
 void member::transfer(transfer_request&& r) {
-  if (standing_ != standing::belongs) return r.done->answer(raft::unexpected(not_a_member()));
+  if (!membership_.is_member()) return r.done->answer(raft::unexpected(not_a_member()));
   const auto asked = core_->transfer_leadership(r.to);
   if (!asked) return refuse_transfer(std::move(r), asked.error());
   story_->hands_over(true);
@@ -56,10 +56,12 @@ void member::refuse_while_loading(transfer_request&& r) {
 
 /// Who was asked before and lost touch, or its leadership, may never answer.
 void member::tell_of_leader(raft::node_id leader) {
-  const auto former = std::exchange(newest_leader_, leader);
-  const bool is_gone = std::exchange(newest_leader_gone_, false);
-  if (former.is_none() || former == leader) return;
-  send(node_.forwarder, leader_changed{spec_.name, leader, is_gone});
+  const auto former = last_leader_.replace(leader);
+  if (former.id().is_none()) {
+    send(node_.registry, group_settled{spec_.id});
+  } else if (former.id() != leader) {
+    send(node_.forwarder, leader_changed{spec_.name, leader, former.is_gone()});
+  }
 }
 
 // ---- members -----------------------------------------------------------------------------------
@@ -83,7 +85,7 @@ error member::objection_to(const codec::wanted_change& c) const {
 }
 
 void member::change(change_request&& r) {
-  if (standing_ != standing::belongs) return r.done->answer(raft::unexpected(not_a_member()));
+  if (!membership_.is_member()) return r.done->answer(raft::unexpected(not_a_member()));
   const auto step = staged(r.wanted, core_->peers(), to_vote_);
   raft::configuration_change wanted{
       .transition = step.first.transition, .changes = {}, .context = {}};
@@ -219,7 +221,7 @@ void member::tell_of_trouble(clock::time_point now) {
   }
   if (!soft.leader.is_none() || !story_->is_long_without(now)) return;
   // Who waits to be added has a line of its own.
-  if (standing_ != standing::belongs || may_be_joining()) return;
+  if (!membership_.is_member() || membership_.joining_until(*core_, *node_.facts)) return;
   std::vector<raft::node_id> away;
   for (const auto node : core_->peers().members()) {
     const bool counts = core_->peers().is_voter(node) && node != node_.facts->self;
@@ -262,7 +264,7 @@ group_status member::status(clock::time_point now) {
   if (auto problem = founding_problem()) s.problems.push_back(std::move(*problem));
   if (monitor_) describe_processor(*monitor_, s);
   if (!serving()) return s;
-  hear_of_storage();
+  writes_.poll(*core_);
   s.core = core_->status();
   s.core.applied = std::min(s.core.applied, applied_);  // a halted replica passes over entries
   s.level = level_.level();
@@ -289,8 +291,8 @@ std::string member::not_ready() const {
   }
   const auto core = core_->status();
   if (core.conflict) return spec_.name + ": " + describe(*core.conflict);
-  if (standing_ == standing::removed) return spec_.name + ": removed";
-  if (standing_ == standing::waits) return spec_.name + ": waits to be added";
+  if (membership_.status() == standing::removed) return spec_.name + ": removed";
+  if (membership_.status() == standing::waits) return spec_.name + ": waits to be added";
   if (const auto entry = node_.groups->find(spec_.id)) {
     if (auto why = held_up(*entry); !why.empty()) return why;
   }
@@ -299,7 +301,7 @@ std::string member::not_ready() const {
     return spec_.name + ": no leader";
   }
   if (monitor_->state() > codec::replica_state::loading) return readiness_reason(*monitor_);
-  if (!caught_up_at_ || applied_ < *caught_up_at_ || core_->is_copy()) {
+  if (!reads_.has_caught_up(applied_) || core_->is_copy()) {
     return spec_.name + ": catching up";
   }
   return {};

@@ -25,7 +25,7 @@ rescue_view member::what_is_left() const {
       known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;
   // With a leader it catches up by itself.
   view.is_copy = core_->is_copy() && !is_led;
-  if (standing_ != standing::belongs || !known.peers.contains(known.self) || has_no_data) {
+  if (!membership_.is_member() || !known.peers.contains(known.self) || has_no_data) {
     view.quorum = quorum_state::outside;
   } else if (raft::has_quorum_without(known.peers, view.lost)) {
     view.quorum = quorum_state::present;

@@ -14,11 +14,6 @@ using actors::send;
 
 namespace {
 
-/// A follower that is slow, but there, may hold the log to this many times its limit.
-constexpr std::uint64_t patience = 4;
-/// One compaction serves all that wait.
-constexpr std::size_t snapshots_waiting_max = 1'024;
-
 /// Never 0; differs between attempts, also across restarts.
 std::uint64_t name_of_transfer() {
   return system_now<std::chrono::nanoseconds>() | 1U;
@@ -35,24 +30,21 @@ void member::want_snapshots(const std::vector<raft::snapshot_wanted>& wanted) {
     for (const auto& w : wanted) core_->snapshot_finished(w.to, false);
     return;
   }
-  for (const auto& w : wanted) wait_for_export_.push_back(w.to);
-  if (wanted.empty() || std::exchange(exporting_, true)) return;
-  send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
+  for (const auto& w : wanted) {
+    if (export_.add_follower(w.to))
+      send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
+  }
 }
 
 /// Its log is as ours, so that the core sees nothing amiss: only comparing what was made of it did.
 void member::heal_another() {
   const auto node = entry_ ? entry_->take_to_heal() : raft::node_id{};
   if (node.is_none() || senders_.contains(node)) return;
-  to_heal_ = node;
-  if (!std::exchange(exporting_, true))
-    send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
+  if (export_.add_repair(node)) send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
 }
 
 void member::exported(const actors::exported& e) {
-  exporting_ = false;
-  fresh_snapshot_ = e.snapshot;
-  const auto healed = std::exchange(to_heal_, {});
+  const auto [behind, healed] = export_.finished(e.snapshot);
   if (e.snapshot && !healed.is_none()) {
     actors::log_warning(
         "group {}: sending a snapshot to node {}, whose state is wrong, lost or blocked",
@@ -61,7 +53,7 @@ void member::exported(const actors::exported& e) {
     send_snapshot({node_.facts->self, healed, raft::term{},
                    raft::install_snapshot{e.snapshot->manifest.point, {}}});
   }
-  for (const auto to : std::exchange(wait_for_export_, {})) {
+  for (const auto to : behind) {
     if (e.snapshot) {
       core_->snapshot_ready(
           to, {e.snapshot->manifest.point, raft::bytes(std::string(e.snapshot->directory))});
@@ -73,12 +65,12 @@ void member::exported(const actors::exported& e) {
 
 void member::send_snapshot(raft::message&& announcement) {
   const auto to = announcement.to;
-  if (!fresh_snapshot_) return core_->snapshot_finished(to, false);
+  if (!export_.latest()) return core_->snapshot_finished(to, false);
   actors::snapshot_sender_options o;
   o.group = spec_.id;
   o.group_name = spec_.name;
   o.announcement = std::move(announcement);
-  o.snapshot = fresh_snapshot_;
+  o.snapshot = export_.latest();
   o.links = node_.links;
   o.member = host_->self;
   o.transfer = name_of_transfer();
@@ -102,7 +94,7 @@ void member::snapshot_sent(const actors::snapshot_sent& s) {
 void member::stop_sending_snapshots() {
   for (auto& [to, sender] : std::exchange(senders_, {}))
     release(caf::actor_cast<caf::actor>(sender));
-  wait_for_export_.clear();
+  export_.forget_followers();
 }
 
 // ---- in ----------------------------------------------------------------------------------------
@@ -137,9 +129,7 @@ void member::install(const raft::install_snapshot& snapshot) {
   core_.reset();
   for (auto& r : std::exchange(proposals_, {})) refuse_while_loading(std::move(r));
   for (auto& q : std::exchange(queries_, {})) refuse_while_loading(std::move(q));
-  for (auto& [id, waiting] : std::exchange(reads_, {})) {
-    for (auto& q : waiting) refuse_while_loading(std::move(q));
-  }
+  retry_queries(reads_.take_all());
   send(node_.snapshotter,
        actors::install_job{spec_.id, snapshot.point, snapshot.source, host_->self});
 }
@@ -165,50 +155,29 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
 }
 
 void member::compact_if_long() {
-  const auto& facts = *node_.facts;
-  const auto first = core_->first();
-  if (compacting_ || applied_ < first) return;
-  const auto entries = raft::distance(first, applied_);
-  const bool is_long = entries > facts.log_entries_max || log_bytes_ > facts.log_bytes_max;
-  if (!is_long || entries <= facts.log_entries_kept) return;
-  const bool is_too_long =
-      entries > patience * facts.log_entries_max || log_bytes_ > patience * facts.log_bytes_max;
-  const raft::log_index kept{applied_.value() - facts.log_entries_kept};
-  const auto limit = std::min(kept, core_->compactable(!is_too_long));
-  // Each time the state goes to disk: little gain is not worth that.
-  if (limit < first || raft::distance(first, limit) < entries / 4) return;
-  compact_up_to(limit);
+  compact_up_to(compaction_.start_if_long(*core_, applied_, *node_.facts));
 }
 
-void member::compact_up_to(raft::log_index limit) {
-  compacting_ = true;
-  send(node_.snapshotter, actors::compact_job{spec_.id, limit, host_->self});
+void member::compact_up_to(std::optional<raft::log_index> limit) {
+  if (limit) send(node_.snapshotter, actors::compact_job{spec_.id, *limit, host_->self});
 }
 
 void member::snapshot(const snapshot_request& r) {
-  if (wait_for_snapshot_.size() >= snapshots_waiting_max) {
+  if (!compaction_.enqueue(r)) {
     return (*r.done)({error_code::overloaded,
-                      "group '" + spec_.name + "': " + std::to_string(snapshots_waiting_max) +
+                      "group '" + spec_.name +
+                          "': " + std::to_string(log_compaction::requests_max) +
                           " snapshot requests are already pending",
                       {}});
   }
-  wait_for_snapshot_.push_back(r);
-  // One that is under way may have begun before what is applied now.
-  if (!compacting_) compact_as_asked();
-}
-
-void member::compact_as_asked() {
-  in_snapshot_ = std::exchange(wait_for_snapshot_, {});
-  compact_up_to(std::min(applied_, core_->compactable()));
+  compact_up_to(compaction_.start_if_requested(*core_, applied_));
 }
 
 void member::compacted(const actors::log_compacted& c) {
-  compacting_ = false;
-  log_bytes_ = c.log_bytes;
   const auto before = core_->first();
   core_->compacted(c.index);
-  for (const auto& r : std::exchange(in_snapshot_, {})) (*r.done)({});
-  if (!wait_for_snapshot_.empty()) return compact_as_asked();
+  compaction_.finished(c.log_bytes);
+  compact_up_to(compaction_.start_if_requested(*core_, applied_));
   // What was applied meanwhile may be long again, and no further entry need come to tell.
   if (core_->first() > before) compact_if_long();
 }

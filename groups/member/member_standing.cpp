@@ -5,46 +5,15 @@
 
 namespace troupe::groups {
 
-/// Whoever is being added receives old configurations first, which do not have it. When it loses
-/// its leader meanwhile, another one will be heard soon.
-bool member::may_be_joining() const {
-  return leaderless_since_ && standing_ == standing::belongs &&
-         !core_->peers().contains(node_.facts->self);
-}
-
-clock::time_point member::may_join_until() const {
-  const auto& facts = *node_.facts;
-  return *leaderless_since_ + 2 * facts.election_timeout_ticks * facts.tick;
-}
-
-void member::judge_standing(clock::time_point now) {
-  const auto before = standing_;
-  if (!core_->soft().leader.is_none()) {
-    leaderless_since_.reset();
-    standing_ = standing::belongs;
-  } else {
-    if (!leaderless_since_) leaderless_since_ = now;
-    if (may_be_joining() && now < may_join_until()) return;
-    const auto known = core_->status();
-    const auto said = node_.facts->nodes->rejecting_peers();
-    if (!known.peers_committed &&
-        !is_said_by_most(known.peers, known.self, said, rejection_reason::not_member)) {
-      // Before its removal is committed a member may still be needed. Whoever leads then need not
-      // tell it: it hears that from those who have applied it.
-      leaderless_since_ = now;
-      return;
-    }
-    standing_ = standing_of(known.self, known.peers, said);
-  }
-  if (standing_ != before) tell_of_standing(before);
-}
-
-void member::tell_of_standing(standing before) {
+void member::update_membership(clock::time_point now) {
+  const auto before = membership_.status();
+  membership_.update(*core_, *node_.facts, now);
+  if (membership_.status() == before) return;
   const auto& group = spec_.name;
   if (const auto entry = node_.groups->find(spec_.id)) {
-    entry->set_takes_part(standing_ == standing::belongs);
+    entry->set_takes_part(membership_.is_member());
   }
-  switch (standing_) {
+  switch (membership_.status()) {
     case standing::belongs:
       return actors::log_info("group {}: this node is a member{}", group,
                               before == standing::removed ? " again" : "");

@@ -1,0 +1,41 @@
+// log_compaction: decides when a replica compacts its log and up to which index. One compaction
+// runs at a time. Independent of the snapshotter, which does the work.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "groups/messages.hpp"
+#include "groups/tables/services.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::groups {
+
+class log_compaction {
+ public:
+  static constexpr std::size_t requests_max = 1'024;
+
+  void loaded(std::uint64_t log_bytes) { log_bytes_ = log_bytes; }
+  /// Queues an operator's request. False if `requests_max` are already waiting.
+  [[nodiscard]] bool enqueue(const snapshot_request& r);
+
+  /// Both return the index up to which the caller must compact now, if any.
+  [[nodiscard]] std::optional<raft::log_index> start_if_requested(const raft::core& core,
+                                                                  raft::log_index applied);
+  [[nodiscard]] std::optional<raft::log_index> start_if_long(const raft::core& core,
+                                                             raft::log_index applied,
+                                                             const node_facts& limits);
+  /// Responds to the requests that this compaction served.
+  void finished(std::uint64_t log_bytes);
+
+ private:
+  bool is_running_ = false;
+  /// They need the next compaction: a running one may have started before the latest entry.
+  std::vector<snapshot_request> waiting_;
+  std::vector<snapshot_request> served_;  ///< by the running compaction
+  std::uint64_t log_bytes_ = 0;           ///< approximate size on disk
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,31 @@
+// membership_watch: tracks whether this node is still a member of a group that has no known leader.
+// Adds timing to the rule in groups/cluster/standing.hpp. Independent of logging and requests.
+#pragma once
+
+#include <optional>
+
+#include "groups/cluster/standing.hpp"
+#include "groups/messages.hpp"
+#include "groups/tables/services.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::groups {
+
+class membership_watch {
+ public:
+  /// Call after every input.
+  void update(const raft::core& core, const node_facts& facts, clock::time_point now);
+
+  [[nodiscard]] standing status() const { return status_; }
+  [[nodiscard]] bool is_member() const { return status_ == standing::belongs; }
+  /// A node that is being added first receives old configurations, which do not include it. If it
+  /// loses its leader meanwhile, it waits until this time for the next one.
+  [[nodiscard]] std::optional<clock::time_point> joining_until(const raft::core& core,
+                                                               const node_facts& facts) const;
+
+ private:
+  standing status_ = standing::belongs;
+  std::optional<clock::time_point> leaderless_since_;
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,61 @@
+// pending_writes: a replica's writes that are queued at the log writer. Reports to the core how far
+// they are durable, and measures their latency. Independent of how they are stored.
+#pragma once
+
+#include <deque>
+#include <memory>
+
+#include "actors/durable_mark.hpp"
+#include "actors/messages.hpp"
+#include "actors/write_stages.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::groups {
+
+class pending_writes {
+ public:
+  using time_point = actors::clock::time_point;
+
+  /// Returns the mark that the log writer must move once the write is durable.
+  [[nodiscard]] const std::shared_ptr<actors::durable_mark>& add(raft::write_sequence sequence,
+                                                                 time_point now) {
+    queued_.push_back({sequence, now});
+    return mark_;
+  }
+
+  /// False if the core already knew.
+  bool stable(raft::core& core, raft::write_sequence through) {
+    if (through <= durable_) return false;
+    durable_ = through;
+    core.log_stable(through);
+    return true;
+  }
+  /// Reads the mark. False if it has not moved.
+  bool poll(raft::core& core) { return stable(core, mark_->reached()); }
+  /// Asks the log writer for a notification if the core waits for one. False if more has become
+  /// durable meanwhile, so that the core may have new output.
+  bool wait(raft::core& core) {
+    mark_->want_news(core.awaits_storage());
+    return !poll(core);
+  }
+
+  /// Drops the durable writes. Only a leader records their latency: a follower notices them only at
+  /// its next input.
+  void measure(bool is_leader, time_point now, actors::write_stages& stages) {
+    for (; !queued_.empty() && queued_.front().sequence <= durable_; queued_.pop_front()) {
+      if (is_leader) stages.log.add(now - queued_.front().at);
+    }
+  }
+
+ private:
+  struct timed_write {
+    raft::write_sequence sequence;
+    time_point at;
+  };
+
+  std::deque<timed_write> queued_;
+  std::shared_ptr<actors::durable_mark> mark_ = std::make_shared<actors::durable_mark>();
+  raft::write_sequence durable_;  ///< as far as the core knows
+};
+
+}  // namespace troupe::groups
