@@ -1,6 +1,6 @@
 # Units of about ten seconds, so that a change is tried soon.
 troupe_unit(messages messages tables/*)
-troupe_unit(cluster_keeper cluster/cluster_keeper)
+troupe_unit(cluster_keeper cluster/cluster_keeper cluster/anchor_watch)
 troupe_unit(node node node_hand_over backup/*)
 troupe_unit(node_internals node_internals)
 troupe_unit(group_actor member/group_actor)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "groups/cluster/anchor_watch.hpp"
 #include "groups/cluster/founding_file.hpp"
 #include "groups/cluster/founding_messages.hpp"
 #include "groups/cluster/legacy_probe.hpp"
@@ -78,17 +79,7 @@ class keeper {
   }
 
   void take(const anchor_status& status) {
-    is_anchor_asked_ = false;
-    if (status.group != anchor_) return;
-    // An anchor that is exempt from readiness may not have caught up yet.
-    if (!status.view || (!view_ && !founder_.without_processor(anchor_).empty())) {
-      if (view_) view_->leads = false;
-      return;
-    }
-    const auto index =
-        view_ && view_->peers == status.view->peers ? view_->index : status.view->index;
-    view_ = status.view;
-    view_->index = index;
+    anchor_.receive(status, !founder_.without_processor(anchor_.group()).empty());
   }
 
   void take(const peer_question& question) {
@@ -286,73 +277,36 @@ class keeper {
   void register_groups() {
     first_added_ = register_at_ = clock::time_point::max();
     for (const auto& entry : node_.groups->all()) founder_.registered(entry->id());
-    ask_anchor_at_ = {};
+    anchor_.poll_soon();
   }
 
   clock::time_point watch_anchor(const cluster_keeper_actor& self, clock::time_point now) {
-    const bool is_awaited = !anchor_.is_none() && (!view_ || !unfounded_.empty());
-    const auto pause = is_awaited ? facts().tick : timeout() / questions_per_timeout;
-    if (now < ask_anchor_at_) return ask_anchor_at_;
-    const auto entry = node_.groups->find(anchor_);
-    const auto member = entry ? entry->actor() : std::nullopt;
-    // A member that restarts drops the request.
-    if (member && (!is_anchor_asked_ || now >= anchor_asked_at_ + timeout())) {
-      is_anchor_asked_ = true;
-      anchor_asked_at_ = now;
-      auto done = [to = self.address(), id = anchor_](const group_status& status,
-                                                      const std::string& not_ready) {
-        send_to(to, anchor_status{id, not_ready.empty() ? view_in(status) : std::nullopt});
-      };
-      actors::send(*member,
-                   status_request{std::make_shared<std::function<void(group_status, std::string)>>(
-                       std::move(done))});
-    }
-    return ask_anchor_at_ = now + pause;
-  }
-
-  static std::optional<anchor_view> view_in(const group_status& status) {
-    const auto& core = status.core;
-    if (core.soft.leader.is_none() || !core.peers_applied) return std::nullopt;
-    return anchor_view{core.peers, core.applied, status.level >= codec::group_level::third,
-                       core.soft.role == raft::role::leader};
+    const bool is_awaited = !anchor_.group().is_none() && (!anchor_.view() || !unfounded_.empty());
+    const auto interval = is_awaited ? facts().tick : timeout() / questions_per_timeout;
+    return anchor_.poll(
+        *node_.groups, now, interval, timeout(),
+        [to = self.address()](anchor_status status) { send_to(to, std::move(status)); });
   }
 
   void decide(clock::time_point now) {
     const bool is_dirty = std::exchange(has_changed_, false) || founder_.version() != published_;
-    if (is_dirty) follow_anchor();
-    founding_inputs inputs{
-        facts().listed, facts().begin_incomplete && now >= started_ + timeout(), {}, view_};
+    if (is_dirty) anchor_.follow(founder_.anchor());
+    founding_inputs inputs{facts().listed,
+                           facts().begin_incomplete && now >= started_ + timeout(),
+                           {},
+                           anchor_.view()};
     for (const auto& [id, known] : table().remembered()) {
       if (id != facts().self && !known.removed && known.birth != 0) {
         inputs.storage_ids[id] = known.birth;
       }
     }
-    if (!is_dirty && inputs == inputs_ && now < propose_again_at_) return;
+    if (!is_dirty && inputs == inputs_ && !anchor_.is_proposal_overdue(now)) return;
     inputs_ = std::move(inputs);
     auto entry = founder_.step(inputs_);
-    follow_anchor();
+    anchor_.follow(founder_.anchor());
     if (!store()) return;
     publish();
-    propose(std::move(entry), now);
-  }
-
-  void follow_anchor() {
-    const auto anchor = founder_.anchor();
-    if (std::exchange(anchor_, anchor) == anchor) return;
-    view_.reset();
-    ask_anchor_at_ = {};
-  }
-
-  /// An entry is proposed again if it has not been applied within an election timeout.
-  void propose(codec::founding_state entry, clock::time_point now) {
-    if (entry.groups.empty()) propose_again_at_ = clock::time_point::max();
-    if (entry.groups.empty() || (entry == proposed_ && now < propose_again_at_)) return;
-    const auto anchor = node_.groups->find(anchor_);
-    if (const auto member = anchor ? anchor->actor() : std::nullopt) {
-      actors::send(*member, found_groups{raft::bytes(codec::encode_founding_state(entry))});
-    }
-    proposed_ = std::move(entry);
-    propose_again_at_ = now + timeout();
+    anchor_.propose(*node_.groups, std::move(entry), now, timeout());
   }
 
   bool store() {
@@ -412,7 +366,7 @@ class keeper {
       const auto founding = table().founding_of(codec::group_id_of(name));
       return founding.is_founded && founding.without_processor.empty();
     });
-    if (!view_ || !view_->uses_entries) return;
+    if (!anchor_.uses_entries()) return;
     for (const auto& entry : unfounded_) {
       const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
       if (is_known || wanted_.size() >= codec::wanted_groups_max) continue;
@@ -426,8 +380,7 @@ class keeper {
   /// Not while the program may still be adding its own groups.
   void stand_in(const std::string& name, clock::time_point now) {
     const bool is_adding = now < started_ + timeout() || register_at_ != clock::time_point::max();
-    const bool may_found = view_ && view_->uses_entries;
-    if (!may_found || is_adding || node_.groups->find(name)) return;
+    if (!anchor_.uses_entries() || is_adding || node_.groups->find(name)) return;
     if (standing_in_.insert(name).second) node_.add_stand_in(name);
   }
 
@@ -472,14 +425,7 @@ class keeper {
   std::vector<std::string> wanted_;  ///< see codec::peer_report
   std::set<std::string> standing_in_;
   std::string logged_;
-
-  raft::group_id anchor_;
-  std::optional<anchor_view> view_;
-  bool is_anchor_asked_ = false;
-  clock::time_point anchor_asked_at_;
-  clock::time_point ask_anchor_at_;
-  codec::founding_state proposed_;
-  clock::time_point propose_again_at_ = clock::time_point::max();
+  anchor_watch anchor_;
 };
 
 struct cluster_keeper_state {
