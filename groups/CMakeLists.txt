@@ -2,7 +2,7 @@
 troupe_unit(messages messages tables/*)
 troupe_unit(cluster_keeper cluster/cluster_keeper cluster/anchor_watch)
 troupe_unit(node node node_hand_over backup/*)
-troupe_unit(node_internals node_internals)
+troupe_unit(node_internals node_internals node_links node_storage)
 troupe_unit(group_actor member/group_actor)
 troupe_unit(member member/member member/member_snapshots)
 troupe_unit(registry registry/registry)

@@ -1,0 +1,158 @@
+// How a node connects to its peers: the listener, the outgoing links and their handshakes.
+
+#include <algorithm>
+
+#include "actors/links/memory_budget.hpp"
+#include "actors/logging.hpp"
+#include "groups/node_internals.hpp"
+#include "persistence/memory_share.hpp"
+
+namespace troupe {
+namespace {
+
+constexpr int pings_per_timeout = 5;
+/// After this many rejections the reconnect backoff exceeds half a second.
+constexpr std::uint32_t rejections_before_transfer = 6;
+
+}  // namespace
+
+std::optional<start_failure> node::internals::listen() {
+  const auto at = *groups::split_address(options.listen);
+  actors::listener_options l;
+  l.queues = figures->queues;
+  l.host = at.host;
+  l.port = static_cast<std::uint16_t>(std::stoul(at.port));
+  l.member_silence_max_ms = static_cast<std::uint32_t>(options.election_timeout.count());
+  l.identity.cluster = options.cluster;
+  l.identity.node = options.id;
+  l.identity.incarnation = incarnation;
+  l.identity.birth = directory_->birth();
+  l.identity.level = options.level_max;
+  l.connections_max = options.clients_max + actors::listener_options::members_room_max;
+  l.clients_max = options.clients_max;
+  l.tls = options.tls;
+  l.hosts_of = [nodes = nodes_, last_met_at = last_met_at_,
+                at_start = nodes_->remembered()](raft::node_id n) {
+    std::vector<std::string> hosts;
+    if (!nodes->contains(n)) return hosts;
+    if (const auto its = groups::split_address(nodes->address_of(n))) hosts.push_back(its->host);
+    // Not once the node has been replaced: its former host is no longer trusted.
+    if (last_met_at.contains(n) && nodes->remembered()[n].added == at_start.at(n).added) {
+      hosts.push_back(last_met_at.at(n).host);
+    }
+    return hosts;
+  };
+  l.check_client = options.check_client;
+  l.client_memory = options.client_memory;
+  if (!l.client_memory) {
+    l.client_memory = std::make_shared<actors::memory_budget>(persistence::client_memory_share());
+  }
+  inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, snapshotter,
+                                                      others);
+  listener = std::make_unique<actors::peer_listener>(io, std::move(l), inbound);
+  const auto failed = listener->start();
+  if (failed.empty()) return std::nullopt;
+  return start_failure{"listen", "cannot listen on " + options.listen + ": " + failed +
+                                     "; stop the process that uses it or give another address"};
+}
+
+actors::peer_link_actor node::internals::link_to(raft::node_id peer,
+                                                 const actors::ticker_actor& ticker) {
+  const auto address = *groups::split_address(facts->address_of(peer));
+  actors::peer_link_options l;
+  l.queues = figures->queues;
+  l.peer = peer;
+  l.host = address.host;
+  l.port = address.port;
+  if (const auto last = last_met_at_.find(peer); last != last_met_at_.end()) l.or_at = last->second;
+  l.is_address_confirmed = [nodes = nodes_, peer, at = facts->address_of(peer)] {
+    return std::ranges::any_of(nodes->claims(std::chrono::steady_clock::now()),
+                               [&](const auto& c) { return c.node == peer && c.address == at; });
+  };
+  l.hello.cluster = options.cluster;
+  l.hello.node = options.id;
+  l.hello.target = peer;
+  l.hello.incarnation = incarnation;
+  l.hello.address = facts->address_of(options.id);
+  l.hello.birth = directory_->birth();
+  l.hello.level = options.level_max;
+  l.cluster_id = [nodes = nodes_] { return nodes->cluster_id(); };
+  l.io = &io;
+  l.tls = actors::for_dialing(options.tls);
+  l.line = std::make_shared<actors::direct_line>();
+  links->put_line(peer, l.line);
+  // The link watches the peer for all groups, including quiesced ones: an unreachable node is
+  // detected as soon as its followers would time out.
+  l.ping_interval = options.election_timeout / pings_per_timeout;
+  l.suspect_after = l.ping_interval * (pings_per_timeout - 1);
+  l.ticker = ticker;
+  l.lost = [this, peer](std::optional<raft::group_id> group) { messages_lost(peer, group); };
+  watch_handshakes(l);
+  l.gone = [this, peer] {
+    for (const auto& entry : groups->all()) {
+      if (const auto member = entry->actor()) actors::send_urgent(*member, actors::peer_gone{peer});
+    }
+  };
+  return actors::spawn_peer_link(*system_, std::move(l));
+}
+
+void node::internals::watch_handshakes(actors::peer_link_options& link) {
+  using groups::reach;
+  const auto peer = link.peer;
+  // Whether the peer has responded to the current attempt. Only the link's strand uses it.
+  const auto has_responded = std::make_shared<bool>(false);
+  const auto reject = [nodes = nodes_, peer](groups::rejection why) {
+    why.address = nodes->address_of(peer);
+    nodes->note(std::move(why));
+    nodes->reached(peer, reach::rejection);
+  };
+  link.tls_failed = [reject, has_responded, peer](const std::string& why) {
+    *has_responded = true;
+    actors::log_warning("{}", why);
+    reject({peer, {}, false, groups::rejection_reason::other, why});
+  };
+  link.accept = [nodes = nodes_, reject, has_responded, peer](const codec::hello_reply& reply) {
+    *has_responded = true;
+    auto rejected = nodes->admit({peer, reply.birth, reply.level, reply.lineage});
+    if (!rejected) {
+      nodes->connected(peer, reply.level);
+      return true;
+    }
+    actors::log_error("{}", rejected->message);
+    reject(std::move(*rejected));
+    return false;
+  };
+  link.refused = [this, has_responded, peer](const codec::hello_reply& reply) {
+    *has_responded = true;
+    refused_by(peer, reply);
+  };
+  link.closed = [nodes = nodes_, peer] { nodes->disconnected(peer); };
+  link.attempt_ended = [nodes = nodes_, has_responded, peer] {
+    if (!std::exchange(*has_responded, false)) nodes->reached(peer, reach::unreachable);
+  };
+}
+
+/// Each replica decides for itself what a rejection means: see groups/cluster/standing.hpp.
+void node::internals::refused_by(raft::node_id peer, const codec::hello_reply& reply) {
+  const auto in_a_row = nodes_->rejected_by(peer, reply);
+  const bool is_about_us = groups::reason_of(reply.code) != groups::rejection_reason::other;
+  // The peer may be checking our certificate against the host of the node that this one replaced.
+  const bool is_over_tls = reply.code == error_code::refused && actors::for_dialing(options.tls);
+  if (is_about_us && in_a_row == 1) messages_lost(peer, std::nullopt);
+  if ((is_about_us || is_over_tls) && in_a_row % rejections_before_transfer == 0) {
+    let_another_lead_for(peer);
+  }
+}
+
+void node::internals::messages_lost(raft::node_id peer, std::optional<raft::group_id> group) {
+  const auto notify = [&](const groups::group_entry_ptr& entry) {
+    if (const auto member = entry->actor()) actors::send(*member, actors::peer_lost{peer});
+  };
+  if (!group) {
+    for (const auto& entry : groups->all()) notify(entry);
+  } else if (const auto entry = groups->find(*group)) {
+    notify(entry);
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,164 @@
+// How a node opens its data directory: the log, the state and the stored peer table.
+
+#include <algorithm>
+
+#include "actors/logging.hpp"
+#include "groups/cluster/founding_file.hpp"
+#include "groups/cluster/lineage_file.hpp"
+#include "groups/cluster/roster_keeper.hpp"
+#include "groups/node_internals.hpp"
+#include "persistence/condemned_state.hpp"
+#include "persistence/copied_directory.hpp"
+#include "persistence/remedy.hpp"
+
+namespace troupe {
+namespace {
+
+constexpr int exit_restart_needed = 5;
+constexpr const char* restart_advice =
+    "restart the node to rebuild the state from its log and the other nodes";
+
+start_failure from_status(const std::string& path, const persistence::status& s) {
+  const auto message = persistence::with_remedy(s);
+  return {"data-dir", message.find(path) == std::string::npos ? path + ": " + message : message};
+}
+
+}  // namespace
+
+std::optional<start_failure> node::internals::open_stores() {
+  const auto& path = options.data_directory;
+  auto directory = persistence::data_directory::open(path, {options.cluster, options.id});
+  if (!directory) return from_status(path, directory.error());
+  directory_ = std::move(*directory);
+  incarnation = directory_->incarnation();
+  roster_path = directory_->roster_path();
+  lineage_path = directory_->lineage_path();
+  foundings_path = directory_->foundings_path();
+  snapshots_path = directory_->snapshots_path();
+  // A feature level that is in use is never lowered.
+  options.level_max = std::max(options.level_max, directory_->level());
+  raise_level = [this](codec::group_level level) {
+    auto raised = directory_->raise_level(level);
+    if (raised.ok() && level >= codec::group_level::second) log->salt_segments();
+    return raised;
+  };
+
+  persistence::log_store_options log_options;
+  log_options.path = directory_->log_path();
+  log_options.salts_segments = directory_->level() >= codec::group_level::second;
+  auto opened_log = persistence::log_store::open(log_options);
+  if (!opened_log) return from_status(log_options.path, opened_log.error());
+  log = std::move(*opened_log);
+  if (auto refused = look_for_copy()) return refused;
+
+  auto opened_states = open_states();
+  if (!opened_states) return from_status(directory_->state_path(), opened_states.error());
+  states = std::move(*opened_states);
+  return std::nullopt;
+}
+
+std::optional<start_failure> node::internals::look_for_copy() {
+  const auto& path = options.data_directory;
+  auto found = persistence::find_copied_logs(path, log->groups_with_history());
+  if (!found) return from_status(path, found.error());
+  if (found->groups.empty()) return std::nullopt;
+  if (!options.refuses_old_copies) found->origin = raft::log_origin::moved;
+  if (found->origin == raft::log_origin::put_back && !is_one_of_several()) {
+    if (const auto roster = groups::read_roster(roster_path); !roster) {
+      return start_failure{"data-dir", roster.error()};
+    }
+    return start_failure{"data-dir", path + ": " + groups::refusal_of_copy(found->origin)};
+  }
+  if (directory_->level() < codec::group_level::second) {
+    actors::log_warning(
+        "{} is a copy from before feature level 1 and is used unchecked. An old copy can undo "
+        "acknowledged writes on all nodes: use troupectl member replace for one node, "
+        "troupectl restore for a cluster",
+        path);
+    const auto noted = persistence::note_copied_logs(path, {});
+    return noted.ok() ? std::nullopt : std::optional(from_status(path, noted));
+  }
+  actors::log_warning("{} is a copy: it may be missing writes that this node has acknowledged",
+                      path);
+  copied_ = std::move(*found);
+  return std::nullopt;
+}
+
+/// The state can be rebuilt from the log and, for compacted entries, from other nodes. So a node in
+/// a cluster discards a corrupt state, while a single node keeps what is left of it.
+raft::expected<std::unique_ptr<persistence::state_store>, persistence::status>
+node::internals::open_states() {
+  persistence::state_store_options wanted;
+  wanted.path = directory_->state_path();
+  const bool has_others = is_one_of_several();
+  wanted.damaged = [this, has_others, path = wanted.path](const persistence::status& damage) {
+    if (has_others && persistence::condemn_state(path).ok()) {
+      return give_up("stored data is corrupt: " + damage.message() + "; " + restart_advice,
+                     exit_restart_needed);
+    }
+    fatal("stored data is corrupt: " + persistence::with_remedy(damage));
+  };
+  if (has_others && persistence::is_state_condemned(wanted.path)) {
+    if (auto moved = persistence::put_state_aside(wanted.path); !moved.ok()) {
+      return raft::unexpected(std::move(moved));
+    }
+    actors::log_warning(
+        "{} was corrupt and was moved to {}.damaged; rebuilding the state from the log and "
+        "the other nodes",
+        wanted.path, wanted.path);
+  }
+  auto opened = persistence::state_store::open(wanted);
+  const bool is_damaged =
+      !opened && opened.error().code() == persistence::status_code::corrupt && has_others;
+  if (!is_damaged) return opened;
+  actors::log_warning(
+      "{}; moved to {}.damaged; rebuilding the state from the log and the other nodes",
+      opened.error().message(), wanted.path);
+  if (auto moved = persistence::put_state_aside(wanted.path); !moved.ok()) {
+    return raft::unexpected(std::move(moved));
+  }
+  return persistence::state_store::open(wanted);
+}
+
+bool node::internals::is_one_of_several() const {
+  const auto remembered = groups::read_roster(roster_path);
+  // A node that is only listed in --members has no data.
+  return remembered && std::ranges::any_of(*remembered, [this](const auto& each) {
+           const auto& [id, known] = each;
+           return id != options.id && !known.removed && (known.birth != 0 || known.added != 0);
+         });
+}
+
+std::optional<start_failure> node::internals::open_roster() {
+  const auto remembered = groups::read_roster(roster_path);
+  if (!remembered) return start_failure{"data-dir", remembered.error()};
+  const auto lineage = groups::read_lineage(lineage_path);
+  if (!lineage) return start_failure{"data-dir", lineage.error()};
+  if (const auto foundings = groups::read_foundings(foundings_path); !foundings) {
+    return start_failure{"data-dir", foundings.error()};
+  }
+  for (const auto& [id, address] : options.members) {
+    const auto known = remembered->find(id);
+    const bool is_known =
+        known != remembered->end() && (known->second.birth != 0 || known->second.added != 0);
+    if (id == options.id) continue;
+    const auto last = is_known ? groups::split_address(known->second.address) : std::nullopt;
+    if (last && known->second.address != address) last_met_at_.emplace(id, *last);
+  }
+  nodes_ = std::make_shared<groups::peer_table>(options.members, *remembered, options.id,
+                                                options.election_timeout);
+  nodes_->agreed(directory_->level(), *lineage);
+  nodes_->set_copied(std::move(copied_));
+  nodes_->on_change(
+      [weak = weak_from_this()] {
+        const auto self = weak.lock();
+        const auto running = self ? self->registry() : std::nullopt;
+        if (running) actors::send(*running, groups::nodes_changed{});
+      },
+      [running = keeper] {
+        if (const auto to = running->get()) actors::send(*to, actors::woken{});
+      });
+  return std::nullopt;
+}
+
+}  // namespace troupe
