@@ -1,4 +1,4 @@
-// Quotas of processor time, read from trees of files that look like those of the system.
+// CPU quotas, read from fake cgroup file trees.
 #include "actors/allowed_cores.hpp"
 
 #include <catch2/catch.hpp>
@@ -29,7 +29,7 @@ class system_files {
 
 }  // namespace
 
-TEST_CASE("without a quota all cores of the machine count") {
+TEST_CASE("without a quota all of the machine's cores count") {
   const system_files files;
   CHECK_FALSE(core_quota(files.root()));
   files.put("/proc/self/cgroup", "0::/\n");
@@ -38,7 +38,7 @@ TEST_CASE("without a quota all cores of the machine count") {
   CHECK(allowed_cores(files.root()) == std::max(1U, std::thread::hardware_concurrency()));
 }
 
-TEST_CASE("a quota of control groups version 2 counts, also that of a group above") {
+TEST_CASE("a cgroup v2 CPU quota applies, including an ancestor's") {
   const system_files files;
   files.put("/proc/self/cgroup", "0::/system.slice/troupe.service\n");
   files.put("/sys/fs/cgroup/system.slice/troupe.service/cpu.max", "150000 100000\n");
@@ -48,7 +48,7 @@ TEST_CASE("a quota of control groups version 2 counts, also that of a group abov
   CHECK(allowed_cores(files.root()) == 1);
 }
 
-TEST_CASE("a quota of control groups version 1 counts, also where a container sees its own only") {
+TEST_CASE("a cgroup v1 CPU quota applies, also in a container that sees only its own subtree") {
   const system_files files;
   files.put("/proc/self/cgroup", "5:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n0::/\n");
   files.put("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "50000\n");

@@ -1,5 +1,5 @@
-// What becomes of a command that throws: a refusal where it would throw on every node, and nothing
-// at all where only this node was short of something.
+// A command that throws is rejected if it would throw on every node, and left unapplied if only
+// this node is out of a resource.
 #include "actors/apply_command.hpp"
 
 #include <catch2/catch.hpp>
@@ -24,7 +24,7 @@ struct replica {
   std::unique_ptr<persistence::state_write> write = data.begin();
   std::uint64_t last = 0;
 
-  /// Writes a key, then does what the test says.
+  /// Writes a key, then calls `then`.
   reply apply(const std::function<void()>& then) {
     return actors::apply_command(
         {raft::log_index{++last}, raft::term{1}, raft::bytes(std::string("grow")), false}, *write,
@@ -45,7 +45,7 @@ std::system_error failed(std::errc why) {
 
 }  // namespace
 
-TEST_CASE("a node short of memory or descriptors applies nothing, and does not answer for others") {
+TEST_CASE("a node out of memory or descriptors applies nothing and does not reject the command") {
   const auto shortage = GENERATE(0, 1, 2, 3);
   replica r;
   CHECK(r.apply([] {}).success);
@@ -63,13 +63,13 @@ TEST_CASE("a node short of memory or descriptors applies nothing, and does not a
   CHECK(r.data.keys().empty());
 }
 
-TEST_CASE("what a command throws on every node is a refusal") {
+TEST_CASE("an exception that every node would throw rejects the command") {
   const auto fault = GENERATE(0, 1, 2, 3, 4);
   replica r;
   const auto answer = r.apply([&] {
     if (fault == 0) throw std::runtime_error("not today");
     if (fault == 1) throw std::length_error("too long");
-    if (fault == 2) throw std::bad_array_new_length();  // more than any machine holds
+    if (fault == 2) throw std::bad_array_new_length();  // more than any machine has
     if (fault == 3) throw failed(std::errc::permission_denied);
     throw fault;
   });

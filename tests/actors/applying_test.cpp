@@ -112,7 +112,7 @@ TEST_CASE("the checkpoint from which a replica starts is reported, once") {
   CHECK(window.chosen() == std::vector<codec::checkpoint>{{log_index{0}}, {log_index{3}, 1, 1}});
 }
 
-TEST_CASE("a pin holds a version back, and cannot take an active one back") {
+TEST_CASE("a pin blocks a newer version but cannot revert the active one") {
   persistence::memory_state state;
   const auto write = state.begin();
   const auto decide = [&](codec::control_kind kind, std::uint64_t number) {

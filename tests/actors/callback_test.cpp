@@ -1,4 +1,4 @@
-// What a user's completion throws ends with it.
+// Exceptions from a user's completion callback do not propagate.
 #include "actors/callback.hpp"
 
 #include <spdlog/spdlog.h>
@@ -12,7 +12,7 @@ namespace callback_test {
 
 using namespace troupe;
 
-TEST_CASE("whoever answers a completion that throws goes on") {
+TEST_CASE("a completion that throws does not affect its caller") {
   const auto level = spdlog::get_level();
   spdlog::set_level(spdlog::level::off);
   int called = 0;

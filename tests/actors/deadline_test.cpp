@@ -1,4 +1,4 @@
-// Time-outs of callers: whatever is given, the deadline is not in the past.
+// Callers' timeouts: no value yields a deadline in the past.
 #include "actors/deadline.hpp"
 
 #include <catch2/catch.hpp>
@@ -9,7 +9,7 @@ using namespace troupe;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-TEST_CASE("whoever is to wait for ever waits, and whoever has no time does not") {
+TEST_CASE("an infinite timeout waits, and a timeout of zero or less does not") {
   const auto now = steady_clock::now();
   CHECK(deadline_after(now, milliseconds::max()) > now + std::chrono::hours{24 * 300});
   CHECK(deadline_after(now, milliseconds{7}) == now + milliseconds{7});
@@ -18,7 +18,7 @@ TEST_CASE("whoever is to wait for ever waits, and whoever has no time does not")
   CHECK(deadline_after(now, milliseconds::min()) == now);
 }
 
-TEST_CASE("what is left of a deadline fits into a request, however far away that is") {
+TEST_CASE("the time remaining until any deadline fits into a request") {
   const auto now = steady_clock::now();
   CHECK(milliseconds_left(now, now + milliseconds{7}) == 7);
   CHECK(milliseconds_left(now, now) == 0);

@@ -1,4 +1,4 @@
-// CAF takes an envelope for what its own holder of the message would be.
+// CAF treats an envelope like its own message holder.
 #include "actors/envelope.hpp"
 
 #include <catch2/catch.hpp>
@@ -19,7 +19,7 @@ TEST_CASE("envelope: it matches the type of its message and no other, and keeps 
   CHECK_FALSE(envelope<due>(caf::message_priority::normal, {}).is_high_priority());
 }
 
-TEST_CASE("envelope: what nobody handles becomes a message that outlives it and can be printed") {
+TEST_CASE("envelope: an unhandled one becomes a printable message that outlives it") {
   const auto kept =
       envelope<link_down>(caf::message_priority::normal, {7, "closed"}).move_content_to_message();
   REQUIRE(kept.match_elements<link_down>());

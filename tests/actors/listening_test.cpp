@@ -15,7 +15,7 @@ using boost::asio::ip::tcp;
 
 namespace {
 
-/// Where this machine can listen; one without IPv6 leaves that out.
+/// The addresses that this machine can listen on; it may have no IPv6.
 std::set<address> usable(const std::vector<address>& found) {
   boost::asio::io_context io;
   std::set<address> all;
@@ -31,7 +31,7 @@ std::set<address> usable(const std::vector<address>& found) {
 
 }  // namespace
 
-TEST_CASE("a name is listened at everywhere that it stands for, with one port") {
+TEST_CASE("a host name is bound on all its addresses, with one port") {
   boost::asio::io_context io;
   const auto opened = listen_everywhere(io.get_executor(), "localhost", 0);
   REQUIRE(opened);
@@ -45,7 +45,7 @@ TEST_CASE("a name is listened at everywhere that it stands for, with one port") 
   CHECK(ports.size() == 1);
 }
 
-TEST_CASE("a port that is taken at one address of a name is not opened at the others either") {
+TEST_CASE("a port in use on one address of a name is not opened on the others") {
   boost::asio::io_context io;
   const auto found = look_up("localhost").found;
   tcp::acceptor taken(io, {*usable(found).rbegin(), 0});
@@ -55,12 +55,12 @@ TEST_CASE("a port that is taken at one address of a name is not opened at the ot
   CHECK(opened.error().why == boost::asio::error::address_in_use);
 }
 
-TEST_CASE("what cannot be listened at says why") {
+TEST_CASE("a failure to listen reports the reason") {
   boost::asio::io_context io;
-  const auto nobodys = listen_everywhere(io.get_executor(), "192.0.2.1", 0);  // RFC 5737
-  REQUIRE_FALSE(nobodys);
-  CHECK(nobodys.error().unresolved.empty());
-  CHECK(nobodys.error().why == boost::system::errc::address_not_available);
+  const auto foreign = listen_everywhere(io.get_executor(), "192.0.2.1", 0);  // RFC 5737
+  REQUIRE_FALSE(foreign);
+  CHECK(foreign.error().unresolved.empty());
+  CHECK(foreign.error().why == boost::system::errc::address_not_available);
   const auto no_address = listen_everywhere(io.get_executor(), "1:2", 0);
   REQUIRE_FALSE(no_address);
   CHECK(no_address.error().unresolved == "'1:2' is not a valid address");

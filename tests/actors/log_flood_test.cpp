@@ -27,7 +27,7 @@ std::uint32_t let_through(log_flood& flood, std::uint32_t lines, clock::time_poi
 
 }  // namespace
 
-TEST_CASE("of thousands of lines of one kind some are told, and how many more there were") {
+TEST_CASE("a flood of similar lines is limited, and the number suppressed is reported") {
   log_flood flood;
   CHECK(let_through(flood, 5'000, start_of_flood) == log_flood::lines_max);
   CHECK(flood.lets_through("another {}", "another 1", false, start_of_flood));
@@ -39,7 +39,7 @@ TEST_CASE("of thousands of lines of one kind some are told, and how many more th
   CHECK(let_through(flood, 3, start_of_flood + 2s) == 3);
 }
 
-TEST_CASE("who is refused every second is told once in a while") {
+TEST_CASE("a warning that recurs every second is logged only once per pause") {
   log_flood flood;
   const auto refused = [&flood](clock::time_point now) {
     return flood.lets_through("refused {}", "refused 127.0.0.1", true, now);
@@ -52,7 +52,7 @@ TEST_CASE("who is refused every second is told once in a while") {
   CHECK(flood.lets_through("refused {}", "refused 127.0.0.2", true, start_of_flood));
 }
 
-TEST_CASE("a program that is a client only hears nothing unless it has a log of its own") {
+TEST_CASE("a client-only program logs nothing unless it has its own logger") {
   const auto before = spdlog::default_logger();
   std::ostringstream written;
   const auto use = [&written](const char* name) {

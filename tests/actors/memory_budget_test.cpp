@@ -14,7 +14,7 @@ constexpr std::uint64_t mib = 1U << 20U;
 
 }  // namespace
 
-TEST_CASE("claims take from one budget, and give back when they end") {
+TEST_CASE("claims share one budget and release it when destroyed") {
   memory_budget all(16 * mib);
   memory_claim first(&all);
   CHECK(first.grow_to(10 * mib));
@@ -32,7 +32,7 @@ TEST_CASE("claims take from one budget, and give back when they end") {
   CHECK(all.used_bytes() == 0);
 }
 
-TEST_CASE("large claims leave room for small ones") {
+TEST_CASE("large claims leave capacity for small ones") {
   memory_budget all(16 * mib);
   memory_claim large(&all);
   REQUIRE(large.grow_to(all.claim_bytes_max()));
@@ -49,7 +49,7 @@ TEST_CASE("large claims leave room for small ones") {
   CHECK(other.grow_to(1));
 }
 
-TEST_CASE("what is more than the budget ever grants is refused while nothing is used") {
+TEST_CASE("a claim above the maximum is rejected even when the budget is unused") {
   memory_budget all(16 * mib);
   memory_claim large(&all);
   CHECK_FALSE(large.grow_to(all.claim_bytes_max() + 1));
@@ -60,7 +60,7 @@ TEST_CASE("what is more than the budget ever grants is refused while nothing is 
   CHECK(small.grow_to(1000));
 }
 
-TEST_CASE("what is held in any case counts, though there is no room for it") {
+TEST_CASE("memory that is already held counts, even beyond the limit") {
   memory_budget all(mib);
   memory_claim held(&all);
   held.hold(2 * mib);
@@ -71,13 +71,13 @@ TEST_CASE("what is held in any case counts, though there is no room for it") {
   CHECK(next.grow_to(1));
 }
 
-TEST_CASE("a claim on nothing is granted whatever it asks for") {
+TEST_CASE("a claim without a budget is always granted") {
   memory_claim free;
   CHECK(free.grow_to(1ULL << 60U));
   free.hold(1);
 }
 
-TEST_CASE("claims of several threads never take more than there is, and leave nothing") {
+TEST_CASE("concurrent claims never exceed the budget and release all of it") {
   memory_budget all(mib);
   std::vector<std::thread> threads;
   threads.reserve(4);

@@ -1,4 +1,4 @@
-// Names: asked for once, remembered for a while, each within its limit, and bounded.
+// DNS lookups are shared, cached, time-limited and bounded.
 #include "actors/links/name_lookup.hpp"
 
 #include <catch2/catch.hpp>
@@ -18,7 +18,7 @@ namespace {
 
 const host_addresses here{{make_address("127.0.0.7")}, {}};
 
-/// Name servers that answer when the test says so; shared with threads that may outlive it.
+/// Name servers that respond on command; shared with threads that may outlive the test.
 class name_servers {
  public:
   host_addresses ask(const std::string& name) {
@@ -67,7 +67,7 @@ struct rig {
   }
   template <class Condition>
   bool run_until(Condition&& holds) {
-    // Against hanging for ever only.
+    // Only a guard against hanging forever.
     const auto end = std::chrono::steady_clock::now() + 1min;
     while (!holds()) {
       if (std::chrono::steady_clock::now() > end) return false;
@@ -89,7 +89,7 @@ struct rig {
 
 }  // namespace
 
-TEST_CASE("an address needs no resolver, and what has colons but is none does not either") {
+TEST_CASE("neither an IP address nor an invalid name with colons reaches the resolver") {
   rig r;
   for (const auto* address : {"10.0.0.1", "::1", "fe80::1%1"}) {
     const auto said = r.ask(address);
@@ -102,7 +102,7 @@ TEST_CASE("an address needs no resolver, and what has colons but is none does no
   CHECK(r.servers->asked("10.0.0.1") + r.servers->asked("::1") + r.servers->asked("1:2") == 0);
 }
 
-TEST_CASE("many who want one name have it asked for once, and it is remembered") {
+TEST_CASE("concurrent lookups of one name share one query, and the result is cached") {
   rig r;
   r.servers->hold("a");
   const auto first = r.ask("a");
@@ -118,7 +118,7 @@ TEST_CASE("many who want one name have it asked for once, and it is remembered")
   CHECK(r.servers->asked("gone") == 1);
 }
 
-TEST_CASE("a silent name server holds up nobody but those who want its names, and those not long") {
+TEST_CASE("an unresponsive name server delays only its own lookups, up to their timeout") {
   rig r;
   r.servers->hold("silent");
   r.ask("silent");
@@ -127,13 +127,13 @@ TEST_CASE("a silent name server holds up nobody but those who want its names, an
   CHECK(r.text(r.ask("a")) == "127.0.0.7");
   CHECK(r.text(silent) == "the name was not resolved within 1 ms");
   CHECK_FALSE((*silent)->overloaded);
-  // What it says in the end is known to the next.
+  // Its late result is cached for the next caller.
   r.servers->let_go("silent");
   CHECK(r.text(r.ask("silent")) == "127.0.0.7");
   CHECK(r.servers->asked("silent") == 1);
 }
 
-TEST_CASE("a name that is asked for again is answered with what is known meanwhile") {
+TEST_CASE("a stale result is returned while the name is refreshed") {
   name_lookup_options o;
   o.kept = 0ms;
   rig r(o);
@@ -144,7 +144,7 @@ TEST_CASE("a name that is asked for again is answered with what is known meanwhi
   r.servers->let_go("a");
 }
 
-TEST_CASE("where a host was stays known while no name server can tell, but not when it is gone") {
+TEST_CASE("a cached address survives a temporary DNS failure but not a deleted name") {
   name_lookup_options o;
   o.kept = 0ms;
   rig r(o);
@@ -162,7 +162,7 @@ TEST_CASE("where a host was stays known while no name server can tell, but not w
   CHECK(r.run_until([&] { return r.text(r.ask("a")) == "Host not found"; }));
 }
 
-TEST_CASE("beyond the limits nobody waits: what cannot be asked for is said so") {
+TEST_CASE("lookups beyond the limits fail at once as overloaded") {
   name_lookup_options o;
   o.threads = 1;
   o.jobs_max = 2;
@@ -176,7 +176,7 @@ TEST_CASE("beyond the limits nobody waits: what cannot be asked for is said so")
     REQUIRE(refused->has_value());
     CHECK((*refused)->overloaded);
   }
-  // That its turn did not come says nothing of a name.
+  // A lookup that timed out in the queue says nothing about the name.
   const auto impatient = r.ask("b", 1ms);
   CHECK(r.text(impatient) == "too many DNS lookups in progress");
   CHECK((*impatient)->overloaded);
@@ -185,7 +185,7 @@ TEST_CASE("beyond the limits nobody waits: what cannot be asked for is said so")
   CHECK(r.text(b) == "127.0.0.7");
 }
 
-TEST_CASE("the end of a lookup does not wait for a name server, and nobody hears of it later") {
+TEST_CASE("stopping does not wait for a name server, and no callback runs afterwards") {
   rig r;
   r.servers->hold("silent");
   const auto said = r.ask("silent");

@@ -1,4 +1,4 @@
-// result_text: what a caller heard, as one line to compare with.
+// result_text: a result as one line of text, for comparisons.
 #pragma once
 
 #include <string>

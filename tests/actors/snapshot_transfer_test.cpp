@@ -1,5 +1,5 @@
-// Snapshots on their way: who puts them together keeps what a member still needs, and who sends
-// them waits as long as the other side takes to check them.
+// Snapshot transfers: the receiver keeps the files that a replica still needs, and the sender waits
+// while the receiver verifies them.
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
 
@@ -71,7 +71,7 @@ struct intake_rig : small_snapshot {
     codec::append_message(group, announcement(), message);
     take(transfer, snapshot_step::finish, message);
   }
-  /// Where the newest one that was delivered is.
+  /// The directory of the snapshot delivered last.
   [[nodiscard]] std::string newest() const {
     return std::string(std::get<raft::install_snapshot>(delivered.back().body).source.view());
   }
@@ -100,7 +100,7 @@ struct sender_rig : small_snapshot {
   }
   ~sender_rig() { links->clear(); }
 
-  /// The part that was sent last.
+  /// The chunk that was sent last.
   [[nodiscard]] const actors::forward_request& last() const { return link->requests.back(); }
   void answer() {
     last().done->answer(response{});
@@ -129,19 +129,19 @@ struct captured_log {
 
 }  // namespace
 
-TEST_CASE("what a member installs from stays, whatever is sent next") {
+TEST_CASE("a snapshot that a replica is installing survives the next transfer") {
   intake_rig r;
   r.receive(1);
   REQUIRE(r.delivered.size() == 1);
   const auto first = r.newest();
   CHECK(persistence::snapshot_reader::open(first)->verify().ok());
-  // Its last answer was late, and the leader sends everything once more.
+  // The last reply was late, so the leader sends everything again.
   r.begin(2);
   CHECK(persistence::snapshot_reader::open(first)->verify().ok());
   r.receive(2);
   CHECK(r.newest() != first);
   CHECK(std::filesystem::exists(first));
-  // The member has no use for either: the files go with the next transfer.
+  // The replica needs neither: the next transfer deletes the files.
   const auto second = r.newest();
   r.delivered.clear();
   r.begin(3);
@@ -150,7 +150,7 @@ TEST_CASE("what a member installs from stays, whatever is sent next") {
   CHECK(*r.heard == answers(8, ""));
 }
 
-TEST_CASE("a snapshot that its member does not need is deleted although no other follows") {
+TEST_CASE("a snapshot that its replica does not need is deleted even if no other follows") {
   intake_rig r;
   r.receive(1);
   const auto files = r.newest();
@@ -162,7 +162,7 @@ TEST_CASE("a snapshot that its member does not need is deleted although no other
   CHECK(r.t.timers() == 0);
 }
 
-TEST_CASE("half a snapshot is deleted ten minutes after its last part") {
+TEST_CASE("a partial snapshot is deleted ten minutes after its last chunk") {
   intake_rig r;
   const auto incoming = r.directory.path() + "/incoming";
   r.begin(1);
@@ -176,13 +176,13 @@ TEST_CASE("half a snapshot is deleted ten minutes after its last part") {
   CHECK(r.t.timers() == 0);
 }
 
-TEST_CASE("the last part of a snapshot may take as long as checking all of it") {
+TEST_CASE("the timeout of the last chunk allows for verifying the whole snapshot") {
   sender_rig r;
   CHECK(r.last().deadline - r.t.now() == 10s);
   r.answer();
   CHECK(r.last().deadline - r.t.now() == 10s);
   r.answer();
-  // 1,000 bytes, of which 10 are checked a second.
+  // 1,000 bytes, verified at 10 per second.
   CHECK(r.last().deadline - r.t.now() == 110s);
   CHECK(r.last().request.timeout_ms == 110'000);
   CHECK(r.member->sent.empty());
@@ -191,7 +191,7 @@ TEST_CASE("the last part of a snapshot may take as long as checking all of it") 
   CHECK(r.member->sent[0].ok);
 }
 
-TEST_CASE("a snapshot whose last answer is lost may be there, one that lost another is not") {
+TEST_CASE("a snapshot may have arrived if its last reply is lost, but not if an earlier one is") {
   const std::size_t answered = GENERATE(0, 1, 2);
   const auto lost = GENERATE(error_code::read_timed_out, error_code::storage_failed);
   sender_rig r;

@@ -1,5 +1,5 @@
-// Frames over TLS where the kernel has no room, and from two threads; limits; names. Who is
-// refused, and why: tests/process/tls_ports_test.py.
+// Frames over TLS with a full socket buffer and from two threads; limits; host names. For
+// rejections see tests/process/tls_ports_test.py.
 #include <openssl/ssl.h>
 #include <unistd.h>
 
@@ -55,7 +55,7 @@ struct bare_client {
   std::array<char, 64> room{};
 };
 
-TEST_CASE("a TLS client that has ended its side still gets its answer") {
+TEST_CASE("a TLS client that has half-closed still receives its response") {
   bare_client c;
   SSL_write(c.client.get(), "ask", 3);
   SSL_shutdown(c.client.get());
@@ -67,7 +67,7 @@ TEST_CASE("a TLS client that has ended its side still gets its answer") {
   CHECK(c.failed == boost::asio::error::eof);
 }
 
-TEST_CASE("a TLS client may update its keys, but not all the time") {
+TEST_CASE("a TLS client may update its keys, but at a limited rate") {
   bare_client c;
   const int updates = GENERATE(2, 100);
   for (int i = 0; i < updates; ++i) {
@@ -78,7 +78,7 @@ TEST_CASE("a TLS client may update its keys, but not all the time") {
   CHECK(actors::is_tls_failure(c.failed) == (updates == 100));
 }
 
-TEST_CASE("beyond the limit a TLS handshake takes the place of a stalled one, or is refused") {
+TEST_CASE("at the limit a new TLS handshake evicts a stalled one or is rejected") {
   using actors::handshakes;
   const socket_pair oldest;
   const handshakes::clock::time_point now;
@@ -94,7 +94,7 @@ TEST_CASE("beyond the limit a TLS handshake takes the place of a stalled one, or
   CHECK(all.begin(-4, now, {}));
 }
 
-/// The server sends each frame back. Nothing runs unless the test says so.
+/// The server echoes each frame. Nothing runs until the test polls.
 struct echo {
   echo() {
     const auto tls = new_context();
@@ -133,7 +133,7 @@ struct echo {
   std::vector<std::string> back;
 };
 
-TEST_CASE("over TLS exactly the frames that were taken arrive, also when the socket was full") {
+TEST_CASE("over TLS exactly the accepted frames arrive, even if the socket was full") {
   echo e;
   const std::size_t bytes = GENERATE(1'000, 16'368, 100'000);
   std::vector<std::string> sent;
@@ -162,7 +162,7 @@ TEST_CASE("over TLS one thread sends while another reads") {
   CHECK((e.back == sent));
 }
 
-TEST_CASE("a TLS certificate names its hosts in any spelling, and nothing like them") {
+TEST_CASE("a TLS certificate matches its hosts in any spelling, and no similar names") {
   const echo e;
   const auto& tls = *e.server->stream().tls();
   for (const auto* host : {"ONE.troupe.test", "one.troupe.test.", "a.pods.test", "0::1%lo"}) {

@@ -1,4 +1,4 @@
-// host:port, as people write it.
+// Parsing and formatting host:port.
 #include "codec/address.hpp"
 
 #include <catch2/catch.hpp>
@@ -7,7 +7,7 @@ namespace address_test {
 
 using namespace troupe::codec;
 
-TEST_CASE("an address is read with its host free of brackets, and written back with them") {
+TEST_CASE("an IPv6 host is parsed without brackets and formatted with them") {
   struct row {
     const char* text;
     const char* host;
@@ -27,7 +27,7 @@ TEST_CASE("an address is read with its host free of brackets, and written back w
   }
 }
 
-TEST_CASE("what lacks a host, a port or a bracket is no address") {
+TEST_CASE("an address with a missing host, port or bracket is rejected") {
   for (const auto* text : {"", ":", "host", "host:", ":7101", "host:65536", "host:-1", "host:1x",
                            "::1", "[::1]", "[::1", "[::1]7101", "[::1:7101", "::1]:7101", "[]:7101",
                            "[host]:7101", "2001:db8::1", "1:2:3:4:5:6:7:8", "http://host:7101"}) {
@@ -36,14 +36,14 @@ TEST_CASE("what lacks a host, a port or a bracket is no address") {
   }
 }
 
-TEST_CASE("an IPv6 address without brackets is read where its port is beyond doubt the last part") {
+TEST_CASE("an IPv6 address without brackets is accepted if its port is unambiguous") {
   const auto at = split_address("::1:7101");
   REQUIRE(at);
   CHECK(at->host == "::1");
   CHECK(at->port == "7101");
 }
 
-TEST_CASE("brackets are set once") {
+TEST_CASE("brackets are added only once") {
   CHECK(with_brackets("::1") == "[::1]");
   CHECK(with_brackets("[::1]") == "[::1]");
   CHECK(with_brackets("host") == "host");

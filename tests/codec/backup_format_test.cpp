@@ -36,7 +36,7 @@ backup_reader::source bytes_of(const std::string& file) {
   };
 }
 
-/// What the file holds, as text, or why it is refused.
+/// The file's contents as text, or the error.
 std::string read(const std::string& file) {
   backup_reader reader(bytes_of(file));
   const auto begun = reader.begin();
@@ -91,11 +91,11 @@ TEST_CASE("backup: the bytes are those of the worked example") {
         "7a000000040000000294b9d06eafd37254");
 }
 
-TEST_CASE("backup: what was written is read") {
+TEST_CASE("backup: a written file is read back unchanged") {
   CHECK(read(saved()) == "troupe kv@7 da=1 db= oa=2 naming@1");
 }
 
-TEST_CASE("backup: whoever reads only the names of groups has checked all the same") {
+TEST_CASE("backup: skipped records are still verified") {
   auto file = saved();
   file[file.find(std::string("d\0\0\0\1b", 6)) + 5] ^= 1;  // the key of a record
   backup_reader reader(bytes_of(file));
@@ -104,7 +104,7 @@ TEST_CASE("backup: whoever reads only the names of groups has checked all the sa
   CHECK_FALSE(reader.next_group());
 }
 
-TEST_CASE("backup: no part of one passes for a whole one") {
+TEST_CASE("backup: every truncation is detected") {
   const auto file = saved();
   for (std::size_t size = 0; size < file.size(); ++size) {
     INFO(size);
@@ -113,7 +113,7 @@ TEST_CASE("backup: no part of one passes for a whole one") {
   }
 }
 
-TEST_CASE("backup: every changed byte is noticed") {
+TEST_CASE("backup: every changed byte is detected") {
   const auto file = saved();
   for (std::size_t at = 0; at < file.size(); ++at) {
     auto damaged = file;
@@ -124,7 +124,7 @@ TEST_CASE("backup: every changed byte is noticed") {
   }
 }
 
-TEST_CASE("backup: a frame that is missing, doubled or moved is noticed") {
+TEST_CASE("backup: a missing, duplicated or reordered frame is detected") {
   backup_writer writer;
   const auto begin = writer.begin({0, "c", "1", {"kv"}});
   const auto group = writer.begin_group(kv);
@@ -154,7 +154,7 @@ TEST_CASE("backup: unregistered groups are listed in a field that older readers 
   CHECK(file == backup_writer().begin(as_older_readers_see_it));
 }
 
-TEST_CASE("backup: a newer format is refused by name") {
+TEST_CASE("backup: a newer format is rejected with its version number") {
   auto file = saved();
   file[11] = 2;
   CHECK(read(file).find("has format 2, and this program reads up to 1") != std::string::npos);

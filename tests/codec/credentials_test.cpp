@@ -1,4 +1,4 @@
-// What a native client says of itself behind its hello.
+// The credentials that follow a native client's hello.
 #include "codec/credentials.hpp"
 
 #include <catch2/catch.hpp>
@@ -10,7 +10,7 @@ namespace credentials_test {
 
 using namespace troupe;
 
-TEST_CASE("credentials survive their encoding, and leave the hello as it was") {
+TEST_CASE("credentials round-trip and leave the hello unchanged") {
   codec::hello h;
   h.cluster = "troupe";
   for (const codec::credentials& by :
@@ -22,21 +22,21 @@ TEST_CASE("credentials survive their encoding, and leave the hello as it was") {
   }
 }
 
-TEST_CASE("the bytes of a hello with credentials are what they have always been") {
+TEST_CASE("a hello with credentials has fixed bytes") {
   // On the wire: do not change.
   CHECK(samples::to_hex(codec::encode(codec::hello{}, {"ann", "pw"})) ==
         "9c03a0000000a000000000a3616e6ea27077");
   CHECK(codec::encode(codec::hello{}, {"ann", ""}) == codec::encode(codec::hello{}));
 }
 
-TEST_CASE("who speaks protocol 2 is told no credentials, and sends none") {
+TEST_CASE("a protocol 2 hello carries no credentials") {
   codec::hello old;
   old.protocol = 2;
   CHECK(codec::encode(old, {"ann", "pw"}) == codec::encode(old));
   CHECK(*codec::decode_credentials(codec::encode(old)) == codec::credentials{});
 }
 
-TEST_CASE("credentials beyond their limits or of another type are refused by name") {
+TEST_CASE("oversized or mistyped credentials are rejected with the field name") {
   const auto refusal_of = [](const char* hex) {
     const auto read = codec::decode_credentials(samples::from_hex(hex));
     return read ? "accepted" : read.error().what;

@@ -1,4 +1,4 @@
-// What clients that speak gRPC send within a call: messages behind their lengths, each in protobuf.
+// What gRPC clients send within a call: length-prefixed protobuf messages.
 #include "nacos/grpc/wire/message_framing.hpp"
 #include "nacos/grpc/wire/payload.hpp"
 #include "tests/fuzz/demands.hpp"
@@ -8,7 +8,7 @@ using namespace troupe;
 namespace {
 
 constexpr std::size_t message_bytes_max = 1U << 20U;
-/// A header of two bytes becomes two texts, in a list that doubles; there are a thousand at most.
+/// A two-byte header becomes two strings in a vector that doubles; there are at most 1,000.
 constexpr fuzz::memory_limit payload_memory{64, 256U << 10U};
 
 std::string encode(const grpc::message& m) {

@@ -1,4 +1,4 @@
-// What nodes ask each other about ephemeral instances, what they answer, and what they save.
+// The sync requests, responses and saved state for ephemeral instances.
 #include "nacos/naming/copies/copies_codec.hpp"
 #include "tests/fuzz/demands.hpp"
 
@@ -9,7 +9,7 @@ namespace {
 /// An instance is a few bytes on the wire and 400 in memory.
 constexpr fuzz::memory_limit limit{512, 16'384};
 
-/// Their instances are shared: equal bytes stand for equal values.
+/// Their instances are shared pointers, so values are compared by their encoding.
 template <class Decode>
 void check(std::string_view bytes, Decode decode) {
   const auto first = [&] {

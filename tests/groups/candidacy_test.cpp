@@ -17,7 +17,7 @@ using groups::clock;
 constexpr raft::group_id orders{5};
 constexpr auto heartbeat = 50ms;
 constexpr auto timeout = 300ms;
-/// That of the group: its number is a multiple of the ticks of a heartbeat.
+/// The group's stagger: its ID is a multiple of the ticks per heartbeat.
 constexpr auto turn = 10ms;
 const clock::time_point start{1h};
 
@@ -37,7 +37,7 @@ groups::node_facts facts_of(std::uint64_t id) {
   return f;
 }
 
-/// The node that so many others should lead before, without node 3.
+/// The node at this rank in the leader preference, without node 3.
 std::uint64_t nth(std::size_t rank) {
   const bool is_first =
       groups::leading_rank(orders, three(), raft::node_id{1}, raft::node_id{3}) == rank;
@@ -46,7 +46,7 @@ std::uint64_t nth(std::size_t rank) {
 
 }  // namespace
 
-TEST_CASE("when the leader's node is gone the others stand one after the other") {
+TEST_CASE("when the leader's node is gone the others campaign one after the other") {
   const auto first = facts_of(nth(0));
   const auto second = facts_of(nth(1));
   candidacy a(first, orders);
@@ -57,7 +57,7 @@ TEST_CASE("when the leader's node is gone the others stand one after the other")
   CHECK(b.next() == start + turn + 2 * heartbeat);
 }
 
-TEST_CASE("a leader that may live has a heartbeat more to show itself") {
+TEST_CASE("a leader that may be alive gets one more heartbeat interval") {
   const auto alone = facts_of(1);
   candidacy c(alone, orders);
   c.stand_soon(raft::make_configuration({raft::node_id{1}}), start);
@@ -72,7 +72,7 @@ TEST_CASE("each step of election priority below the highest waits an election ti
   CHECK(c.next() == start + turn + 2 * timeout);
 }
 
-TEST_CASE("a campaign without an answer is repeated after three and after six heartbeats") {
+TEST_CASE("an unanswered campaign is repeated after three and after six heartbeats") {
   const auto facts = facts_of(nth(0));
   candidacy c(facts, orders);
   c.stand_soon(three(), start, raft::node_id{3});
@@ -87,7 +87,7 @@ TEST_CASE("a campaign without an answer is repeated after three and after six he
   CHECK(c.next() == clock::time_point::max());
 }
 
-TEST_CASE("a member that knows a leader does not stand") {
+TEST_CASE("a replica that knows a leader does not campaign") {
   const auto facts = facts_of(1);
   candidacy c(facts, orders);
   c.stand_soon(three(), start);
@@ -104,7 +104,7 @@ TEST_CASE("a disk is stalled when one write takes longer than the limit, if ther
   CHECK_FALSE(c.look_at_disk(1h));
 }
 
-TEST_CASE("leadership that ends is said once to have made way, and not when the disk recovered") {
+TEST_CASE("a transfer for a stalled disk is counted once, and not if the disk recovered") {
   const auto facts = facts_of(1);
   candidacy c(facts, orders);
   CHECK_FALSE(c.made_way());

@@ -1,4 +1,4 @@
-// Native clients where nodes ask who they are.
+// Authentication of native clients.
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
 
@@ -7,7 +7,7 @@ namespace client_check_test {
 using namespace troupe;
 using namespace troupe::testing;
 
-TEST_CASE("a client that proves who it is is served, and another hears why not") {
+TEST_CASE("an authenticated client is served, and a rejected one receives the reason") {
   cluster c(3, {"counter"}, [](node_options& o) {
     o.check_client = [](const auto& said, const auto&, const auto& done) {
       const bool is_right = said.user == "nacos" && said.secret == "secret";
@@ -27,7 +27,7 @@ TEST_CASE("a client that proves who it is is served, and another hears why not")
   };
   CHECK(text_of(ask("secret", patience)) == "7");
   std::string told;
-  // The answer to the hello may come after the first request has been given up.
+  // The reply to the hello may arrive after the first request has timed out.
   REQUIRE(eventually([&] {
     const auto refused = ask("wrong", std::chrono::milliseconds(300));
     REQUIRE_FALSE(refused);

@@ -1,4 +1,4 @@
-// Replicas that ought to be the same are compared by themselves.
+// Background comparison of replicas' contents.
 #include "groups/registry/content_checker.hpp"
 
 #include <atomic>
@@ -18,8 +18,8 @@ groups::replica at(std::uint64_t index, std::uint64_t hash, std::uint64_t copied
   return {{raft::log_index{index}, raft::term{1}, hash}, raft::log_index{copied_at}};
 }
 
-/// Breaks the rule of processors: what it writes is not the same everywhere.
-class peculiar : public counter {
+/// A nondeterministic processor: replicas write different data.
+class nondeterministic : public counter {
  public:
   std::atomic<bool> is_astray{false};
 
@@ -75,7 +75,7 @@ TEST_CASE("only replicas that have applied the same last entry are compared") {
   CHECK(groups::differing(at(7, 1), {{two, at(8, 2)}, {three, at(6, 2)}}).empty());
 }
 
-TEST_CASE("a replica is wrong when most agree with each other and not with it") {
+TEST_CASE("a replica is wrong when a majority agrees on different data") {
   const raft::node_id two{2};
   const raft::node_id three{3};
   using verdict = groups::verdict_on_data;
@@ -83,13 +83,13 @@ TEST_CASE("a replica is wrong when most agree with each other and not with it") 
   CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2)}}, 3, never) == verdict::wrong);
   CHECK(groups::weigh(at(7, 1), {{two, at(7, 1)}, {three, at(7, 2)}}, 3, never) == verdict::right);
   CHECK(groups::weigh(at(7, 1), {{two, at(7, 1)}}, 3, never) == verdict::right);
-  // One against one, or two who do not agree with each other, prove nothing.
+  // One against one, or two that disagree with each other, proves nothing.
   CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}}, 2, never) == verdict::open);
   CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 3)}}, 3, never) == verdict::open);
   CHECK(groups::weigh(at(7, 1), {{two, at(8, 2)}, {three, at(8, 2)}}, 3, never) == verdict::open);
 }
 
-TEST_CASE("a copy of a replica is no witness against the others, until all have held the same") {
+TEST_CASE("a copied replica does not count against the others until all have been equal") {
   const raft::node_id two{2};
   const raft::node_id three{3};
   using verdict = groups::verdict_on_data;
@@ -106,7 +106,7 @@ TEST_CASE("a copy of a replica is no witness against the others, until all have 
         verdict::wrong);
 }
 
-TEST_CASE("nobody is asked for his data before the group has agreed that all know the question") {
+TEST_CASE("no hash is requested below the feature level that supports the request") {
   checker_rig old(codec::group_level::first);
   old.t.pass(1min);
   CHECK(old.link->requests.empty());
@@ -117,7 +117,7 @@ TEST_CASE("nobody is asked for his data before the group has agreed that all kno
   CHECK(now.link->requests[0].request.data.view() == "g");
 }
 
-TEST_CASE("a replica that was found wrong stays so until most agree with it") {
+TEST_CASE("a replica that was found wrong stays so until a majority agrees with it") {
   checker_rig r(codec::group_level::second);
   const auto answer = [&](std::uint64_t index, std::uint64_t hash) {
     r.link->requests.clear();
@@ -133,7 +133,7 @@ TEST_CASE("a replica that was found wrong stays so until most agree with it") {
   CHECK_FALSE(answer(7, 1));
 }
 
-TEST_CASE("a node that has lost its data is sent those of one that is not wrong") {
+TEST_CASE("a node that has lost its data receives it from a replica that is not wrong") {
   checker_rig r(codec::group_level::second);
   const auto answer = [&](response first, response second) {
     r.link->requests.clear();
@@ -150,7 +150,7 @@ TEST_CASE("a node that has lost its data is sent those of one that is not wrong"
   CHECK(answer(groups::lacks_data(), groups::to_response(at(6, 1))).is_none());
 }
 
-TEST_CASE("a state that was lost is made again, from the log or by another node") {
+TEST_CASE("a lost state is rebuilt from the log or from another node") {
   const bool is_log_cut = GENERATE(false, true);
   cluster c(3, {"counter"}, [](node_options& o) { o.log_entries_kept = 0; });
   const auto lost = c.a_follower();
@@ -172,12 +172,12 @@ TEST_CASE("a state that was lost is made again, from the log or by another node"
   CHECK(text_of(node.group("counter").query("").get()) == "5");
 }
 
-TEST_CASE("a wrong replica gets the data of the others, whether it leads or not") {
+TEST_CASE("a wrong replica is rebuilt from the others, whether or not it leads") {
   const bool leads = GENERATE(true, false);
   cluster c(3, {});
-  std::map<raft::node_id, std::shared_ptr<peculiar>> processors;
+  std::map<raft::node_id, std::shared_ptr<nondeterministic>> processors;
   for (auto& [id, n] : c.nodes()) {
-    processors[id] = std::make_shared<peculiar>();
+    processors[id] = std::make_shared<nondeterministic>();
     REQUIRE(n->add(processors[id]).code == error_code::ok);
   }
   const auto wrong = leads ? c.await_leader() : c.a_follower();
@@ -195,11 +195,11 @@ TEST_CASE("a wrong replica gets the data of the others, whether it leads or not"
   CHECK(eventually([&] { return cluster::reasons_of(node).empty(); }));
 }
 
-TEST_CASE("where only two replicas differ nobody knows which is right, and both stay") {
+TEST_CASE("when the only two replicas differ, neither is replaced") {
   cluster c(2, {});
-  std::map<raft::node_id, std::shared_ptr<peculiar>> processors;
+  std::map<raft::node_id, std::shared_ptr<nondeterministic>> processors;
   for (auto& [id, n] : c.nodes()) {
-    processors[id] = std::make_shared<peculiar>();
+    processors[id] = std::make_shared<nondeterministic>();
     REQUIRE(n->add(processors[id]).code == error_code::ok);
   }
   c.await_leader();

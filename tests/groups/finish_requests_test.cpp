@@ -1,4 +1,4 @@
-// A node that is about to stop, asked by native clients.
+// Native clients' requests to a node that is shutting down.
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
 
@@ -9,7 +9,7 @@ using namespace troupe::testing;
 
 namespace {
 
-/// Applies nothing before it is let.
+/// Applies nothing until it is released.
 class gated : public counter {
  public:
   explicit gated(std::shared_future<void> open) : counter("gated"), open_(std::move(open)) {}
@@ -25,7 +25,7 @@ class gated : public counter {
 
 }  // namespace
 
-TEST_CASE("a node that finishes refuses what is new and answers what it had taken") {
+TEST_CASE("a stopping node rejects new requests and completes accepted ones") {
   cluster c(1);
   std::promise<void> gate;
   auto& node = c.at(1);

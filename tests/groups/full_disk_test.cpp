@@ -1,4 +1,4 @@
-// A member whose disk is full takes no more commands, and goes on otherwise.
+// A replica with a full disk rejects commands, but otherwise keeps working.
 #include "group_fixture.hpp"
 
 namespace full_disk_test {
@@ -13,7 +13,7 @@ constexpr std::uint64_t disk = 100'000 * mib;
 
 struct tight_group : scripted_group {
   void leave(std::uint64_t free_mib) { node.room->note({free_mib * mib, disk}, t.now()); }
-  /// Whether node 1 has written so many entries to its log by now.
+  /// The number of entries that node 1 has written to its log so far.
   std::size_t entries_written() {
     std::size_t count = 0;
     for (const auto& job : writer->jobs) count += job.write->entries.size();
@@ -33,7 +33,7 @@ struct tight_group : scripted_group {
 
 }  // namespace
 
-TEST_CASE("a leader with a full disk refuses commands by name and asks others to lead") {
+TEST_CASE("a leader with a full disk rejects commands with disk_full and offers leadership") {
   tight_group g;
   g.start();
   const auto term = g.lead();
@@ -56,8 +56,7 @@ TEST_CASE("a leader with a full disk refuses commands by name and asks others to
   CHECK(g.has_asked_others_to_lead());
 }
 
-TEST_CASE(
-    "a follower takes commands as long as a leader may, and then what keeps the group alive") {
+TEST_CASE("a follower accepts commands until the reserve is spent, then only control entries") {
   tight_group g;
   g.start();
   const raft::term term{5};

@@ -50,7 +50,7 @@ core_status with_follower(std::uint64_t commit, std::uint64_t match) {
 
 }  // namespace
 
-TEST_CASE("the death of a leader is a warning, and the next one ends it") {
+TEST_CASE("losing a leader logs a warning, and the next leader is logged too") {
   leadership_story story(us, 1s);
   CHECK(text_of(story.changed(led_by(1, 3), true, false, begin_of_story)).empty());
   CHECK(text_of(story.changed(leaderless(3), true, true, begin_of_story + 1s)) ==
@@ -59,7 +59,7 @@ TEST_CASE("the death of a leader is a warning, and the next one ends it") {
         "info: node 3 leads in term 4, after 200 ms without a leader");
 }
 
-TEST_CASE("a leader that is cut off says that it lost the quorum") {
+TEST_CASE("a partitioned leader logs that it lost the quorum") {
   leadership_story story(us, 1s);
   CHECK(text_of(story.changed(led_by(2, 3), true, false, begin_of_story)) ==
         "info: this node leads in term 3");
@@ -82,7 +82,7 @@ TEST_CASE("a leader that finds another one in a newer term has lost its leadersh
         "warning: leadership lost in term 3: term 4 has begun, node 1 leads");
 }
 
-TEST_CASE("leadership that is given away is no loss, for nobody") {
+TEST_CASE("a leadership transfer is not logged as a loss on any node") {
   leadership_story from(us, 1s);
   from.changed(led_by(2, 3), true, false, begin_of_story);
   from.hands_over(true);
@@ -94,7 +94,7 @@ TEST_CASE("leadership that is given away is no loss, for nobody") {
   CHECK(text_of(watches.changed(led_by(1, 4), true, false, begin_of_story + 1s)).empty());
 }
 
-TEST_CASE("a follower that lacks much for long is told once, and that it has it again") {
+TEST_CASE("a follower that stays far behind is logged once, and again when it catches up") {
   follower_lag lag;
   CHECK(lag.look(with_follower(10'000, 0), begin_of_story).empty());
   CHECK_FALSE(lag.is_due(begin_of_story + 1s));

@@ -1,4 +1,4 @@
-// When a leader proposes a higher level, and when it leaves that.
+// When a leader proposes a higher feature level.
 #include "groups/cluster/level_agreement.hpp"
 
 #include <catch2/catch.hpp>
@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 using codec::group_level;
 using raft::term;
 
-TEST_CASE("a leader proposes what all know, once a term, until the group is there") {
+TEST_CASE("a leader proposes the common level once per term until the group reaches it") {
   groups::level_agreement level;
   const auto all = [] { return group_level::second; };
   const groups::level_agreement::time_point start{};
@@ -22,7 +22,7 @@ TEST_CASE("a leader proposes what all know, once a term, until the group is ther
   CHECK_FALSE(level.wanted(term{3}, start + 2h, all));
 }
 
-TEST_CASE("while a node holds the others back it is looked for once a second, and when one comes") {
+TEST_CASE("a lower common level is rechecked once a second, and when a node connects") {
   groups::level_agreement level;
   int looked = 0;
   const auto held_back = [&] {

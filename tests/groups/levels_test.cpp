@@ -1,4 +1,4 @@
-// Nodes of two versions in one cluster: the groups stay at the level that all know.
+// Nodes of two versions in one cluster: the groups stay at the level that all support.
 #include "cluster_fixture.hpp"
 
 namespace levels_test {
@@ -16,7 +16,7 @@ bool all_at(cluster& c, group_level level) {
 
 }  // namespace
 
-TEST_CASE("a group moves on once its last node knows how, and the writes before it count") {
+TEST_CASE("a group raises its level once the last node supports it, and keeps earlier writes") {
   const raft::node_id last{3};
   bool is_old = true;
   cluster c(3, {"counter"}, [&](node_options& o) {
@@ -34,7 +34,7 @@ TEST_CASE("a group moves on once its last node knows how, and the writes before 
   CHECK(text_of(c.at(3).group("counter").propose("1").get()) == "21");
 }
 
-TEST_CASE("a node that is told to hold back what it has agreed on goes on with it") {
+TEST_CASE("a node keeps its committed level even if its maximum is set lower") {
   bool holds_back = false;
   cluster c(1, {"counter"}, [&](node_options& o) {
     if (holds_back) o.level_max = group_level::first;

@@ -1,4 +1,4 @@
-// Parts of a server that ask the same part of other nodes.
+// Peer RPC between the same component on different nodes.
 #include "groups/requests/neighbours.hpp"
 
 #include <atomic>
@@ -21,7 +21,7 @@ result ask(node& from, std::uint64_t to, const std::string& part, const std::str
 
 }  // namespace
 
-TEST_CASE("a part of one node is answered by the same part of another") {
+TEST_CASE("a request to a component reaches the same component on another node") {
   cluster c(2);
   const auto& others = c.at(1).inside().others;
   REQUIRE(eventually([&] {
@@ -35,19 +35,19 @@ TEST_CASE("a part of one node is answered by the same part of another") {
   REQUIRE(answer);
   CHECK(answer->data.view() == "heard you");
 
-  SECTION("a part that nobody serves there is said to be unknown, as by older programs") {
+  SECTION("an unregistered component returns unknown_group, as on older programs") {
     const auto refused = ask(c.at(1), 2, "#nothing", "you");
     REQUIRE_FALSE(refused);
     CHECK(refused.error().code == error_code::unknown_group);
     c.at(2).inside().others->serve("#echo", nullptr);
     CHECK(ask(c.at(1), 2, "#echo", "you").error().code == error_code::unknown_group);
   }
-  SECTION("a node that is away does not answer") {
+  SECTION("a request to a node that is down fails") {
     c.stop(raft::node_id{2});
     REQUIRE(eventually([&] { return !others->others()[0].is_connected; }));
     CHECK_FALSE(ask(c.at(1), 2, "#echo", "you"));
   }
-  SECTION("a node that nobody knows is unreachable") {
+  SECTION("an unknown node is unreachable") {
     CHECK(ask(c.at(1), 9, "#echo", "you").error().code == error_code::unreachable);
   }
 }

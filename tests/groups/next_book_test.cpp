@@ -18,7 +18,7 @@ groups::peer_table roster_of_two() {
   return {{{node_id{1}, "h:1"}, {node_id{2}, "h:2"}}, {}};
 }
 
-/// Node 3 is added when some clock shows `added_us`, met with data directory 33, and removed.
+/// Node 3 is added at `added_us`, connects with storage ID 33, and is removed.
 void see_third_come_and_go(groups::peer_table& r, std::uint64_t added_us) {
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", added_us});
@@ -33,7 +33,7 @@ codec::membership_request add_third() {
 
 }  // namespace
 
-TEST_CASE("a node that is added again is accepted, whatever the clocks of the leaders show") {
+TEST_CASE("a re-added node is accepted, whatever the leaders' clocks show") {
   constexpr std::uint64_t ahead_us = 9'000'000;
   constexpr std::uint64_t behind_us = 5'000'000;
   auto leader = roster_of_two();
@@ -47,7 +47,7 @@ TEST_CASE("a node that is added again is accepted, whatever the clocks of the le
   CHECK(follower.meet(node_id{3}, 34, "h:3") == std::nullopt);
 }
 
-TEST_CASE("a node that was never added gets the time of the clock") {
+TEST_CASE("a node that was never added gets the current time") {
   const auto r = roster_of_two();
   const auto book = groups::book_after(add_third(), {node_id{1}, node_id{2}, node_id{3}}, r, 50);
   REQUIRE(book);
@@ -64,7 +64,7 @@ TEST_CASE("a node that was only listed and connected is added with whichever dir
   CHECK(r.meet(node_id{3}, 34, "h:3") == std::nullopt);
 }
 
-TEST_CASE("who is to vote later is told by a book that any version reads") {
+TEST_CASE("a pending promotion is recorded in an address book that every version can read") {
   auto book = first_two;
   book.push_back({node_id{3}, "h:3", 50});
   CHECK(groups::marked_to_vote(book).empty());
@@ -72,13 +72,13 @@ TEST_CASE("who is to vote later is told by a book that any version reads") {
   const auto read = codec::decode_book(codec::encode_book(book));
   REQUIRE(read);
   CHECK(groups::marked_to_vote(*read) == std::vector{node_id{3}});
-  // The mark is no news of the node itself.
+  // The mark does not change the node's record.
   auto r = roster_of_two();
   r.learn_of(*read);
   CHECK(r.book_of({node_id{3}}) == codec::address_book{{node_id{3}, "h:3", 50}});
 }
 
-TEST_CASE("who never met a node knows it from the book, and refuses another directory for it") {
+TEST_CASE("a node learns a storage ID from the address book and rejects any other") {
   auto leader = roster_of_two();
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", 50});
@@ -92,7 +92,7 @@ TEST_CASE("who never met a node knows it from the book, and refuses another dire
   CHECK(stranger.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
   CHECK(stranger.meet(node_id{3}, 33, "h:3") == std::nullopt);
 
-  // Until it is added again: what an older book said of it counts for nothing then.
+  // Once it is re-added, older address books no longer apply.
   all.back().added = 60;
   auto newer = roster_of_two();
   newer.learn_of(all);
@@ -102,7 +102,8 @@ TEST_CASE("who never met a node knows it from the book, and refuses another dire
   CHECK(stranger.meet(node_id{3}, 34, "h:3") == std::nullopt);
 }
 
-TEST_CASE("a book of a node's own life counts over whom it met, and an older one does not") {
+TEST_CASE(
+    "an address book that names this node's storage overrides known IDs, an older one does not") {
   auto leader = roster_of_two();
   REQUIRE(leader.meet(node_id{2}, 22, {}) == std::nullopt);
   auto told = leader.book_of({node_id{1}, node_id{2}});

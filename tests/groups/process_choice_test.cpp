@@ -41,7 +41,7 @@ TEST_CASE("a process is accepted only after the reachable peers have been consul
   SECTION("the peer is unreachable") {
     first.settle({cloned}, 2);
   }
-  SECTION("the peer stays silent") {
+  SECTION("the peer does not respond") {
     first.heard(cloned, "a", 1, timeout - 1);
     first.settle({two, cloned}, timeout + 1);
   }
@@ -82,7 +82,7 @@ TEST_CASE("two nodes that claim different processes converge on the lower node's
   CHECK_FALSE(connect(second, "b", 3));
 }
 
-TEST_CASE("a process that has stopped or fallen silent no longer keeps another out") {
+TEST_CASE("a stopped or unresponsive process no longer keeps another out") {
   process_choice first(one, timeout);
   REQUIRE(connect(first, "a", 1));
   CHECK(first.heard(cloned, "b", 1, 2) == "a");
@@ -90,7 +90,7 @@ TEST_CASE("a process that has stopped or fallen silent no longer keeps another o
     first.lost(cloned);
     CHECK(connect(first, "b", 3));
   }
-  SECTION("silent") {
+  SECTION("unresponsive") {
     CHECK(connect(first, "b", timeout + 1));
   }
 }

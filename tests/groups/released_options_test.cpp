@@ -1,4 +1,4 @@
-// Programs may give options by their place: what the first release had stays where it was.
+// Programs may initialise options by position, so the first release's fields keep their order.
 #include <catch2/catch.hpp>
 
 #include "groups/client.hpp"
@@ -8,7 +8,7 @@ namespace troupe::released_options_test {
 
 using namespace std::chrono_literals;
 
-TEST_CASE("options of a node keep the places of the first release") {
+TEST_CASE("node options keep the field order of the first release") {
   bool was_told = false;
   const node_options o{raft::node_id{3},
                        "shop",
@@ -40,7 +40,7 @@ TEST_CASE("options of a node keep the places of the first release") {
   CHECK(was_told);
 }
 
-TEST_CASE("options of a client keep the places of the first release") {
+TEST_CASE("client options keep the field order of the first release") {
   const client_options o{{"127.0.0.1:7101"}, "shop", 2};  // NOLINT
   CHECK(o.cluster == "shop");
   CHECK(o.threads == 2);

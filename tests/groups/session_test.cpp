@@ -1,5 +1,5 @@
-// What a session does about attempts that are lost: tries again, with pauses, until the command is
-// answered, its time is over, or its node or client has ended.
+// A session retries lost attempts, with backoff, until the command completes or times out, or its
+// node or client stops.
 #include "groups/session.hpp"
 
 #include <atomic>
@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Answers each attempt at once: a registration with session 7, commands as it was told.
+/// Responds at once: to a registration with session 7, to commands as scripted.
 class scripted_backend : public group_backend {
  public:
   explicit scripted_backend(std::vector<error_code> then) : then_(std::move(then)) {}
@@ -39,7 +39,7 @@ class scripted_backend : public group_backend {
   std::vector<error_code> then_;
 };
 
-/// What became of a command: its answer, or the name of its error.
+/// A command's response, or the name of its error.
 std::string outcome_of(std::future<result> answer) {
   const auto r = answer.get();
   return std::string(r ? r->data.view() : name_of(r.error().code));
@@ -62,22 +62,22 @@ constexpr std::chrono::milliseconds for_ever = std::chrono::milliseconds::max();
 
 }  // namespace
 
-TEST_CASE("a session command pauses ever longer between attempts that fail at once") {
+TEST_CASE("a session command backs off between attempts that fail at once") {
   const scripted_session s({error_code::no_leader});
   CHECK(s.propose(500ms) == "no_leader");
   CHECK(s.backend->asked > 1);
-  // After 20, 40, 80 and 160 ms; the next one would come after the end.
+  // After 20, 40, 80 and 160 ms; the next one would be after the deadline.
   CHECK(s.backend->asked <= 5);
 }
 
-TEST_CASE("a session command that is to wait for ever does") {
+TEST_CASE("a session command with an infinite timeout keeps waiting") {
   const scripted_session s({error_code::no_leader, error_code::unreachable,
                             error_code::outcome_unknown, error_code::ok});
   CHECK(s.propose(for_ever) == "done");
   CHECK(s.backend->asked == 4);
 }
 
-TEST_CASE("after an attempt that was lost, no later one says that the command did not happen") {
+TEST_CASE("after a lost attempt, no later error claims that the command was not applied") {
   const auto last =
       GENERATE(error_code::session_expired, error_code::overloaded, error_code::disk_full,
                error_code::shutting_down, error_code::unknown_group);
@@ -88,7 +88,7 @@ TEST_CASE("after an attempt that was lost, no later one says that the command di
         "refused");
 }
 
-TEST_CASE("a session command ends with its node") {
+TEST_CASE("a session command completes when its node stops") {
   cluster c(1);
   c.await_leader();
   auto& n = c.at(1);
@@ -97,7 +97,7 @@ TEST_CASE("a session command ends with its node") {
   propose_options o;
   o.timeout = for_ever;
   CHECK(outcome_of(opened->propose("5", o)) == "5");
-  // Nobody takes it: the group's member is away.
+  // The group has no replica actor to accept it.
   n.inside().groups->find("counter")->set_actor(std::nullopt);
   auto waiting = opened->propose("6", o);
   n.stop();
@@ -107,7 +107,7 @@ TEST_CASE("a session command ends with its node") {
   CHECK(outcome_of(opened->propose("7", o)) == "shutting_down");
 }
 
-TEST_CASE("a session command ends with its client") {
+TEST_CASE("a session command completes when its client stops") {
   cluster c(1);
   c.await_leader();
   client_options there;

@@ -1,5 +1,5 @@
-// One node of three is short of memory for a while: it applies nothing meanwhile, says which entry
-// waits, and ends with the state of the others.
+// One node of three is temporarily out of memory: it applies nothing meanwhile, reports the blocked
+// entry, and finally has the same state as the others.
 #include <atomic>
 
 #include "cluster_fixture.hpp"
@@ -11,8 +11,8 @@ using namespace troupe::testing;
 
 namespace {
 
-/// A counter on a machine whose memory goes and comes.
-class hungry : public counter {
+/// A counter on a machine that runs out of memory and recovers.
+class allocating_counter : public counter {
  public:
   std::atomic<bool> has_memory = true;
 
@@ -25,11 +25,11 @@ class hungry : public counter {
 
 }  // namespace
 
-TEST_CASE("a node short of memory names group and entry, and ends with the state of the others") {
+TEST_CASE("a node out of memory reports the group and entry, and later converges") {
   cluster c(3, {});
-  std::map<raft::node_id, std::shared_ptr<hungry>> processors;
+  std::map<raft::node_id, std::shared_ptr<allocating_counter>> processors;
   for (auto& [id, n] : c.nodes()) {
-    processors[id] = std::make_shared<hungry>();
+    processors[id] = std::make_shared<allocating_counter>();
     REQUIRE(n->add(processors[id]).code == error_code::ok);
   }
   const auto leader = c.await_leader();
@@ -53,11 +53,11 @@ TEST_CASE("a node short of memory names group and entry, and ends with the state
   CHECK(eventually([&] { return cluster::same_content(leading, follower); }));
 }
 
-TEST_CASE("an entry that takes more memory than most nodes have needs only one that applies it") {
+TEST_CASE("an entry that needs more memory than most nodes have needs only one node to apply it") {
   cluster c(3, {});
-  std::map<raft::node_id, std::shared_ptr<hungry>> processors;
+  std::map<raft::node_id, std::shared_ptr<allocating_counter>> processors;
   for (auto& [id, n] : c.nodes()) {
-    processors[id] = std::make_shared<hungry>();
+    processors[id] = std::make_shared<allocating_counter>();
     REQUIRE(n->add(processors[id]).code == error_code::ok);
   }
   const bool leads = GENERATE(true, false);

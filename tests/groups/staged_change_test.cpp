@@ -26,18 +26,18 @@ const raft::configuration three_and_learner =
 
 }  // namespace
 
-TEST_CASE("a new voter begins as a learner, and votes later") {
+TEST_CASE("a new voter starts as a learner and is promoted later") {
   const auto s = staged(asked({{change_kind::add_voter, fourth, "h:4"}}), three, {});
   CHECK(s.first.changes == changes{{change_kind::add_learner, fourth, "h:4"}});
   CHECK(s.to_vote == nodes{fourth});
   CHECK_FALSE(s.is_unfinished);
-  SECTION("and asking for it again changes nothing") {
+  SECTION("repeating the request changes nothing") {
     const auto again =
         staged(asked({{change_kind::add_voter, fourth, "h:4"}}), three_and_learner, s.to_vote);
     CHECK(again.first.changes == changes{{change_kind::update, fourth, "h:4"}});
     CHECK(again.to_vote == nodes{fourth});
   }
-  SECTION("unless it is removed, or to stay a learner") {
+  SECTION("unless it is removed or explicitly made a learner") {
     for (const auto kind : {change_kind::remove, change_kind::add_learner}) {
       CHECK(staged(asked({{kind, fourth, ""}}), three_and_learner, s.to_vote).to_vote.empty());
     }
@@ -50,14 +50,14 @@ TEST_CASE("a new voter begins as a learner, and votes later") {
   }
 }
 
-TEST_CASE("a learner that is promoted, and a voter that is named again, go as they were asked") {
+TEST_CASE("promoting a learner or re-adding a voter is not staged") {
   const auto promotion = asked({{change_kind::add_voter, fourth, ""}});
   CHECK(staged(promotion, three_and_learner, {}).first == promotion);
   const auto known = asked({{change_kind::add_voter, node_id{2}, "h:2"}});
   CHECK(staged(known, three, {}).first == known);
 }
 
-TEST_CASE("voters are exchanged once those who come have the log") {
+TEST_CASE("voters are replaced once the new ones have the log") {
   const auto exchange =
       asked({{change_kind::add_voter, fourth, "h:4"}, {change_kind::remove, node_id{1}, ""}});
   const auto s = staged(exchange, three, {});
@@ -66,7 +66,7 @@ TEST_CASE("voters are exchanged once those who come have the log") {
   const auto then = staged(exchange, three_and_learner, s.to_vote);
   CHECK(then.first == exchange);
   CHECK_FALSE(then.is_unfinished);
-  SECTION("also when they were to vote by themselves") {
+  SECTION("also if their promotion was already scheduled") {
     const auto at_once = staged(exchange, three_and_learner, {fourth});
     CHECK(at_once.first == exchange);
     CHECK(at_once.to_vote.empty());

@@ -1,4 +1,4 @@
-// A damaged state is put aside once, and nothing else is touched.
+// A corrupt state is moved away once, and nothing else is touched.
 #include "persistence/condemned_state.hpp"
 
 #include <catch2/catch.hpp>
@@ -9,7 +9,7 @@
 
 namespace troupe::persistence::condemned_state_test {
 
-TEST_CASE("a condemned state is kept beside the new one until the next is condemned") {
+TEST_CASE("a corrupt state is kept beside the new one until the next is marked corrupt") {
   const scratch_directory scratch;
   const auto state = scratch.path() + "/state";
   const auto fill = [&](const std::string& name) {
@@ -27,7 +27,7 @@ TEST_CASE("a condemned state is kept beside the new one until the next is condem
     CHECK(std::filesystem::exists(std::filesystem::path(state + ".damaged") / name));
   }
   CHECK_FALSE(std::filesystem::exists(state + ".damaged/first"));
-  // Cut short after the store was moved.
+  // Interrupted after the store was moved.
   REQUIRE(condemn_state(state).ok());
   REQUIRE(put_state_aside(state).ok());
   CHECK_FALSE(is_state_condemned(state));

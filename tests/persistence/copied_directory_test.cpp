@@ -1,4 +1,4 @@
-// Copies of a data directory are noticed, and stay known as such over restarts.
+// Copies of a data directory are detected, and remembered across restarts.
 #include "persistence/copied_directory.hpp"
 
 #include <catch2/catch.hpp>
@@ -10,7 +10,7 @@
 
 namespace troupe::persistence::copied_directory_test {
 
-TEST_CASE("copied directory: the logs of a copy are doubted until each is cleared") {
+TEST_CASE("copied directory: the logs of a copy stay marked until each is cleared") {
   const scratch_directory scratch;
   const std::string home = scratch.path() + "/a home";
   const std::string elsewhere = scratch.path() + "/elsewhere";
@@ -28,7 +28,7 @@ TEST_CASE("copied directory: the logs of a copy are doubted until each is cleare
     WARN("this file system keeps no creation times");
     return;
   }
-  // Files that are made within one tick of the kernel's clock would have the same time.
+  // Files created within one tick of the kernel's clock would have the same time.
   const auto replace_by_copy = [&](const std::string& directory) {
     std::ofstream(directory + "/origin") << "1 0" << noted.substr(noted.find('\n'));
   };
@@ -43,7 +43,7 @@ TEST_CASE("copied directory: the logs of a copy are doubted until each is cleare
     CHECK(start(elsewhere) == copied_logs{raft::log_origin::moved, groups});
     CHECK(start(elsewhere) == copied_logs{raft::log_origin::moved, groups});
   }
-  SECTION("put back") {
+  SECTION("restored in place") {
     replace_by_copy(home);
     CHECK(start(home + "/.") == copied_logs{raft::log_origin::put_back, groups});
     const copied_logs rest{raft::log_origin::put_back, {raft::group_id::max()}};

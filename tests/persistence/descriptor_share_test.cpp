@@ -8,7 +8,7 @@ using namespace troupe::persistence;
 
 namespace {
 
-/// Allows the process so many open files for as long as it lives.
+/// Sets the process's open file limit for its lifetime.
 class open_files_max {
  public:
   explicit open_files_max(rlim_t files) {
@@ -30,7 +30,7 @@ constexpr descriptor_use uses[] = {
 
 }  // namespace
 
-TEST_CASE("the shares of a limit on open files leave what the log needs") {
+TEST_CASE("the shares of the open file limit leave a reserve for the log") {
   for (const rlim_t files : {200, 256, 1'024, 4'096}) {
     const open_files_max limit(files);
     std::size_t given = 0;
@@ -40,7 +40,7 @@ TEST_CASE("the shares of a limit on open files leave what the log needs") {
   }
 }
 
-TEST_CASE("under the smallest limit there is still one of everything") {
+TEST_CASE("every share is at least 1 under the smallest limit") {
   const open_files_max limit(10);
   for (const auto use : uses) CHECK(descriptor_share(use) == 1);
 }

@@ -1,4 +1,4 @@
-// What the members of a group have agreed to use, beside its data.
+// A group's feature level and cluster ID, stored beside its data.
 #include "persistence/group_agreement.hpp"
 
 #include <catch2/catch.hpp>
@@ -22,16 +22,16 @@ void apply(persistence::memory_state& data, const agreement& on) {
 
 }  // namespace
 
-TEST_CASE("a group is at the first level until its state says more, and never goes back") {
+TEST_CASE("a group starts at the first level, and its level never decreases") {
   persistence::memory_state data;
   CHECK(persistence::agreement_of(*data.own_view()) == agreement{});
   apply(data, {group_level::second, 0});
   apply(data, {group_level::first, 7});
   CHECK(persistence::agreement_of(*data.own_view()) == agreement{group_level::second, 7});
-  CHECK(data.keys().empty());  // no business of the processor's
+  CHECK(data.keys().empty());  // invisible to the processor
 }
 
-TEST_CASE("of two lineages the one that was applied first counts for good") {
+TEST_CASE("of two cluster IDs the one applied first is permanent") {
   persistence::memory_state data;
   apply(data, {group_level::second, 7});
   apply(data, {group_level::second, 8});

@@ -1,5 +1,5 @@
-// Clients choose what is in a frame. Where segments have a salt, a value that looks like a frame is
-// no frame of the log.
+// Clients control a frame's content. In a salted segment, a value that looks like a frame is not
+// mistaken for one.
 #include <catch2/catch.hpp>
 #include <fstream>
 #include <iterator>
@@ -35,7 +35,7 @@ segment_header header_of(const log_fixture& log, segment_number number) {
   return *read.header;
 }
 
-/// What a client may write: a whole frame of a batch that could follow soon.
+/// A value that a client could write: a valid frame with an upcoming batch number.
 raft::write tricky_write(std::uint64_t index, std::uint64_t batch) {
   std::string frame;
   begin_frame(frame);
@@ -50,7 +50,7 @@ raft::write tricky_write(std::uint64_t index, std::uint64_t batch) {
 
 }  // namespace
 
-TEST_CASE("salt: a torn frame with a frame inside is torn, and not damage that another follows") {
+TEST_CASE("salt: a torn frame that contains a frame counts as torn, not as corruption") {
   const bool is_salted = GENERATE(false, true);
   fault_env env;
   log_fixture log(&env, 1U << 20U, is_salted);
@@ -61,11 +61,11 @@ TEST_CASE("salt: a torn frame with a frame inside is torn, and not damage that a
   REQUIRE_FALSE(log.append(tricky_write(4, 5)).ok());
   env.freeze();
   log.close();
-  env.drop_unsynced({1U << 20U, frame_header_bytes});  // the frame's own beginning is lost
+  env.drop_unsynced({1U << 20U, frame_header_bytes});  // the frame's own header is lost
   env.thaw();
   const auto opened = log.try_open();
   INFO(opened.message());
-  // Without a salt nothing tells the two apart: the store refuses what may be damage.
+  // Without a salt the two look the same, so the store rejects the log as corrupt.
   REQUIRE(opened.ok() == is_salted);
   if (!is_salted) return;
   CHECK(log.load(three).last == raft::log_index{3});
@@ -74,14 +74,14 @@ TEST_CASE("salt: a torn frame with a frame inside is torn, and not damage that a
   CHECK(log.terms_read(1, 4) == std::vector<std::uint64_t>{1, 1, 1, 1});
 }
 
-TEST_CASE("salt: a log goes on with salted segments, and reads those that it has") {
+TEST_CASE("salt: a log switches to salted segments and still reads its old ones") {
   log_fixture log(nullptr, 250);
   log.load(three);
   for (std::uint64_t i = 1; i <= 6; ++i) log.append_entries(i, {1}, hard_state{term{1}, {}});
   CHECK(header_of(log, 1).salt == 0);
   log.store().salt_segments();
   for (std::uint64_t i = 7; i <= 12; ++i) log.append_entries(i, {1});
-  // Opened without being asked to salt: who has read one such segment makes no others.
+  // Opened without the salt option: a log with one salted segment salts all later ones.
   log.reopen();
   for (std::uint64_t i = 13; i <= 18; ++i) log.append_entries(i, {1});
   log.reopen();

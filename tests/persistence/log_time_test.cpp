@@ -1,4 +1,4 @@
-// The time of a group: moved by what passes, not by what a clock says.
+// A group's time advances by elapsed time, not by wall-clock readings.
 #include "persistence/log_time.hpp"
 
 #include <catch2/catch.hpp>
@@ -14,10 +14,10 @@ log_time measured(log_time t, std::uint64_t in, std::uint64_t stamp_ms) {
   return advanced(t, time_rule::measured, term{in}, stamp_ms);
 }
 
-TEST_CASE("log time: what passes between two stamps of one leader counts, and nothing else") {
+TEST_CASE("log time: only the time between two stamps of one leader counts") {
   log_time t;
   t = measured(t, 1, 5'000);
-  CHECK(t.now_ms == 0);  // how long ago was the one before?
+  CHECK(t.now_ms == 0);  // the time since the previous stamp is unknown
   t = measured(t, 1, 5'300);
   CHECK(t.now_ms == 300);
   t = measured(t, 2, 5'300 + year);
@@ -30,7 +30,7 @@ TEST_CASE("log time: what passes between two stamps of one leader counts, and no
   CHECK(t.now_ms == 360);
 }
 
-TEST_CASE("log time: it never goes back, and ends at its greatest value") {
+TEST_CASE("log time: it never decreases, and saturates at its maximum") {
   log_time t;
   t = measured(measured(t, 1, 100), 1, 200);
   t = measured(t, 1, 150);
@@ -42,7 +42,7 @@ TEST_CASE("log time: it never goes back, and ends at its greatest value") {
   CHECK(t.now_ms == UINT64_MAX);
 }
 
-TEST_CASE("log time: a group that goes over to measured time goes on from where it was") {
+TEST_CASE("log time: switching to measured time continues from the current value") {
   auto t = advanced({}, time_rule::greatest_stamp, term{4}, year);
   CHECK(t == log_time{year, {}, 0});
   t = measured(t, 4, 1'000);
@@ -50,7 +50,7 @@ TEST_CASE("log time: a group that goes over to measured time goes on from where 
   CHECK(t.now_ms == year + 1);
 }
 
-TEST_CASE("log time: whoever sets the time of day does not move what a leader stamps") {
+TEST_CASE("log time: setting the wall clock does not affect a leader's stamps") {
   leader_clock c;
   CHECK(c.stamp(term{1}, 50, 1'000) == 1'000);
   CHECK(c.stamp(term{1}, 60, 1'000 + year) == 1'010);

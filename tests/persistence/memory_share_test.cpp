@@ -1,4 +1,4 @@
-// The memory of a process, read from trees of files that look like those of the system.
+// Memory limits, read from fake /proc and cgroup file trees.
 #include "persistence/memory_share.hpp"
 
 #include <catch2/catch.hpp>
@@ -39,7 +39,7 @@ TEST_CASE("without a limit the machine's memory counts, and clients get a quarte
   CHECK(client_memory_share(files.root()) == machine / 4);
 }
 
-TEST_CASE("a limit of control groups version 2 counts, also that of a group above") {
+TEST_CASE("a cgroup v2 memory limit applies, including an ancestor's") {
   const system_files files;
   files.put("/proc/self/cgroup", "0::/system.slice/troupe.service\n");
   files.put("/sys/fs/cgroup/system.slice/troupe.service/memory.max", "max\n");
@@ -50,7 +50,7 @@ TEST_CASE("a limit of control groups version 2 counts, also that of a group abov
   CHECK(memory_limit(files.root()) == 536870912);
 }
 
-TEST_CASE("a limit of control groups version 1 counts") {
+TEST_CASE("a cgroup v1 memory limit applies") {
   const system_files files;
   files.put("/proc/self/cgroup", "5:cpu,cpuacct:/a\n4:memory:/a/b\n1:name=systemd:/\n0::/\n");
   files.put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
@@ -59,14 +59,14 @@ TEST_CASE("a limit of control groups version 1 counts") {
   CHECK(memory_limit(files.root()) == 536870912);
 }
 
-TEST_CASE("in a container that sees its own groups only, the limit stands at their root") {
+TEST_CASE("in a container that sees only its own cgroups, the limit is at their root") {
   const system_files files;
   files.put("/proc/self/cgroup", "4:memory:/docker/0123456789ab\n");
   files.put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n");
   CHECK(memory_limit(files.root()) == 536870912);
 }
 
-TEST_CASE("where no file tells, clients get a share all the same") {
+TEST_CASE("clients get a default share if the limit is unknown") {
   const system_files files;
   CHECK(memory_limit(files.root() + "/nothing") == 0);
   CHECK(client_memory_share(files.root() + "/nothing") > 0);

@@ -1,4 +1,4 @@
-// A group's records out of a snapshot, and a snapshot made of records.
+// Reading a group's records from a snapshot, and building a snapshot from records.
 #include "persistence/database/snapshot_tables.hpp"
 
 #include <catch2/catch.hpp>
@@ -44,7 +44,7 @@ TEST_CASE("snapshot tables: a snapshot made of a state's records gives another s
   CHECK(to.state->point() == point);
 }
 
-TEST_CASE("snapshot tables: a state without records is one, too") {
+TEST_CASE("snapshot tables: a state without records makes a valid snapshot") {
   state_fixture to;
   to.apply_up_to(5);
   const auto made_in = to.fresh_path();
@@ -59,7 +59,7 @@ TEST_CASE("snapshot tables: a state without records is one, too") {
   CHECK(to.hash() == 0);
 }
 
-TEST_CASE("snapshot tables: what tells of the cluster is known by its key and its group") {
+TEST_CASE("snapshot tables: cluster records are identified by key and group") {
   const auto some = raft::group_id{7};
   CHECK(tells_of_cluster(some, {'o', "level", ""}));
   CHECK(tells_of_cluster(some, {'o', "book", ""}));

@@ -1,4 +1,4 @@
-// Members that start on copies of their logs, and know it.
+// Replicas that start on logs that are known to be copies.
 #include <catch2/catch.hpp>
 #include <random>
 
@@ -32,7 +32,7 @@ bool holds(const disk& held, std::string_view data) {
                      [&](const entry_ptr& e) { return e->data.view() == data; });
 }
 
-TEST_CASE("copied log: no leader is elected while the only member with a write is away") {
+TEST_CASE("copied log: no leader is elected while the only member with a write is down") {
   const auto origin = GENERATE(log_origin::moved, log_origin::put_back);
   const auto origin_of_second = GENERATE_COPY(log_origin::own, origin);
   auto group = led_group(3);
@@ -55,7 +55,7 @@ TEST_CASE("copied log: no leader is elected while the only member with a write i
   }
 }
 
-TEST_CASE("copied log: a group that was moved goes on, one that was put back does not") {
+TEST_CASE("copied log: a moved group continues, and one restored from an old copy does not") {
   const auto origin = GENERATE(log_origin::moved, log_origin::put_back);
   auto group = led_group(GENERATE(1, 2, 3));
   for (const auto& [id, member] : group.hosts()) start_on(*member, member->durable, origin);
@@ -63,7 +63,7 @@ TEST_CASE("copied log: a group that was moved goes on, one that was put back doe
   CHECK((group.leader() != 0) == (origin == log_origin::moved));
 }
 
-TEST_CASE("copied log: it is a copy until it has what its leader has, whoever else is away") {
+TEST_CASE("copied log: it stays a copy until it matches its leader, even with others down") {
   auto group = led_group(5);
   const auto copy = group[3].durable;
   REQUIRE(!group.propose(1, "acknowledged"));
@@ -78,7 +78,7 @@ TEST_CASE("copied log: it is a copy until it has what its leader has, whoever el
   CHECK(!group[3]->is_copy());
 }
 
-TEST_CASE("copied log: whoever gets an old copy, a write that is left on one disk survives") {
+TEST_CASE("copied log: a write left on one disk survives, whichever nodes get old copies") {
   for (std::uint32_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
     std::mt19937 chance(seed);

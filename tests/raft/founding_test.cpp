@@ -27,7 +27,7 @@ cluster new_group(std::uint64_t size, bool needs_all) {
   return group;
 }
 
-TEST_CASE("founding: a first leader whose entry reached nobody does not block the group") {
+TEST_CASE("founding: a first leader whose entry reached no follower does not block the group") {
   auto group = new_group(GENERATE(2, 3, 5), GENERATE(true, false));
   group.loses = [](const message& m) { return std::holds_alternative<append_request>(m.body); };
   for (int tick = 0; tick < 100 && group.leader() == 0; ++tick) group.tick();

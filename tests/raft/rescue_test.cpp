@@ -8,7 +8,7 @@ using namespace troupe::raft;
 
 constexpr node_id a{1}, b{2}, c{3}, d{4}, e{5};
 
-TEST_CASE("rescue: learners make no quorum, and a joint phase needs both of its own") {
+TEST_CASE("rescue: learners form no quorum, and a joint configuration needs both majorities") {
   CHECK(has_quorum_without(make_configuration({a, b, c}), {c}));
   CHECK_FALSE(has_quorum_without(make_configuration({a, b, c}, {d, e}), {b, c}));
   auto joint = make_configuration({a, d, e});
@@ -18,14 +18,14 @@ TEST_CASE("rescue: learners make no quorum, and a joint phase needs both of its 
   CHECK(survivors_of(joint, {d, e}, a) == make_configuration({a, b, c}));
 }
 
-TEST_CASE("rescue: a learner votes afterwards only if the log that counts is its own") {
+TEST_CASE("rescue: a learner becomes a voter only if it holds the authoritative log") {
   const auto peers = make_configuration({a, b, c}, {d});
   CHECK(survivors_of(peers, {b, c}, a) == make_configuration({a}, {d}));
   CHECK(survivors_of(peers, {b, c}, d) == make_configuration({a, d}));
   CHECK(survivors_of(peers, {a, b, c}, d) == make_configuration({d}));
 }
 
-TEST_CASE("rescue: the forced entry replaces nothing, and is of a term that nobody has led in") {
+TEST_CASE("rescue: the forced entry replaces nothing, and has a term that no node has led") {
   const auto w = forced_configuration({term{7}, b}, log_index{40}, make_configuration({a}), {});
   REQUIRE(w.entries.size() == 1);
   CHECK(w.entries[0]->index == log_index{41});

@@ -1,4 +1,4 @@
-// Thesis §4.2.1: learners that are to vote, and when they may.
+// Thesis §4.2.1: when a learner may be promoted.
 #include <catch2/catch.hpp>
 
 #include "raft/promotion.hpp"
@@ -41,29 +41,29 @@ node_id promoted(const core_status& s) {
 
 }  // namespace
 
-TEST_CASE("4.2.1: a learner that is to vote does so once it has caught up") {
+TEST_CASE("4.2.1: a learner is promoted once it has caught up") {
   auto s = three_and_a_learner();
   CHECK(promoted(s) == learner);
   CHECK(next_to_vote(s, {}, lag_max).is_none());
   auto& newcomer = s.progress.back();
-  SECTION("not while it lacks much") {
+  SECTION("not while it is far behind") {
     newcomer.match = log_index{89};
     CHECK(promoted(s).is_none());
     newcomer.match = log_index{90};
     CHECK(promoted(s) == learner);
   }
-  SECTION("not while nobody is there, however short the log is") {
+  SECTION("not while it is unresponsive, however short the log is") {
     newcomer = follower_at(4, 0, false);
     s.commit = log_index{2};
     CHECK(promoted(s).is_none());
   }
-  SECTION("not while a snapshot is on its way to it") {
+  SECTION("not while a snapshot to it is in flight") {
     newcomer.state = progress_state::snapshot;
     CHECK(promoted(s).is_none());
   }
 }
 
-TEST_CASE("4.2.1: nobody begins to vote where the voters that answer would be no majority") {
+TEST_CASE("4.2.1: no learner is promoted if the responsive voters would not be a majority") {
   auto s = three_and_a_learner();
   s.progress[2].recently_active = false;
   CHECK(promoted(s) == learner);  // three of four
@@ -74,7 +74,7 @@ TEST_CASE("4.2.1: nobody begins to vote where the voters that answer would be no
   CHECK(promoted(s).is_none());
 }
 
-TEST_CASE("4.2.1: a learner waits while another change or a transfer is under way") {
+TEST_CASE("4.2.1: a learner waits while another change or a transfer is in progress") {
   auto s = three_and_a_learner();
   SECTION("a change that is not committed") {
     s.peers_committed = false;
@@ -85,7 +85,7 @@ TEST_CASE("4.2.1: a learner waits while another change or a transfer is under wa
   SECTION("a transfer of leadership") {
     s.transferee = node_id{2};
   }
-  SECTION("it is not for a follower to decide") {
+  SECTION("a follower promotes no learner") {
     s.soft.role = role::follower;
   }
   CHECK(promoted(s).is_none());

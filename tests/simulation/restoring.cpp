@@ -1,6 +1,7 @@
-// Disks that somebody puts back to an earlier copy, as from a backup: the node has forgotten what
-// it acknowledged since. It finds out as long as one who knows of it can be asked
-// (raft/vote_guard.hpp); so there is one here, and no other trouble until the node has caught up.
+// Disks that are restored from an old copy, as from a backup: the node has forgotten what it
+// acknowledged since. It detects this as long as a peer with that knowledge is reachable
+// (raft/vote_guard.hpp), so the simulation keeps one, and injects no other fault until the node has
+// caught up.
 #include <algorithm>
 
 #include "tests/simulation/world.hpp"
@@ -13,14 +14,14 @@ void world::copy_or_restore(node& n) {
       stop(n, happening::stopped);
     }
     n.gets_copy_back = true;
-    // Who leads without a quorum has given up by then.
+    // A leader without a quorum has stepped down by then.
     arrange(std::uint64_t{4} * plan_.timeout_units() + spread(2000), event_kind::start, n);
     return;
   }
   disk_copy taken;
   for (const auto& m : n.members) {
     const bool is_being_installed = m->state.flushed().applied() < m->log.base().index;
-    // From before the first election a copy knows of no level, and asks nobody.
+    // A copy from before the first election has no feature level, and skips the check.
     if (is_being_installed || m->log.hard().term.is_none()) {
       return;
     }
@@ -42,7 +43,7 @@ bool world::may_put_back(const node& n) const {
              other->members[g]->core->commit() == groups_[g].chosen() &&
              other->members[g]->log.hard().term >= entered;
     };
-    // It asks those whom it knows: others since then, and it may find nobody.
+    // It asks only the members that it knows; after a membership change it may reach none.
     const auto& held = n.copy->logs[g];
     const bool asks_members = held.peers_at(held.last()) == groups_[g].peers();
     if (!asks_members || std::none_of(nodes_.begin(), nodes_.end(), is_witness)) {
@@ -58,7 +59,7 @@ void world::put_back(node& n) {
     auto& m = *n.members[g];
     m.held_once = std::max(m.held_once, m.log.last());
     m.log = n.copy->logs[g];
-    // A snapshot of the disk goes unnoticed, copied files do not.
+    // A disk snapshot goes undetected; copied files are detected.
     m.origin = n.life % 2 == 0 ? raft::log_origin::own : raft::log_origin::moved;
     m.state.install(n.copy->states[g]);
     groups_[g].forgot(n.id);
@@ -71,7 +72,7 @@ void world::put_back(node& n) {
   }
 }
 
-/// Beside its original a copy hears nobody and nobody hears it, so that time can pass at once.
+/// Beside its original a copy exchanges no messages, so time can be skipped.
 void world::run_refused(member& m) {
   trace_.strike(fault::copied_node, m.node);
   const auto unheard = m.core->take_output();

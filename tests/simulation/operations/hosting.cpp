@@ -184,8 +184,8 @@ void cluster::flush(machine& m, std::uint32_t group) {
     if (out.soft && out.soft->role == raft::role::leader) {
       story_.note(happening::became_leader, m.address + 1, group, out.soft->term.value());
     }
-    m.running->has_news =
-        m.running->has_news || out.soft || !out.reads.empty() || !out.committed.empty();
+    m.running->has_update =
+        m.running->has_update || out.soft || !out.reads.empty() || !out.committed.empty();
   }
 }
 
@@ -255,7 +255,7 @@ groups::founding_inputs cluster::founding_inputs_of(const machine& m) const {
 
 void cluster::run_founder(machine& m) {
   auto& p = *m.running;
-  if (std::exchange(p.has_news, false)) {
+  if (std::exchange(p.has_update, false)) {
     auto entry = p.founder.step(founding_inputs_of(m));
     if (!entry.groups.empty()) {
       auto& anchor = p.replicas.at(p.founder.anchor().value() - 1);
@@ -271,7 +271,7 @@ void cluster::run_founder(machine& m) {
   if (p.saved_version == p.founder.version()) return;
   save_foundings(m);
   p.saved_version = p.founder.version();
-  p.has_news = true;
+  p.has_update = true;
   for (auto& [peer, conflicts] : p.conflicts) conflicts = p.founder.conflicts_with(peer);
   for (std::uint32_t group = 0; group < group_count; ++group) {
     const auto& r = p.replicas.at(group);

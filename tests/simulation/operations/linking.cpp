@@ -83,7 +83,7 @@ void cluster::run_links(machine& m) {
 
 void cluster::dial(machine& from, machine& to) {
   auto& p = *from.running;
-  p.has_news = true;
+  p.has_update = true;
   p.down.insert(to.id);
   if (!to.running || from.side != to.side) return p.founder.unreachable(to.id);
   if (!admits(from, to) || !admits(to, from)) {
@@ -107,7 +107,7 @@ void cluster::dial(machine& from, machine& to) {
     known.storage = peer->disk.storage;
     m->running->down.erase(peer->id);
     m->running->founder.connected(peer->id);
-    m->running->has_news = true;
+    m->running->has_update = true;
     auto& l = links_[m->address][peer->address];
     l.is_open = true;
     l.sent_version = 0;
@@ -120,7 +120,7 @@ void cluster::reject(machine& m, const machine& by) {
   if (is_history) m.disk.rejected_by.insert(by.disk.storage);
   m.running->founder.rejected(by.id, is_history);
   m.running->down.insert(by.id);
-  m.running->has_news = true;
+  m.running->has_update = true;
 }
 
 void cluster::close(machine& a, machine& b) {
@@ -134,7 +134,7 @@ void cluster::close(machine& a, machine& b) {
     m->running->choice.lost(peer->id);
     m->running->founder.unreachable(peer->id);
     m->running->down.insert(peer->id);
-    m->running->has_news = true;
+    m->running->has_update = true;
     notify_replicas(*m, peer->id);
   }
 }
@@ -202,7 +202,7 @@ void cluster::receive(machine& m, machine& from, report& r) {
   if (r.state) {
     p.founder.receive(from.id, *r.state);
     p.conflicts[from.id] = p.founder.conflicts_with(from.id);
-    p.has_news = true;
+    p.has_update = true;
     run_founder(m);
   }
   if (!r.is_response) send_report(m, from, r.round, true);

@@ -32,7 +32,7 @@ inline std::uint64_t number_in(const raft::entry& e) {
 struct peer_record {
   std::uint32_t address = 0;  ///< the index of a machine
   std::uint64_t added = 0;    ///< increases when the node is added with a new data directory
-  std::uint64_t storage = 0;  ///< 0: never met
+  std::uint64_t storage = 0;  ///< 0: never connected
   bool was_member = false;
   bool is_removed = false;
 };
@@ -77,7 +77,7 @@ struct process {
   std::map<raft::node_id, std::set<raft::group_id>> conflicts{};
   std::uint64_t saved_version = 0;
   std::uint64_t asked_round = 0;
-  bool has_news = true;  ///< for the founder
+  bool has_update = true;  ///< for the founder
 };
 
 struct flags {

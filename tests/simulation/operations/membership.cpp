@@ -16,8 +16,8 @@ void world::lose(machine& m) {
 bool world::can_lose(raft::node_id id) {
   auto away = lost_;
   away.push_back(id);
-  // A node that missed a replacement rejects the new node until a leader that it accepts tells it.
-  // A copy that has not caught up waits for every voter.
+  // A node that missed a replacement rejects the new node until a leader that it accepts informs
+  // it. A copy that has not caught up waits for every voter.
   for (const auto stale : all_ids()) {
     for (const auto& stored : cluster_.node(stale).disk.replicas) {
       if (stored.origin != raft::log_origin::own) away.push_back(stale);
@@ -26,7 +26,7 @@ bool world::can_lose(raft::node_id id) {
       if (known.storage != 0 && known.added < cluster_.additions[peer]) away.push_back(stale);
     }
   }
-  // A skipped founder without entries cannot be told from a lost disk, and elects no leader.
+  // A skipped initial member without entries looks like a lost disk, and elects no leader.
   for (std::uint32_t group = 0; group < group_count; ++group) {
     for (const auto& founding : cluster_.possible_foundings(group)) {
       for (const auto& member : founding.members) {
@@ -109,7 +109,7 @@ void world::change_members(std::uint32_t group) {
   pending.reset();
 }
 
-/// As `troupectl rescue`: the survivor with the most complete log goes on without the lost nodes.
+/// As `troupectl rescue`: the survivor with the most complete log continues without the lost nodes.
 void world::rescue() {
   if (!std::exchange(needs_rescue_, false)) return;
   for (std::uint32_t group = 0; group < group_count && cluster_.founded.at(group); ++group) {

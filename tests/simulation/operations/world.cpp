@@ -55,7 +55,7 @@ void world::wait(std::uint32_t ticks) {
   }
 }
 
-/// Partitions at the worst moments, which chance alone would rarely hit.
+/// Partitions at the worst moments, which random timing alone would rarely hit.
 void world::ambush() {
   auto* founder = std::exchange(cluster_.first_founder, nullptr);
   const bool has_late_joiner = std::exchange(cluster_.has_late_joiner, false);
@@ -119,7 +119,7 @@ void world::repair() {
   violated("after the repairs every node votes in every group and has all acknowledged entries");
 }
 
-/// A node that was away while all that it knew were replaced rejects every leader, and is replaced.
+/// A node that was down while all its known peers were replaced rejects every leader: replace it.
 void world::replace_outdated_node() {
   const auto* leader = cluster_.leader_of(0);
   for (const auto id : all_ids()) {
