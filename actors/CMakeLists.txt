@@ -1,4 +1,4 @@
-# Sockets, names and TLS need no actors, and troupectl takes the same objects.
+# Sockets, DNS and TLS do not depend on actors; troupectl links the same objects.
 file(GLOB socket_sources CONFIGURE_DEPENDS tls/*.cpp links/asio.cpp links/name_lookup.cpp)
 add_library(troupe_sockets OBJECT ${socket_sources})
 troupe_unit(asio links/asio)
@@ -7,7 +7,7 @@ troupe_compile_together(troupe_sockets ${socket_sources})
 target_link_libraries(troupe_sockets PUBLIC troupe::raft Boost::headers OpenSSL::SSL)
 target_compile_options(troupe_sockets PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
-# Units of about ten seconds, so that a change is tried soon.
+# Each unit compiles in about ten seconds, which keeps rebuilds short.
 troupe_unit(messages messages)
 troupe_unit(log log_reader log_writer replicator)
 troupe_unit(applying apply_command fsm_caller applying/*)

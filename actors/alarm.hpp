@@ -1,5 +1,6 @@
-// alarm: the wake-up that an actor has asked the ticker for. It is one, however many deadlines the
-// actor has: whoever is woken does what is due and sets the alarm for what is left.
+// alarm: an actor's one pending wake-up at the node's ticker, shared by all its deadlines. When
+// woken, the actor handles what is due and sets the alarm for the rest. Actors without access to
+// the ticker use the Nacos module's wake_timer, which only computes delays for CAF's timers.
 #pragma once
 
 #include "actors/messages.hpp"
@@ -8,7 +9,7 @@ namespace troupe::actors {
 
 class alarm {
  public:
-  /// `self` is woken at `when`, or before if it has asked for that.
+  /// Wakes `self` at `when`, unless an earlier wake-up is already pending.
   template <class Self>
   void set(Self* self, const ticker_actor& ticker, clock::time_point when) {
     if (when >= at_) return;
@@ -16,8 +17,7 @@ class alarm {
     send(ticker, wake_request{when, woken_actor(typename Self::actor_hdl(self))});
   }
   [[nodiscard]] bool is_set() const { return at_ != clock::time_point::max(); }
-  /// To be said when woken. A wake-up that an earlier one has overtaken still comes; it does no
-  /// harm.
+  /// Call when woken. A wake-up that was superseded by an earlier one still arrives, harmlessly.
   void rang() { at_ = clock::time_point::max(); }
 
  private:

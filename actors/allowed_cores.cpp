@@ -10,14 +10,14 @@
 namespace troupe::actors {
 namespace {
 
-/// The first number in a file; nothing when it has none, as "max" is none.
+/// The first number in a file; empty if there is none, as for "max".
 std::optional<double> number_in(std::istream& file) {
   double number = 0;
   return file >> number ? std::optional(number) : std::nullopt;
 }
 
-/// Microseconds of each period. Version 2 has both in one file, "50000 100000"; in version 1 -1 is
-/// no limit.
+/// The quota is in microseconds per period. cgroup v2 has both in one file, "50000 100000"; in v1,
+/// -1 means no limit.
 std::optional<double> quota_of(const std::string& group) {
   std::ifstream both(group + "/cpu.max");
   std::ifstream time(group + "/cpu.cfs_quota_us");

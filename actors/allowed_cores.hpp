@@ -1,5 +1,5 @@
-// allowed_cores: how many cores' worth of time this process may use. In a container that is often
-// less than the machine has. Knows nothing of threads.
+// allowed_cores: how much CPU time this process may use, in cores. In a container that is often
+// less than the machine has. Independent of threads.
 #pragma once
 
 #include <cstddef>
@@ -8,11 +8,11 @@
 
 namespace troupe::actors {
 
-/// What control groups allow: 1.5 is one core and a half; nothing when they limit nothing. `root`
-/// is where the system's files are looked for.
+/// The cgroup CPU quota in cores, such as 1.5; empty if there is no limit. `root` is prefixed to
+/// the paths of system files.
 std::optional<double> core_quota(const std::string& root = "");
 
-/// The cores of the machine, or as many as the quota keeps busy; at least 1.
+/// The machine's cores, or as many as the quota can keep busy; at least 1.
 std::size_t allowed_cores(const std::string& root = "");
 
 }  // namespace troupe::actors

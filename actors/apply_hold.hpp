@@ -1,6 +1,5 @@
-// apply_hold: the entry that a node cannot apply to a group's state for the moment, and what is
-// short. Outlives the member, which may begin again meanwhile. Knows nothing of how often the entry
-// is tried.
+// apply_hold: the entry that a node temporarily cannot apply to a group's state, and the resource
+// that is missing. Outlives restarts of the replica. Independent of how the entry is retried.
 #pragma once
 
 #include <atomic>
@@ -15,8 +14,8 @@ namespace troupe::actors {
 
 struct held_entry {
   raft::log_index index;
-  std::string lacks;  ///< for people: "memory or open files"
-  /// Whoever has applied the entry can give the state behind it. Not to a disk that is full.
+  std::string lacks;  ///< for messages: "memory or open files"
+  /// Whether a snapshot from a node that has applied the entry helps. False for a full disk.
   bool can_be_given = true;
 };
 
@@ -28,7 +27,7 @@ class apply_hold {
     at_ = std::move(at);
     is_set_ = true;
   }
-  /// All up to `index` is applied. True: that was what the hold was about.
+  /// Reports that all entries up to `index` are applied. True if that ends the hold.
   bool pass(raft::log_index index) {
     if (!is_set_) return false;
     const std::lock_guard guard(mutex_);

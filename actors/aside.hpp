@@ -1,9 +1,9 @@
-// aside: one piece of work that takes long, on a thread of its own, for an actor that must not hold
-// up the others. Knows nothing of the work.
+// aside: runs one long task in the background, on its own thread, for an actor that must not block
+// others. Independent of the task.
 //
-//   accepts  flush  does the work, answers, and ends
+//   accepts  flush  runs the task, replies, and exits
 //   blocks   yes
-//   bound    none of its own: whoever spawns one has the next only when this is done
+//   bound    none of its own: a caller spawns the next one only after this one is done
 #pragma once
 
 #include <functional>
@@ -14,10 +14,10 @@ namespace troupe::actors {
 
 using aside_actor = caf::typed_actor<caf::replies_to<flush>::with<flush>>;
 
-/// What `work` captures lives no longer than the work. It must not throw.
+/// The captures of `work` are destroyed when it finishes. It must not throw.
 aside_actor spawn_aside(caf::actor_system& system, std::function<void()> work);
 
-/// For work whose end nobody waits for.
+/// For work whose completion the caller does not wait for.
 inline void do_aside(caf::actor_system& system, std::function<void()> work) {
   send(spawn_aside(system, std::move(work)), flush{});
 }

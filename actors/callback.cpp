@@ -7,7 +7,7 @@ namespace troupe::actors {
 void log_thrown(const char* what) noexcept {
   try {
     log_error("a completion callback threw an exception, which is ignored: {}", what);
-  } catch (...) {  // NOLINT(bugprone-empty-catch): there is nobody left to tell
+  } catch (...) {  // NOLINT(bugprone-empty-catch): logging itself failed
   }
 }
 

@@ -1,6 +1,5 @@
-// callback: calls what a user of the library gave us to call. Whatever it throws is logged and ends
-// there: it must not end the actor or the thread that had the answer. Knows nothing of what is
-// told.
+// callback: invokes a callback supplied by a user of the library. Exceptions are logged and
+// swallowed, so they cannot terminate the calling actor or thread. Independent of the arguments.
 #pragma once
 
 #include <exception>

@@ -1,5 +1,5 @@
-// contained: work that may fail in ways nobody foresaw, on a thread that has to go on: an exception
-// is logged and ends the work alone. Knows nothing of what the work is.
+// contained: runs work on a thread that must survive unexpected failures. An exception is logged
+// and aborts only that work. Independent of the work.
 #pragma once
 
 #include <exception>
@@ -9,7 +9,7 @@
 
 namespace troupe::actors {
 
-/// False when it threw. `whose` stands before the message in the log.
+/// False if `work` threw. `whose` is the prefix of the log message.
 template <class Work>
 bool contained(std::string_view whose, const Work& work) {
   try {

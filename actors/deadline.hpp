@@ -1,5 +1,5 @@
-// deadline: a caller's time-out as a point in time, and what is left of it as requests carry it.
-// Any duration may be given; knows nothing of what is waited for.
+// deadline: converts a caller's timeout to a point in time, and back to the remaining time that
+// requests carry. Accepts any duration. Independent of what is awaited.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// More counts as this much, so that a moment after any deadline can still be told.
+/// Longer timeouts are clamped to this, so that times after a deadline do not overflow.
 constexpr std::chrono::milliseconds timeout_max = std::chrono::hours{24 * 365};
 
 constexpr std::chrono::milliseconds bounded(std::chrono::milliseconds timeout) {
@@ -22,7 +22,7 @@ constexpr auto deadline_after(std::chrono::time_point<Clock, Duration> now,
   return now + bounded(timeout);
 }
 
-/// 0 when it is over; less than is left where the field cannot hold it.
+/// 0 if the deadline has passed; clamped to what the field can hold.
 template <class Clock, class Duration>
 constexpr std::uint32_t milliseconds_left(std::chrono::time_point<Clock, Duration> now,
                                           std::chrono::time_point<Clock, Duration> deadline) {

@@ -1,10 +1,10 @@
-// disk_room: how much room is left on the disk that holds a node's data, as the log writer last saw
-// it. Every member may look, at no cost. Knows nothing of who writes.
+// disk_room: the free space on a node's data disk, as the log writer last measured it. Cheap to
+// read from any replica. Independent of the writers.
 //
-//   low     warned of: long before anything stops
-//   short   leaders take no more commands. What keeps a group alive (terms, votes, changes of
-//           members) is still written, as are reads, which need no room
-//   spent   half of that is gone, too: followers take no more commands either
+//   low     a warning is logged, long before anything stops
+//   short   leaders reject commands. Terms, votes and membership changes are still written,
+//           and reads, which need no space, are still served
+//   spent   half of the reserve is used up: followers reject commands too
 #pragma once
 
 #include <algorithm>
@@ -20,7 +20,7 @@ class disk_room {
  public:
   enum class level : std::uint8_t { ample, low, short_, spent };
 
-  /// What is kept free: a sixteenth of the disk, and no more than a node needs to go on without
+  /// The space kept free: 1/16 of the disk, but no more than a node needs to keep running without
   /// commands.
   static std::uint64_t reserve_of(const persistence::free_space& space) {
     constexpr std::uint64_t bytes_max = 256U << 20U;
@@ -33,7 +33,7 @@ class disk_room {
     return space.free_bytes < 4 * reserve ? level::low : level::ample;
   }
 
-  /// Answers what it was before.
+  /// Returns the previous level.
   level note(const persistence::free_space& space, clock::time_point now) {
     const auto is = level_of(space);
     const bool is_short = is >= level::short_;
@@ -44,7 +44,7 @@ class disk_room {
 
   [[nodiscard]] bool is_short() const { return level_ >= level::short_; }
   [[nodiscard]] bool is_spent() const { return level_ == level::spent; }
-  /// For how long it has been short; nothing when it is not.
+  /// How long space has been short; zero if it is not.
   [[nodiscard]] clock::duration short_for(clock::time_point now) const {
     const auto since = since_.load();
     return since == never ? clock::duration{} : now - clock::time_point{clock::duration{since}};

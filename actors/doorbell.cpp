@@ -36,7 +36,7 @@ class doorbell final : public boost::asio::io_context::service {
   using works = std::vector<std::function<void()>>;
 
   void shutdown() override {
-    works dropped;  // after the lock: their destructors may ring
+    works dropped;  // destroyed after unlocking: may ring
     const std::lock_guard lock(guard_);
     is_over_ = true;
     dropped.swap(waiting_);
@@ -47,21 +47,21 @@ class doorbell final : public boost::asio::io_context::service {
                           [this](boost::system::error_code, std::size_t) { answer(); });
   }
 
-  /// A failure here would leave actors that never run: then the process had better end.
+  /// A failure here would leave actors that never run, so terminating is the better outcome.
   void answer() noexcept {  // NOLINT(bugprone-exception-escape)
     works taken;
     {
       const std::lock_guard lock(guard_);
       taken.swap(waiting_);
     }
-    // Not run here: while a handler takes long, other threads have to hear the bell.
+    // Not run inline: other threads must see the next ring while a long handler runs.
     for (auto& work : taken) boost::asio::post(get_io_context(), std::move(work));
     listen();
   }
 
   boost::asio::posix::stream_descriptor bell_;
   eventfd_t rings_ = 0;
-  std::mutex guard_;  ///< guards what follows it
+  std::mutex guard_;  ///< guards the fields below
   works waiting_;
   bool is_over_ = false;
 };

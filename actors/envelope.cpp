@@ -29,7 +29,7 @@ std::size_t any_envelope::size() const noexcept {
   return 1;
 }
 
-// All types that are not built into CAF have the number 0, and with it the same token.
+// All types that are not built into CAF have the number 0, and therefore the same token.
 std::uint32_t any_envelope::type_token() const noexcept {
   return caf::make_type_token<any_envelope>();
 }

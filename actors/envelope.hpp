@@ -1,6 +1,6 @@
-// envelope: a local message in a mailbox. CAF's own holder makes some fifty functions for each type
-// of message, most of them to print and serialise it; this one makes five. Knows nothing of who
-// receives it.
+// envelope: a local message in a mailbox. CAF's own holder instantiates about 50 functions per
+// message type, mostly for printing and serialisation; this one instantiates 5. Independent of the
+// receiver.
 #pragma once
 
 #include <caf/mailbox_element.hpp>
@@ -18,7 +18,7 @@ class any_envelope : public caf::mailbox_element, public caf::type_erased_tuple 
 
   caf::type_erased_tuple& content() final;
   const caf::type_erased_tuple& content() const final;
-  /// Copies. CAF asks only for a message that its receiver has no handler for.
+  /// Copies. CAF calls this only for a message that the receiver has no handler for.
   caf::message move_content_to_message() final;
   caf::message copy_content_to_message() const final;
 
@@ -28,7 +28,7 @@ class any_envelope : public caf::mailbox_element, public caf::type_erased_tuple 
   const void* get(std::size_t at) const noexcept final;
   void* get_mutable(std::size_t at) final;
   std::string stringify(std::size_t at) const final;
-  /// Both fail: a local message has no bytes.
+  /// Both fail: a local message cannot be serialised.
   caf::error save(std::size_t at, caf::serializer& sink) const final;
   caf::error load(std::size_t at, caf::deserializer& source) final;
 

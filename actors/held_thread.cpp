@@ -10,11 +10,11 @@ namespace {
 using std::chrono::milliseconds;
 using held_clock = std::chrono::steady_clock;
 
-constexpr milliseconds always_told{100};
+constexpr milliseconds always_logged{100};
 constexpr std::chrono::seconds line_pause{1};
 
-/// Who comes first after the pause has the next line.
-bool may_tell(held_clock::time_point now) {
+/// The first caller after the pause gets to log.
+bool may_log(held_clock::time_point now) {
   static std::atomic<held_clock::rep> next_line{0};
   auto next = next_line.load();
   const auto at = now.time_since_epoch().count();
@@ -27,9 +27,9 @@ bool may_tell(held_clock::time_point now) {
 void note_held_thread(std::string_view who, held_clock::duration took) {
   if (took <= held_thread_max) return;
   const auto ms = std::chrono::duration_cast<milliseconds>(took).count();
-  if (took >= always_told) {
+  if (took >= always_logged) {
     log_warning("{} blocked an I/O thread for {} ms", who, ms);
-  } else if (may_tell(held_clock::now())) {
+  } else if (may_log(held_clock::now())) {
     log_info("{} blocked an I/O thread for {} ms", who, ms);
   }
 }

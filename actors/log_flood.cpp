@@ -14,7 +14,7 @@ bool log_flood::lets_through(std::string_view format, std::string_view line, boo
   auto at = kinds_.find(format);
   if (at == kinds_.end()) at = kinds_.emplace(std::string(format), kind{now, 0, {}}).first;
   auto& known = at->second;
-  // What was left out before is told first, by left_out().
+  // Lines suppressed earlier are reported first, by left_out().
   if (known.lines <= lines_max && now - known.begun >= span) known = {now, 0, {}};
   if (++known.lines > lines_max) {
     known.left_out = line;
@@ -27,14 +27,14 @@ bool log_flood::lets_through(std::string_view format, std::string_view line, boo
 }
 
 std::vector<std::string> log_flood::left_out(clock::time_point now) {
-  std::vector<std::string> told;
+  std::vector<std::string> summaries;
   for (auto& [format, known] : kinds_) {
     if (known.lines <= lines_max || now - known.begun < span) continue;
-    told.push_back("and " + std::to_string(known.lines - lines_max) +
-                   " more lines like: " + known.left_out);
+    summaries.push_back("and " + std::to_string(known.lines - lines_max) +
+                        " more lines like: " + known.left_out);
     known = {now, 0, {}};
   }
-  return told;
+  return summaries;
 }
 
 }  // namespace troupe::actors

@@ -1,5 +1,5 @@
-// log_flood: which lines of a log are left out, so that an incident of thousands of groups can be
-// read. Decides by what it is told; knows nothing of where lines go, nor of clocks.
+// log_flood: rate-limits log lines, so that the log stays readable in an incident that affects
+// thousands of groups. Independent of the log's destination and of clocks.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,9 @@
 
 namespace troupe::actors {
 
-/// Lines of one kind have the same format. Of each kind `lines_max` a second get through; how many
-/// more there were is told a second later. A warning that was told within `pause` is not repeated:
-/// who is refused comes again every second. It remembers at most `kept_max` warnings: beyond that
-/// all are told again.
+/// Lines of one kind share a format string. `lines_max` per kind and second are logged; the number
+/// suppressed is reported a second later. A warning is not repeated within `pause`, because a
+/// rejected peer retries every second. Beyond `kept_max` remembered warnings, all are forgotten.
 class log_flood {
  public:
   static constexpr std::uint32_t lines_max = 40;
@@ -24,14 +23,14 @@ class log_flood {
 
   bool lets_through(std::string_view format, std::string_view line, bool is_warning,
                     clock::time_point now);
-  /// What is to be said of lines that were left out, once their second is over.
+  /// Summaries of the suppressed lines whose second is over.
   std::vector<std::string> left_out(clock::time_point now);
 
  private:
   struct kind {
     clock::time_point begun;
     std::uint32_t lines = 0;  ///< since then
-    std::string left_out;     ///< the last of them that was
+    std::string left_out;     ///< the last suppressed line
   };
   std::map<std::string, kind, std::less<>> kinds_;
   std::map<std::string, clock::time_point, std::less<>> warned_;

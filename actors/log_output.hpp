@@ -1,16 +1,15 @@
-// log_output: whether this process has a log at all, and what is owed to it. Knows nothing of what
-// lines say: actors/logging.hpp.
+// log_output: enables logging for this process and reports suppressed lines. Independent of the
+// content of lines; see actors/logging.hpp.
 #pragma once
 
 namespace troupe::actors {
 
-/// A node runs in this process: its lines go to spdlog's default logger, whichever that is. Until
-/// then, in programs that are clients only, they go there only when the program has set one of its
-/// own: a library does not write to somebody else's output.
+/// Declares that a node runs in this process, so lines go to spdlog's default logger. Before that,
+/// and in client-only programs, lines are logged only if the program has installed its own logger:
+/// a library should not write to a program's output uninvited.
 void log_as_node();
 
-/// Says how many lines were left out, so that a flood can be read. To be called about once a
-/// second.
+/// Logs how many lines the rate limit suppressed. Call it about once a second.
 void tell_of_left_out_lines();
 
 }  // namespace troupe::actors

@@ -29,7 +29,7 @@ spdlog::level::level_enum level_of(severity how) {
 
 std::atomic<bool> has_node = false;
 
-/// The logger that spdlog begins with writes to standard output, and has no name.
+/// spdlog's initial logger writes to standard output and has no name.
 bool is_wanted(const spdlog::logger& logger) {
   return has_node.load(std::memory_order_relaxed) || !logger.name().empty();
 }
@@ -44,7 +44,7 @@ guarded_flood& flood() {
   return all;
 }
 
-/// Whoever asks for more than the usual lines wants all of them.
+/// A more verbose log level disables the rate limit.
 bool is_left_out(const spdlog::logger& logger, severity how, std::string_view format,
                  std::string_view line) {
   const bool always = how == severity::debug || how == severity::critical;

@@ -1,6 +1,6 @@
-// logging: a line for the node's log. Formats behind one plain function: spdlog's own templates
-// would put a copy of the whole formatter into every file that logs, a third of what it takes to
-// compile. Knows nothing of where lines go.
+// logging: writes a line to the node's log. Formatting is behind one non-template function:
+// spdlog's templates would copy the whole formatter into every file that logs, a third of its
+// compile time. Independent of the log's destination.
 #pragma once
 
 #include <fmt/core.h>
@@ -11,7 +11,7 @@ namespace troupe::actors {
 
 enum class severity : std::uint8_t { debug, info, warning, error, critical };
 
-/// Goes to spdlog's default logger when that takes lines of this severity.
+/// Writes to spdlog's default logger if this severity is enabled.
 void log_line(severity how, fmt::string_view format, fmt::format_args values);
 
 template <class... Values>

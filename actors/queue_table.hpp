@@ -1,5 +1,5 @@
-// queue_table: how full queues are, for whoever watches a node. From any thread. Knows nothing of
-// what waits in them.
+// queue_table: the lengths and limits of a node's queues, for monitoring. Thread-safe. Independent
+// of their contents.
 #pragma once
 
 #include <atomic>
@@ -11,7 +11,7 @@
 namespace troupe::actors {
 
 struct queue_fill {
-  const char* queue = "";  ///< its kind; ends in _bytes where those are counted
+  const char* queue = "";  ///< its kind; ends in _bytes if it counts bytes
   std::uint64_t used = 0;
   std::uint64_t limit = 0;
 };
@@ -21,7 +21,7 @@ using queue_length = std::shared_ptr<std::atomic<std::size_t>>;
 
 class queue_table {
  public:
-  /// The queue is listed for as long as somebody holds its length.
+  /// The queue is listed as long as the returned pointer is held.
   queue_length add(const char* queue, std::uint64_t limit,
                    queue_length length = std::make_shared<std::atomic<std::size_t>>(0));
   [[nodiscard]] std::vector<queue_fill> read() const;

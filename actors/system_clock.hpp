@@ -1,5 +1,4 @@
-// system_clock: the time of day, as it is stamped into what is replicated. Knows nothing of who
-// asks.
+// system_clock: wall-clock time for timestamps in replicated data. Independent of its callers.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// address: where a server is, as people write it: host:port, an IPv6 address in brackets, as in
-// [::1]:7101. The only reader and writer of such texts. Knows nothing of names and sockets.
+// address: parses and formats host:port, with IPv6 addresses in brackets, as in [::1]:7101. No
+// other code does so. Independent of DNS and sockets.
 #pragma once
 
 #include <arpa/inet.h>
@@ -25,13 +25,13 @@ inline bool is_ipv6(std::string_view host) {
   return inet_pton(AF_INET6, address.c_str(), bytes.data()) == 1;
 }
 
-/// The address within "[::1]"; any other text as it is.
+/// Strips the brackets from "[::1]"; returns other text unchanged.
 inline std::string_view without_brackets(std::string_view host) {
   const bool has_them = host.size() > 2 && host.front() == '[' && host.back() == ']';
   return has_them ? host.substr(1, host.size() - 2) : host;
 }
 
-/// An IPv6 address in brackets, whether it had them or not; any other text as it is.
+/// Brackets an IPv6 address unless it has brackets; returns other text unchanged.
 inline std::string with_brackets(std::string_view host) {
   const std::string plain(without_brackets(host));
   return plain.find(':') == std::string::npos ? plain : '[' + plain + ']';
@@ -41,8 +41,8 @@ inline std::string join_address(std::string_view host, std::string_view port) {
   return with_brackets(host).append(":").append(port);
 }
 
-/// None when the text is not host:port with a port of 0 to 65535. An IPv6 address without brackets
-/// is read, too, as the last colon parts it from the port: some clusters were given such addresses.
+/// Empty unless the text is host:port with a port from 0 to 65535. An IPv6 address without brackets
+/// is split at its last colon, because some clusters were configured that way.
 inline std::optional<host_port> split_address(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0 || colon + 1 == text.size()) {

@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view backup_magic = "TROUPEBK";
 constexpr std::size_t backup_text_bytes_max = 4'096;
 constexpr std::uint32_t backup_groups_max = 1U << 20U;
-/// More than the longest record by far; read in pieces, so that a wrong length takes no memory.
+/// Far above the longest record. Read in chunks, so that a corrupt length allocates nothing.
 constexpr std::uint32_t backup_body_bytes_max = 1U << 30U;
 constexpr std::size_t piece_bytes = 1U << 20U;
 
@@ -34,7 +34,7 @@ void add_text(std::string& out, std::string_view text) {
   out.append(text);
 }
 
-/// Takes numbers and counted texts off the front of a body.
+/// Reads numbers and length-prefixed strings from a frame body.
 class backup_fields {
  public:
   explicit backup_fields(std::string_view from) : left_(from) {}
@@ -112,7 +112,7 @@ std::string backup_writer::begin(const backup_head& head) {
   std::string body;
   add_number(body, head.made_ms);
   add_text(body, head.cluster);
-  // Readers that do not know the list take it for part of the version, which they ignore.
+  // Older readers treat the list as part of the version, which they ignore.
   auto program = head.program;
   for (const auto& group : head.unregistered) program.append("\n").append(group);
   add_text(body, program);

@@ -1,6 +1,6 @@
-// backup_format: the bytes of a backup, as docs/backup.md describes them: frames whose checksums
-// cover the frame before, too, so that none can be missing, doubled or moved. Knows nothing of
-// files, nor of what the records mean.
+// backup_format: the backup file format of docs/backup.md. Each frame's checksum also covers the
+// previous frame, which detects missing, duplicated and reordered frames. Independent of files and
+// of what the records mean.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +15,21 @@
 
 namespace troupe::codec {
 
-/// Written by this program, which reads all up to it.
+/// The version that this program writes; it also reads all earlier ones.
 constexpr std::uint32_t backup_version = 1;
-/// Frames of records end behind so many bytes; only a record that is longer makes a longer one.
+/// A record frame ends after this many bytes; only a larger record makes a larger frame.
 constexpr std::size_t backup_frame_bytes = 1U << 20U;
 
 struct backup_head {
   std::uint64_t made_ms = 0;  ///< since 1970
   std::string cluster;
   std::string program;                      ///< version of the program that made it
-  std::vector<std::string> groups;          ///< in the order in which they follow
+  std::vector<std::string> groups;          ///< in file order
   std::vector<std::string> unregistered{};  ///< those of `groups` that had no processor
   friend bool operator==(const backup_head&, const backup_head&) = default;
 };
 
-/// The group's state once the entry at this index was applied.
+/// The group's state after the entry at this index was applied.
 struct backup_group {
   std::string name;
   raft::log_index index;
@@ -54,12 +54,12 @@ class content_sum {
  private:
   std::uint64_t hash_ = 0;
   std::uint64_t records_ = 0;
-  std::string before_;  ///< kept: one is needed for each record
+  std::string before_;  ///< a buffer reused for each record
 };
 
 void append_record(std::string& out, const backup_record& r);
 
-/// What is to be written, piece after piece.
+/// Produces the bytes of a backup, one piece per call.
 class backup_writer {
  public:
   std::string begin(const backup_head& head);
@@ -71,28 +71,28 @@ class backup_writer {
 
  private:
   std::string frame(char kind, std::string_view body);
-  std::uint64_t last_ = 0;  ///< checksum of the frame before
+  std::uint64_t last_ = 0;  ///< checksum of the previous frame
   std::uint32_t groups_ = 0;
 };
 
-/// Reads a backup from its first byte to its last, and says of the first thing that is not as it
-/// should be what it is, and where. After a failure it must not be asked again.
+/// Reads a backup sequentially, and reports the first error with its offset. Must not be used after
+/// a failure.
 class backup_reader {
  public:
   template <class T>
   using understood = raft::expected<T, std::string>;
-  /// Up to so many of the next bytes; fewer only at the end, or where they cannot be read.
+  /// Returns the next `bytes` bytes; fewer only at the end or after a read error.
   using source = std::function<std::string(std::size_t bytes)>;
 
   explicit backup_reader(source from) : from_(std::move(from)) {}
 
-  /// First of all.
+  /// Call this first.
   understood<backup_head> begin();
-  /// The next group; nothing once the backup is complete. Whatever is left of the one before is
-  /// read and checked.
+  /// The next group; empty at the end of the backup. The rest of the previous group is read and
+  /// verified.
   understood<std::optional<backup_group>> next_group();
-  /// Calls visit for some records of the group; the views live until it returns. False when it had
-  /// no more, and all of them were what was backed up.
+  /// Calls `visit` for the group's next records; the views are valid until it returns. False once
+  /// the group is exhausted and verified.
   understood<bool> next_records(const std::function<void(const backup_record&)>& visit);
   /// Of the group that was read last.
   [[nodiscard]] const content_sum& sum() const { return sum_; }
@@ -111,10 +111,10 @@ class backup_reader {
 
   source from_;
   backup_head head_;
-  std::size_t groups_ = 0;  ///< begun
+  std::size_t groups_ = 0;  ///< started so far
   bool in_group_ = false;
   content_sum sum_;
-  std::string last_key_;  ///< of the group, with its space in front
+  std::string last_key_;  ///< in this group, prefixed with its key space
   std::uint64_t last_ = 0;
   std::uint64_t at_ = 0;
 };

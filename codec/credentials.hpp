@@ -1,5 +1,5 @@
-// credentials: by what a native client proves who it is. They stand behind the fields of its hello,
-// and in a type of their own, as hellos are remembered. Knows nothing of who may do what.
+// credentials: how a native client authenticates. They follow the fields of its hello, and are a
+// separate type because hellos are kept in memory. Independent of permissions.
 #pragma once
 
 #include <cstddef>
@@ -22,10 +22,9 @@ struct credentials {
   friend bool operator==(const credentials&, const credentials&) = default;
 };
 
-/// A client's hello. Protocol 2 has no place for credentials, and nobody who speaks it asks for
-/// them.
+/// A client's hello. Protocol 2 has no field for credentials, and its servers never require them.
 std::string encode(const hello& h, const credentials& by);
-/// Empty ones when the hello has none.
+/// Returns empty credentials if the hello has none.
 raft::expected<credentials, decode_error> decode_credentials(std::string_view hello_body);
 
 }  // namespace troupe::codec

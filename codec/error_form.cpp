@@ -5,11 +5,11 @@
 namespace troupe::codec {
 namespace {
 
-/// The first code whose outcome is unknown, and the first that no retry helps with.
+/// The first code whose outcome is unknown, and the first that is not retryable.
 constexpr auto first_unknown = static_cast<std::uint16_t>(error_code::outcome_unknown);
 constexpr auto first_final = static_cast<std::uint16_t>(error_code::unknown_group);
 
-/// The codes of protocol 2 end here, in each class. Fixed for ever.
+/// The last codes of protocol 2 in each class. Never change these.
 bool is_of_protocol_2(std::uint16_t code) {
   constexpr auto last_retriable = static_cast<std::uint16_t>(error_code::read_timed_out);
   constexpr auto last_final = static_cast<std::uint16_t>(error_code::session_expired);

@@ -1,5 +1,5 @@
-// error_form: error codes as they travel: what a reader makes of one that it does not know, and
-// what an older reader gets in its place. Included by this folder's sources only.
+// error_form: error codes on the wire: how an unknown code is read, and which substitute an older
+// reader receives. Private to this folder.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,11 @@
 
 namespace troupe::codec {
 
-/// The code itself, or for a reader of protocol 2 that would close the connection on it, the one
-/// that gives the same advice on asking again.
+/// The code itself or, if a protocol 2 reader would close the connection on it, an older code with
+/// the same retry semantics.
 error_code code_for(std::uint32_t protocol, error_code code);
 
-/// Takes a code off the tape. One that we do not know reads as the known one that gives the same
-/// advice.
+/// Reads a code. An unknown one is mapped to a known code with the same retry semantics.
 error_code take_code(cursor& c, const char* field);
 
 }  // namespace troupe::codec

@@ -60,7 +60,7 @@ struct group_record {
   std::uint32_t removals = 0;  ///< how often a group of this name was removed
   std::optional<founding> founded{};
   std::optional<confirmation> confirmed{};  ///< only until it is founded
-  std::uint64_t lineage = 0;                ///< of this node's replica; see codec/lineage.hpp
+  std::uint64_t lineage = 0;                ///< the local replica's cluster ID (lineage.hpp)
   bool is_registered = false;               ///< this node has the group's processor
   bool is_held = false;                     ///< this node has a replica
   friend bool operator==(const group_record&, const group_record&) = default;
@@ -75,7 +75,7 @@ struct founding_state {
   friend bool operator==(const founding_state&, const founding_state&) = default;
 };
 
-/// The process that a node takes for another node.
+/// The process that a node believes to be another node.
 struct process_claim {
   raft::node_id node;
   std::string address;  ///< from the process's hello

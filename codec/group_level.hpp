@@ -1,7 +1,6 @@
-// group_level: how far the members of a group have moved on from the first release, all together.
-// A new form of an entry, a new message between members, a new rule for applying a command: each
-// belongs to a level, and is used once the group's log says that all members know it. Knows nothing
-// of who agrees, nor how.
+// group_level: the feature level that all members of a group support. Each new entry format, Raft
+// message or rule for applying a command belongs to a level, and is used once the group's log
+// records that all members support it. Independent of how the level is raised.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +12,9 @@
 
 namespace troupe::codec {
 
-/// Each level allows what those before it do. Values are in logs and on the wire: never renumber.
+/// Each level includes the earlier ones. Values are in logs and on the wire: never renumber.
 enum class group_level : std::uint32_t {
-  first = 0,   ///< as released first; no entry says so
+  first = 0,   ///< the first release; has no entry
   second = 1,  ///< see docs/wire-format.md
   third = 2,   ///< see docs/wire-format.md
 };
@@ -25,7 +24,7 @@ constexpr group_level newest_group_level = group_level::third;
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {
   group_level level = group_level::first;
-  std::uint64_t lineage = 0;  ///< codec/lineage.hpp; the first one that is not 0 counts for good
+  std::uint64_t lineage = 0;  ///< codec/lineage.hpp; the first nonzero value is permanent
   friend bool operator==(const agreement&, const agreement&) = default;
 };
 

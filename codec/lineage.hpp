@@ -1,5 +1,5 @@
-// lineage: a number that the members of a group drew together, once and for good. Two clusters may
-// have the same name and the same groups; their lineages differ. Knows nothing of who asks.
+// lineage: the cluster ID, a random number that a group commits once and never changes. Two
+// clusters may have the same name and groups, but their IDs differ. Independent of its users.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct lineage {
   friend bool operator==(const lineage&, const lineage&) = default;
 };
 
-/// As a node keeps it; see docs/log-format.md.
+/// The stored form; see docs/log-format.md.
 std::string encode_lineage(const lineage& l);
 raft::expected<lineage, decode_error> decode_lineage(std::string_view record);
 

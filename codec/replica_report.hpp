@@ -55,7 +55,7 @@ struct replica_report {
   friend bool operator==(const replica_report&, const replica_report&) = default;
 };
 
-/// Which reports of a node the asking node already has.
+/// Which of a node's reports the requester already has.
 struct report_cursor {
   std::uint64_t run = 0;  ///< identifies the reporting process; with another one all are sent again
   std::uint64_t revision = 0;

@@ -1,5 +1,5 @@
-// trace_context: the header `traceparent` of W3C Trace Context, and how it travels with a forwarded
-// write (docs/wire-format.md). Knows nothing of what is recorded.
+// trace_context: the W3C Trace Context header `traceparent`, and how it travels with a forwarded
+// write (docs/wire-format.md). Independent of what is recorded.
 #pragma once
 
 #include <optional>
@@ -8,14 +8,14 @@
 
 namespace troupe::codec {
 
-/// Of a trace that its caller samples. Lower-case hexadecimal digits, so safe to log.
+/// Identifies a sampled trace. Only lower-case hexadecimal digits, so safe to log.
 struct trace_context {
   std::string trace_id;  ///< 32 digits
   std::string span_id;   ///< 16 digits
   friend bool operator==(const trace_context&, const trace_context&) = default;
 };
 
-/// Nothing when the header is malformed, or its flag `sampled` is not set.
+/// Empty if the header is malformed or its `sampled` flag is not set.
 std::optional<trace_context> decode_traceparent(std::string_view header);
 std::string encode_traceparent(const trace_context& context);
 
@@ -24,8 +24,8 @@ struct traced_group {
   std::string group;
 };
 
-/// What a request has in place of its group's name. A node that does not know this form answers
-/// unknown_group, whereas one more field would make it close the connection.
+/// Replaces the group name in a request. An older node responds with unknown_group, whereas an
+/// extra field would make it close the connection.
 std::string encode_traced_group(const traced_group& traced);
 std::optional<traced_group> decode_traced_group(std::string_view name);
 

@@ -1,4 +1,4 @@
-# Units of about ten seconds, so that a change is tried soon.
+# Each unit compiles in about ten seconds, which keeps rebuilds short.
 troupe_unit(messages messages tables/*)
 troupe_unit(cluster_keeper cluster/cluster_keeper cluster/anchor_watch)
 troupe_unit(node node node_hand_over backup/*)

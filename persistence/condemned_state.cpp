@@ -30,7 +30,7 @@ bool is_state_condemned(const std::string& state_path) {
 status put_state_aside(const std::string& state_path) {
   const auto aside = state_path + ".damaged";
   std::error_code failed;
-  // The mark goes last: cut short, all of this happens again.
+  // The marker is removed last, so an interrupted move is repeated.
   if (std::filesystem::exists(state_path, failed)) {
     std::filesystem::remove_all(aside, failed);
     if (failed) return failure_of("remove", aside, failed);

@@ -1,6 +1,5 @@
-// condemned_state: a state store that turned out to be damaged is put aside when the node next
-// starts: what was in it is made again, from the log and from other nodes. Knows nothing of either,
-// nor of who decides that.
+// condemned_state: marks a state store as corrupt, so that the next start moves it away and
+// rebuilds it from the log and other nodes. Independent of detection and of the rebuild.
 #pragma once
 
 #include <string>
@@ -9,10 +8,10 @@
 
 namespace troupe::persistence {
 
-/// While the store at `state_path` is still open. Durable when it returns.
+/// May be called while the store at `state_path` is open. Durable when it returns.
 status condemn_state(const std::string& state_path);
 [[nodiscard]] bool is_state_condemned(const std::string& state_path);
-/// Moves it to `state_path`.damaged, in the place of an earlier one; it must not be open.
+/// Moves the store to `state_path`.damaged, replacing an earlier one. It must be closed.
 status put_state_aside(const std::string& state_path);
 
 }  // namespace troupe::persistence

@@ -10,8 +10,8 @@ bool has_name(const std::string& list, std::string_view name) {
   return (',' + list + ',').find(',' + std::string(name) + ',') != std::string::npos;
 }
 
-/// Where a container sees its own part of the tree only, `group` may not be there, but the part's
-/// root is.
+/// In a container that sees only its own subtree, `group` may not exist, but the subtree's root
+/// does.
 void add_with_those_above(std::vector<std::string>& all, const std::string& tree,
                           std::string group) {
   for (; group.size() > 1; group.resize(group.rfind('/'))) all.push_back(tree + group);

@@ -1,5 +1,5 @@
-// control_groups: where the system keeps what it limits this process to, as it does for containers
-// (cgroups, version 1 and 2). Knows nothing of what is limited.
+// control_groups: finds the cgroup directories (v1 and v2) that hold this process's resource
+// limits. Independent of the resource.
 #pragma once
 
 #include <string>
@@ -8,9 +8,9 @@
 
 namespace troupe::persistence {
 
-/// Directories of the groups that this process is in, each with those above it, as far as they can
-/// be seen; of version 1 those of `controller`, such as "cpu". A limit in any of them counts.
-/// `root` is where the system's files are looked for.
+/// The directories of this process's cgroups and their visible ancestors; for v1, those of
+/// `controller`, such as "cpu". A limit in any of them applies. `root` is prefixed to the paths of
+/// system files.
 std::vector<std::string> control_groups(std::string_view controller, const std::string& root = "");
 
 }  // namespace troupe::persistence

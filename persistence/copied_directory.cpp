@@ -1,6 +1,6 @@
-// The file `origin` holds the time of its own creation, which no tool that copies files can carry
-// over. Each start makes a new one, so files of an earlier run are noticed also when they were
-// written over the present ones. Format: docs/log-format.md.
+// The file `origin` contains its own creation time, which no copy tool preserves. Each start
+// creates a new one, so files from an earlier run are detected even if they were written over the
+// current ones. Format: docs/log-format.md.
 #include "persistence/copied_directory.hpp"
 
 #include <fcntl.h>
@@ -20,8 +20,8 @@
 namespace troupe::persistence {
 namespace {
 
-/// Others, such as those over a network, may make one up or change it. Btrfs of older kernels
-/// leaves it out of the log that it replays after a power failure.
+/// Other file systems, such as network ones, may invent or change it. Btrfs on older kernels omits
+/// it from the log that it replays after a power failure.
 bool keeps_creation_times(const std::string& path) {
   constexpr std::uint32_t zfs_magic = 0x2fc12fc1;
   struct statfs found {};
@@ -31,7 +31,7 @@ bool keeps_creation_times(const std::string& path) {
          type == TMPFS_MAGIC || type == OVERLAYFS_SUPER_MAGIC;
 }
 
-/// Empty where it is not known.
+/// Empty if unknown.
 std::string creation_time(const std::string& path) {
   struct statx found {};
   if (!keeps_creation_times(path) || ::statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &found) != 0 ||
@@ -84,7 +84,7 @@ raft::expected<copied_logs, status> read_origin(const std::string& directory,
 raft::expected<copied_logs, status> find_copied_logs(const std::string& directory,
                                                      const std::set<raft::group_id>& all) {
   auto found = read_origin(directory, all);
-  // It goes before the outcome is noted: it must never be left to accept a later copy.
+  // Deleted before the result is recorded: it must never remain to accept a later copy.
   if (::unlink((directory + "/accept-copy").c_str()) == 0) found = copied_logs{};
   if (!found) return found;
   if (auto noted = note_copied_logs(directory, *found); !noted.ok()) return raft::unexpected(noted);

@@ -1,5 +1,5 @@
-// copied_directory: whether the files of a data directory are copies of those that the node last
-// ran on. Knows nothing of their age, and does not see a snapshot of the disk.
+// copied_directory: detects whether a data directory is a copy of the one that the node last ran
+// on. Cannot determine the copy's age, and does not detect disk snapshots.
 #pragma once
 
 #include <set>
@@ -14,12 +14,13 @@ namespace troupe::persistence {
 struct copied_logs {
   /// `put_back` at the host name and path where the original ran, `moved` elsewhere.
   raft::log_origin origin = raft::log_origin::own;
-  std::set<raft::group_id> groups;  ///< whose logs may still lack something
+  std::set<raft::group_id> groups;  ///< whose logs may still be incomplete
   friend bool operator==(const copied_logs&, const copied_logs&) = default;
 };
 
-/// For a start, with the directory open. Of a new copy `all` its groups, else what was noted last.
-/// None where it cannot be told, or an operator has created the file `accept-copy`, which goes.
+/// Call at startup, with the directory open. Returns `all` for a new copy, otherwise the groups
+/// last recorded. Returns none if detection is impossible, or if an operator has created the file
+/// `accept-copy`, which is then deleted.
 raft::expected<copied_logs, status> find_copied_logs(const std::string& directory,
                                                      const std::set<raft::group_id>& all);
 

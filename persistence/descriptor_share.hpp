@@ -1,7 +1,6 @@
-// descriptor_share: how many files and sockets each part of a node may have open, of those that the
-// process may. Clients that do nothing must not take what the log needs for its next segment: a
-// log that cannot be written ends the node. Reads the process's limit; raising it is the program's
-// business, not the library's.
+// descriptor_share: divides the process's file descriptor limit among a node's components. Idle
+// clients must not take the descriptor that the log needs for its next segment, because a failed
+// log write stops the node. Only reads the limit; raising it is up to the program.
 #pragma once
 
 #include <cstddef>
@@ -9,8 +8,8 @@
 
 namespace troupe::persistence {
 
-/// The value is the share, in sixteenths of what the limit leaves beside what is kept. The last
-/// sixteenth is nobody's: links to other nodes, snapshots, names that are looked up.
+/// The value is the share, in sixteenths of the limit minus the reserve. The last sixteenth is
+/// unassigned: it covers links to other nodes, snapshots and DNS lookups.
 enum class descriptor_use : std::uint8_t {
   http_connections = 6,
   peer_connections = 3,  ///< of other nodes and of native clients
@@ -19,11 +18,11 @@ enum class descriptor_use : std::uint8_t {
   health_checks = 1,
 };
 
-/// Kept for the log (one for each segment of 64 MiB), what listens, and what a process has open
-/// anyway: an eighth of the limit, and never less than this.
+/// Reserved for the log (one per 64 MiB segment), listening sockets and the process's other files:
+/// 1/8 of the limit, and at least this.
 constexpr std::size_t descriptors_kept = 64;
 
-/// At least 1; follows the limit when that is changed.
+/// At least 1; follows changes of the limit.
 std::size_t descriptor_share(descriptor_use use);
 
 }  // namespace troupe::persistence

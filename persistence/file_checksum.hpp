@@ -1,5 +1,5 @@
-// file_checksum: the checksum of a snapshot's file, taken while its bytes pass by: XXH3-64 over
-// each MiB and the sum before it (docs/log-format.md). Knows nothing of where the bytes come from.
+// file_checksum: the streaming checksum of a snapshot file: XXH3-64 over each MiB and the previous
+// sum (docs/log-format.md). Independent of the source of the bytes.
 #pragma once
 
 #include <cstdint>
@@ -10,14 +10,14 @@ namespace troupe::persistence {
 
 class file_checksum {
  public:
-  /// The next bytes, in pieces of any size.
+  /// Adds the next bytes, in chunks of any size.
   void add(std::string_view bytes);
-  /// Of all that was added.
+  /// The checksum of everything added so far.
   [[nodiscard]] std::uint64_t value() const;
 
  private:
-  std::uint64_t sum_ = 0;  ///< of the whole blocks
-  std::string block_;      ///< the next one, as far as it has come
+  std::uint64_t sum_ = 0;  ///< of the complete blocks
+  std::string block_;      ///< the incomplete block
 };
 
 }  // namespace troupe::persistence

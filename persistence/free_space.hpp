@@ -1,5 +1,4 @@
-// free_space: how much room a file system has, as the system tells it. Knows nothing of what is
-// enough.
+// free_space: the free space of a file system, as the OS reports it. Independent of thresholds.
 #pragma once
 
 #include <cstdint>
@@ -7,9 +6,9 @@
 
 namespace troupe::persistence {
 
-/// Without limits where the system does not say.
+/// Unlimited if the OS does not report it.
 struct free_space {
-  std::uint64_t free_bytes = UINT64_MAX;  ///< for those who are not root
+  std::uint64_t free_bytes = UINT64_MAX;  ///< for unprivileged users
   std::uint64_t all_bytes = UINT64_MAX;
 };
 

@@ -12,7 +12,7 @@ codec::agreement agreement_of(const state_view& own) {
     return {};
   }
   const auto known = codec::decode_agreement(*record);
-  // A data directory with a later level than ours is refused when it is opened.
+  // A data directory with a higher level than ours is rejected when it is opened.
   if (!known) {
     codec::broken_invariant("a group's feature level record is unreadable");
   }

@@ -1,6 +1,6 @@
-// group_agreement: what the members of a group have agreed to use, as a record beside its data: it
-// counts from the applied index on, is in snapshots, and every replica finds the same. Knows
-// nothing of who agrees, nor what a level allows; see codec/group_level.hpp.
+// group_agreement: a group's feature level and cluster ID, as a record beside its data. It takes
+// effect at the applied index and is part of snapshots, so it is the same on every replica.
+// Independent of how levels are raised and what they allow; see codec/group_level.hpp.
 #pragma once
 
 #include "codec/group_level.hpp"
@@ -8,12 +8,12 @@
 
 namespace troupe::persistence {
 
-/// Of the record. On disk: do not change.
+/// The record's key. On disk: do not change.
 inline constexpr std::string_view agreement_key = "level";
 
-/// `own` are the group's own records. The first level, and no lineage, when they name none.
+/// `own` are the group's own records. Defaults to the first level and no cluster ID.
 codec::agreement agreement_of(const state_view& own);
-/// What a `level` entry says is applied: a level is never given up, a lineage never changed.
+/// Applies a `level` entry. A level is never lowered, and a cluster ID never changed.
 void agree(state_batch& own, const codec::agreement& on);
 
 }  // namespace troupe::persistence

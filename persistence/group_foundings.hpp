@@ -9,7 +9,7 @@
 
 namespace troupe::persistence {
 
-/// Of the record. On disk: do not change.
+/// The record's key. On disk: do not change.
 inline constexpr std::string_view foundings_key = "foundings";
 
 /// `own` are the group's own records.

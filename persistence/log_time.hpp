@@ -1,11 +1,11 @@
-// log_time: what time it is for a group, by what its leaders stamp into its log: every replica
-// comes to the same. Pure; knows neither clocks nor what the time is for.
+// log_time: a group's time, derived from the timestamps that its leaders put in the log, and so
+// equal on every replica. Pure; independent of clocks and of what the time is used for.
 //
-// By the greatest stamp, one clock that is ahead moves the time of all for good: whatever was to
-// last an hour is over, and nothing ends any more until the others' clocks have caught up. Measured
-// time advances only by what passes between two stamps of one leader, and those come from a clock
-// that nobody sets. What passes from one leader's last stamp to the next one's first is not
-// counted: everything lasts a little longer then, never shorter.
+// With `greatest_stamp`, one clock that is ahead advances the group's time permanently: a one-hour
+// lifetime expires at once, and then nothing expires until the other clocks catch up. `measured`
+// time advances only by the difference between two timestamps of the same leader, which come from a
+// monotonic clock. The gap between one leader's last timestamp and the next leader's first is not
+// counted, so lifetimes get slightly longer, never shorter.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@
 
 namespace troupe::persistence {
 
-/// Replicas must agree on it: a group begins with the first, and may go over to the second.
+/// Replicas must agree on it: a group starts with the first, and may switch to the second.
 enum class time_rule : std::uint8_t { greatest_stamp, measured };
 
 struct log_time {
@@ -39,8 +39,8 @@ constexpr log_time advanced(log_time t, time_rule rule, raft::term term, std::ui
   return t;
 }
 
-/// What a leader stamps: the time of day when its term began, and from then on what has passed by a
-/// clock that nobody sets.
+/// A leader's timestamps: the wall-clock time at the start of its term, plus the monotonic time
+/// elapsed since.
 class leader_clock {
  public:
   constexpr std::uint64_t stamp(raft::term term, std::uint64_t steady_ms,

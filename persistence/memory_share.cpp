@@ -21,15 +21,15 @@ std::uint64_t memory_of_machine(const std::string& root) {
   return unlimited;
 }
 
-/// A file with one number; "max", a missing file and whatever else is no number limit nothing.
+/// Reads a file with one number. "max", a missing file or any other text means no limit.
 std::uint64_t limit_in(const std::string& path) {
   std::ifstream file(path);
   std::uint64_t bytes = 0;
   return file >> bytes ? bytes : unlimited;
 }
 
-/// The limits of all groups from `group` up count. Where a container sees its own part of the tree
-/// only, `group` may not be there, but the part's root is.
+/// The limits of `group` and all its ancestors apply. In a container that sees only its own
+/// subtree, `group` may not exist, but the subtree's root does.
 std::uint64_t least_limit(const std::string& tree, std::string group, const std::string& file) {
   auto least = limit_in(tree + '/' + file);
   while (group.size() > 1) {
@@ -72,9 +72,9 @@ std::uint64_t memory_limit(const std::string& root) {
 }
 
 std::uint64_t client_memory_share(const std::string& root) {
-  constexpr std::uint64_t where_nothing_tells = 256U << 20U;
+  constexpr std::uint64_t default_share = 256U << 20U;
   const auto all = memory_limit(root);
-  return all == 0 ? where_nothing_tells : all / 4;
+  return all == 0 ? default_share : all / 4;
 }
 
 }  // namespace troupe::persistence

@@ -1,6 +1,5 @@
-// memory_share: how much memory this process may take, and how much of it the requests and answers
-// of clients. Reads what the system says of the machine and, in a container, of its limit; knows
-// nothing of who takes what.
+// memory_share: the memory available to this process, from the machine's size and any container
+// limit, and the share for client requests and responses. Independent of actual usage.
 #pragma once
 
 #include <cstdint>
@@ -8,13 +7,12 @@
 
 namespace troupe::persistence {
 
-/// Bytes: the memory of the machine, or the least limit of the control groups (cgroups, version 1
-/// or 2) that this process is in, whichever is smaller. `root` is where the system's files are
-/// looked for. 0 when nothing tells.
+/// In bytes: the machine's memory or the lowest limit of this process's cgroups (v1 or v2),
+/// whichever is smaller; 0 if unknown. `root` is prefixed to the paths of system files.
 std::uint64_t memory_limit(const std::string& root = "");
 
-/// A quarter of it, as a request that is worked on takes more than its own bytes; 256 MiB where
-/// nothing tells.
+/// 25% of the limit, because a request in progress needs more than its own size; 256 MiB if the
+/// limit is unknown.
 std::uint64_t client_memory_share(const std::string& root = "");
 
 }  // namespace troupe::persistence

@@ -1,5 +1,4 @@
-// open_file: a file descriptor that is closed on every way out. Knows nothing of what is in the
-// file.
+// open_file: owns a file descriptor and closes it on destruction. Independent of the content.
 #pragma once
 
 #include <string>
@@ -13,7 +12,7 @@ namespace troupe::persistence {
 class open_file {
  public:
   open_file() = default;
-  /// Takes what open() returned, a failure included.
+  /// Takes the result of open(), even a failure.
   explicit open_file(int number) : number_(number) {}
   ~open_file();
   open_file(open_file&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
@@ -27,7 +26,7 @@ class open_file {
   [[nodiscard]] bool valid() const { return number_ >= 0; }
   [[nodiscard]] int number() const { return number_; }
 
-  /// All of it, however many calls that takes. `path` is for the message of a failure.
+  /// Writes everything, retrying short writes. `path` is used in error messages.
   [[nodiscard]] status write(std::string_view content, const std::string& path) const;
 
  private:

@@ -21,7 +21,7 @@ std::string_view remedy_for(status_code code) {
     case status_code::lacking:
       return "free memory or raise the open file limit, then restart: nothing is lost";
     default:
-      return {};  // the message says it
+      return {};  // the message is sufficient
   }
 }
 

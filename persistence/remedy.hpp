@@ -1,6 +1,6 @@
-// remedy: what an operator is told to do about data that cannot be read. One place, because the
-// wrong advice costs more than the damage: nothing here deletes or replaces the only copy. Knows
-// nothing of who tells it.
+// remedy: advice for operators after a storage failure. Kept in one place, because wrong advice
+// costs more than the corruption: none of it deletes or replaces the only copy. Independent of
+// where it is shown.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace troupe::persistence {
 
-/// The message of a failure that ends the node, or keeps it from starting, and what to do then.
+/// The message of a failure that stops the node or prevents its start, followed by the advice.
 std::string with_remedy(const status& failure);
 
 }  // namespace troupe::persistence

@@ -1,5 +1,5 @@
-// shortage: failures that pass, by themselves or with an operator's help: nothing was written, and
-// the same may be tried again. Knows nothing of who tries.
+// shortage: identifies transient failures, which end by themselves or with an operator's help.
+// Nothing was written, and the operation can be retried. Independent of the caller.
 #pragma once
 
 #include "persistence/status.hpp"

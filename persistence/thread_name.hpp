@@ -1,5 +1,4 @@
-// thread_name: the name under which top, perf and debuggers show a thread. Knows nothing of what
-// the thread does.
+// thread_name: sets the name that top, perf and debuggers show for a thread.
 #pragma once
 
 #include <pthread.h>

@@ -11,7 +11,7 @@ bool has_caught_up(const progress_status& p, log_index commit, std::uint64_t lag
          !p.match.is_none() && p.match + lag_max >= commit;
 }
 
-/// A majority that has to wait for a voter that is away decides nothing.
+/// A majority that needs an unreachable voter cannot commit.
 bool could_decide(const core_status& leader, const configuration& peers) {
   votes present;
   for (const auto& p : leader.progress) {

@@ -1,6 +1,5 @@
-// promotion: when a learner that is to vote may begin to. Thesis §4.2.1: a new voter that lacks
-// much of the log, or is not there, could hold up every decision. Knows neither messages nor the
-// log.
+// promotion: decides when a learner may become a voter. Thesis §4.2.1: a new voter that is far
+// behind or unreachable could block every commit. Independent of messages and of the log.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +9,9 @@
 
 namespace troupe::raft {
 
-/// Of `wanted` the first that may become a voter now, by what its leader knows; none when nobody
-/// may. It answers, it lacks at most `lag_max` committed entries, and those that answer are a
-/// majority with it.
+/// The first of `wanted` that may become a voter now, in the leader's view; none otherwise. It must
+/// be responsive, at most `lag_max` committed entries behind, and form a majority with the other
+/// responsive voters.
 node_id next_to_vote(const core_status& leader, std::span<const node_id> wanted,
                      std::uint64_t lag_max);
 

@@ -8,10 +8,10 @@
 
 namespace troupe::raft {
 
-bool has_quorum_without(const configuration& peers, const std::vector<node_id>& away) {
+bool has_quorum_without(const configuration& peers, const std::vector<node_id>& unreachable) {
   votes there;
   for (const node_id id : peers.members()) {
-    there.record(id, std::find(away.begin(), away.end(), id) == away.end());
+    there.record(id, std::find(unreachable.begin(), unreachable.end(), id) == unreachable.end());
   }
   return there.result(peers) == vote_result::won;
 }

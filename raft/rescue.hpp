@@ -1,9 +1,9 @@
-// rescue: how a group goes on when a majority of its voters is lost for good. This is no part of
-// Raft and gives up its guarantee: what only the lost members held is gone. Knows nothing of links,
-// nor of who may ask for it.
+// rescue: how a group continues after a majority of its voters is permanently lost. This is not
+// part of Raft and gives up its guarantee: entries that only the lost members held are gone.
+// Independent of links and of authorisation.
 //
 // The survivor with the most up-to-date log (Raft §5.4.1) appends a configuration of the survivors
-// that nobody agreed on. It is in force at once (Thesis §4.1), and an ordinary election follows.
+// without consensus. It takes effect at once (Thesis §4.1), and an ordinary election follows.
 #pragma once
 
 #include <cstdint>
@@ -14,20 +14,20 @@
 
 namespace troupe::raft {
 
-/// The lost members may have gone through terms that no survivor has heard of. The forced entry
-/// leaps beyond them, so that index and term still name one entry (Raft §5.3): a log of theirs that
-/// turns up is seen to differ.
+/// The lost members may have reached terms that no survivor has seen. The forced entry skips past
+/// them, so that index and term still identify one entry (Raft §5.3) and a lost member's log is
+/// recognised as different if it reappears.
 inline constexpr std::uint64_t rescue_term_leap = 1'000'000;
 
-/// Whether the members that are not `away` can elect a leader.
-bool has_quorum_without(const configuration& peers, const std::vector<node_id>& away);
+/// Whether the members that are not `unreachable` can elect a leader.
+bool has_quorum_without(const configuration& peers, const std::vector<node_id>& unreachable);
 
-/// A stable configuration of all that are not `lost`. Learners stay learners, except for `self`,
-/// which holds the log that counts and has to lead.
+/// A non-joint configuration of all members that are not `lost`. Learners stay learners, except for
+/// `self`, which holds the authoritative log and must lead.
 configuration survivors_of(const configuration& peers, const std::vector<node_id>& lost,
                            node_id self);
 
-/// For a log that ends at `last`. The member's core has to be made anew from storage afterwards.
+/// For a log that ends at `last`. The core must be recreated from storage afterwards.
 write forced_configuration(const hard_state& hard, log_index last, configuration peers,
                            bytes context);
 

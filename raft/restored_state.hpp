@@ -1,5 +1,5 @@
-// restored_state: what a member begins with after a start. Storage reads it, the core takes it.
-// Knows neither of them.
+// restored_state: a replica's state at startup, read by storage and passed to the core. Depends on
+// neither.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +14,16 @@ namespace troupe::raft {
 
 /// Whether a log is the one that its member last wrote to; see raft/vote_guard.hpp.
 enum class log_origin : std::uint8_t {
-  own,       ///< as far as the host can tell
+  own,       ///< as far as the host can detect
   moved,     ///< a copy that may be complete: it may lead if no voter has more
-  put_back,  ///< a copy that is taken for old: it does not lead before it has caught up
+  put_back,  ///< restored from an old copy: it does not lead until it has caught up
 };
 
-/// What storage knew when the member started. A new member of a new group has `snapshot` with
-/// index 0, term 0 and the initial configuration, and nothing else.
+/// The stored state when the replica started. A replica of a new group has only `snapshot`, with
+/// index 0, term 0 and the initial configuration.
 struct restored_state {
   hard_state hard;
-  snapshot_point snapshot;  ///< the log begins behind it
+  snapshot_point snapshot;  ///< the log starts after it
   log_index last;           ///< last durable entry; snapshot.index when the log is empty
   /// First index of each term in (snapshot.index, last], ascending: enough for term_at(i).
   std::vector<std::pair<log_index, raft::term>> terms;

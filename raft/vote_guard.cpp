@@ -9,8 +9,8 @@ namespace troupe::raft {
 
 namespace {
 
-/// The check has no deadline until a peer is heard: no election could be won before that, and a
-/// copy that runs beside its original is rejected for as long as the original runs.
+/// The check has no deadline until a message from a peer arrives: no election could be won before
+/// that, and a copy that runs beside its original is rejected for as long as the original runs.
 constexpr std::uint64_t no_peer_heard = std::numeric_limits<std::uint64_t>::max();
 
 }  // namespace

@@ -11,7 +11,7 @@ using codec::replica_state;
 
 replica_fault replica_facts::fault() const {
   if (is_loading) return {replica_state::loading, {}};
-  // A snapshot must not take the state back, nor leave it before the entry that halted it.
+  // A snapshot must neither roll the state back nor end before the entry that halted it.
   if (difference.state == replica_state::diverged) return {difference.state, {applied, {}}};
   if (halted.state != replica_state::healthy) return halted;
   if (difference.state != replica_state::healthy) return {difference.state, {applied, {}}};

@@ -118,7 +118,7 @@ class apply_monitor {
   [[nodiscard]] replica_facts facts() const;
   /// facts().fault().state, without a lock.
   [[nodiscard]] codec::replica_state state() const { return state_.load(); }
-  /// Changes the facts, and has the watch look at them.
+  /// Changes the facts and notifies the watch.
   template <class Change>
   void update(const Change& change) {
     record(change);
@@ -144,7 +144,7 @@ class apply_monitor {
   // ---- progress ---------------------------------------------------------------------------------
   /// A batch is with the processor. Only its reply ends that, not a restart of the replica.
   void set_awaited(bool is_awaited);
-  /// Long work that is not stuck calls it now and then.
+  /// Call periodically during long work, so that it does not count as stuck.
   void note_step() { steps_.fetch_add(1, std::memory_order_relaxed); }
   [[nodiscard]] processor_progress progress() const;
   /// A message to the processor would now wait for a call that may never return.

@@ -25,7 +25,7 @@ class checkpoint_window {
     offer({static_cast<int>(std::bit_width(previous.value() ^ at.index.value())), at});
     last_ = at;
   }
-  /// Where the digests stand before any command: the base for comparing the next replies.
+  /// The digests before any command: the base for comparing the next replies.
   void add_base(const codec::checkpoint& at) {
     offer({std::numeric_limits<int>::max(), at});
     last_ = at;

@@ -1,5 +1,5 @@
 // control_entry: what a committed `control` entry does to a group's own records. Deterministic.
-// Independent of who proposed the entry and why.
+// Independent of which node proposed the entry and why.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@
 
 namespace troupe::actors {
 
-/// The entry that `e` tells every replica to skip; none if `e` is no such decision.
+/// The entry that `e` orders every replica to skip; none if `e` is not a skip.
 std::optional<entry_id> skipped_by(const raft::entry& e);
 
 /// Records that the command at `index` was not applied. Digests from before no longer compare.

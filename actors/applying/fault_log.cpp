@@ -106,7 +106,7 @@ fault_log::fault_log(std::string path, process_identity identity)
   const auto text = persistence::read_file(path_);
   if (!text) return;
   std::istringstream lines(*text);
-  // A last line without its end was cut short.
+  // A last line without a newline is truncated.
   for (std::string line; std::getline(lines, line) && !lines.eof();) read_line(line);
   rewrite();
 }

@@ -40,7 +40,7 @@ process_identity identity_of_this_process();
 
 class fault_log {
  public:
-  /// So many crashes at one entry suspend a replica. One could be a coincidence.
+  /// This many crashes at one entry suspend a replica. One could be a coincidence.
   static constexpr std::uint32_t crashes_to_suspend = 2;
 
   /// Records nothing.

@@ -11,7 +11,7 @@
 namespace troupe::actors {
 namespace {
 
-/// In the place of a value's hash.
+/// Used instead of a value's hash.
 constexpr std::uint64_t erased_value = 0;
 
 /// Stored and compared between nodes: change it only with a new level.

@@ -11,7 +11,7 @@ using boost::asio::ip::tcp;
 
 namespace {
 
-/// `alone`: no other address of the same name is listened at, so that [::] may take IPv4, too.
+/// `alone`: this is the only address of its host name, so [::] may accept IPv4 too.
 boost::system::error_code open(tcp::acceptor& socket, const tcp::endpoint& at, bool alone) {
   boost::system::error_code failed;
   socket.open(at.protocol(), failed);
@@ -25,7 +25,7 @@ boost::system::error_code open(tcp::acceptor& socket, const tcp::endpoint& at, b
   return failed;
 }
 
-/// A name may stand for more than a machine has: containers often lack IPv6.
+/// A name may resolve to addresses that this machine lacks: containers often have no IPv6.
 bool is_not_ours(const boost::system::error_code& failed) {
   return failed == boost::system::errc::address_not_available ||
          failed == boost::asio::error::address_family_not_supported;
@@ -60,7 +60,7 @@ raft::expected<listening_sockets, not_listening> listen_everywhere(
   if (known.found.empty()) return raft::unexpected(not_listening{known.why, {}});
   for (int tries = 1;; ++tries) {
     auto opened = open_all(executor, known, port);
-    // What is free at the first address may be taken at the next: then another one.
+    // A port that is free at the first address may be in use at the next; try another one then.
     const bool try_another = port == 0 && !opened && tries < tries_max &&
                              opened.error().why == boost::asio::error::address_in_use;
     if (!try_another) return opened;

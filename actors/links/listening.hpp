@@ -1,5 +1,5 @@
-// listening: opens a port at every address that a host has here: "localhost" is two of them, and
-// which a client tries is not ours to say. Knows nothing of who connects.
+// listening: opens a port on every local address of a host name: "localhost" has two, and a client
+// may try either. Independent of the clients.
 #pragma once
 
 #include <boost/asio/any_io_executor.hpp>
@@ -15,12 +15,12 @@ namespace troupe::actors {
 using listening_sockets = std::vector<boost::asio::ip::tcp::acceptor>;
 
 struct not_listening {
-  std::string unresolved;         ///< why the host has no address; empty when it has
-  boost::system::error_code why;  ///< else what went wrong at the address
+  std::string unresolved;         ///< the DNS error; empty if the host was resolved
+  boost::system::error_code why;  ///< otherwise the socket error
 };
 
-/// At least one socket, all with the same port: for port 0 one that is free. Addresses that this
-/// machine does not have are left out while there is another. Blocks while a name is looked up.
+/// Returns at least one socket, all with the same port; port 0 picks a free one. Addresses that
+/// this machine does not have are skipped if there is another. Blocks during the DNS lookup.
 raft::expected<listening_sockets, not_listening> listen_everywhere(
     const boost::asio::any_io_executor& executor, const std::string& host, std::uint16_t port);
 

@@ -8,7 +8,7 @@ bool memory_budget::try_add(std::uint64_t bytes, bool is_small) {
   const auto limit = is_small ? bytes_max_ : large_bytes_max();
   auto used = used_bytes_.load(std::memory_order_relaxed);
   do {
-    // What is held in any case may have gone beyond the limit.
+    // hold() may have pushed the usage beyond the limit.
     if (used > limit || bytes > limit - used) return false;
   } while (!used_bytes_.compare_exchange_weak(used, used + bytes, std::memory_order_relaxed));
   return true;
@@ -34,7 +34,7 @@ bool memory_claim::grow_to(std::uint64_t bytes) {
 
 void memory_claim::hold(std::uint64_t bytes) {
   if (of_ == nullptr || bytes == bytes_) return;
-  // Modulo 2^64, so that less is added as more is.
+  // Modulo 2^64, so this also handles a decrease.
   of_->used_bytes_.fetch_add(bytes - bytes_, std::memory_order_relaxed);
   bytes_ = bytes;
 }

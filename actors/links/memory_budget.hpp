@@ -1,8 +1,8 @@
-// memory_budget: how much memory the requests and answers of all clients take together, and whether
-// there is room for more. Counts bytes that others hold; knows nothing of what they are.
+// memory_budget: the total memory used by all clients' requests and responses, and its limit. Only
+// counts bytes; independent of their content.
 //
-// From any thread; nobody waits. Small claims may fill all of it, larger ones leave an eighth: so
-// a few who send much, or slowly, do not keep out those who ask for little.
+// Thread-safe and non-blocking. Small claims may use the whole budget, larger ones must leave 1/8
+// free, so a few large or slow requests cannot lock out small ones.
 #pragma once
 
 #include <algorithm>
@@ -13,14 +13,14 @@ namespace troupe::actors {
 
 class memory_budget {
  public:
-  /// A claim of no more than this is small.
+  /// The largest claim that counts as small.
   static constexpr std::uint64_t small_bytes_max = 64U << 10U;
 
   explicit memory_budget(std::uint64_t bytes_max) : bytes_max_(bytes_max) {}
 
   [[nodiscard]] std::uint64_t bytes_max() const { return bytes_max_; }
   [[nodiscard]] std::uint64_t used_bytes() const { return used_bytes_.load(); }
-  /// What is never granted at once, however little is used.
+  /// A larger claim is never granted, however little is in use.
   [[nodiscard]] std::uint64_t claim_bytes_max() const {
     return std::max(large_bytes_max(), std::min(small_bytes_max, bytes_max_));
   }
@@ -35,20 +35,20 @@ class memory_budget {
   std::atomic<std::uint64_t> used_bytes_{0};
 };
 
-/// What one request, connection or answer takes of the budget, until it ends. The budget must
-/// outlive it. One thread at a time.
+/// The share of the budget that one request, connection or response holds until it is destroyed.
+/// The budget must outlive it. Not thread-safe.
 class memory_claim {
  public:
-  /// On nothing: whatever it asks for is granted and not counted.
+  /// Without a budget: every request is granted and nothing is counted.
   memory_claim() = default;
   explicit memory_claim(memory_budget* of) : of_(of) {}
   memory_claim(memory_claim&& other) noexcept;
   memory_claim& operator=(memory_claim&& other) noexcept;
   ~memory_claim() { hold(0); }
 
-  /// Asks for so many bytes in all. False: there is no room, and the claim stays as it is.
+  /// Requests `bytes` in total. False if the budget is exhausted; the claim is then unchanged.
   [[nodiscard]] bool grow_to(std::uint64_t bytes);
-  /// Counts what is held in any case, though there may be no room for it.
+  /// Counts memory that is already allocated, even beyond the limit.
   void hold(std::uint64_t bytes);
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 

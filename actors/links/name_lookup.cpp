@@ -21,7 +21,7 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-/// What never needs a name server, or never has one that knows it: names hold no colons.
+/// Hosts that need no DNS lookup: IP addresses, and invalid names (a name has no colon).
 std::optional<host_addresses> without_asking(const std::string& host) {
   boost::system::error_code is_name;
   const auto address = asio::ip::make_address(host, is_name);
@@ -31,14 +31,14 @@ std::optional<host_addresses> without_asking(const std::string& host) {
 }
 
 host_addresses ask_system(const std::string& name) {
-  // Only carries the resolver: nothing runs on it.
+  // Only constructs the resolver; it is never run.
   asio::io_context unused;
   asio::ip::tcp::resolver resolver(unused);
   boost::system::error_code failed;
   host_addresses out;
   for (const auto& entry : resolver.resolve(name, "", failed)) {
     const auto address = entry.endpoint().address();
-    // The file of hosts may say the same twice.
+    // The hosts file may list an address twice.
     const bool is_new = std::find(out.found.begin(), out.found.end(), address) == out.found.end();
     if (is_new) out.found.push_back(address);
   }
@@ -55,7 +55,7 @@ host_addresses look_up(const std::string& host) {
   return ask_system(host);
 }
 
-/// What is known of each name, who waits for it, and which are to be asked for.
+/// The cache, the waiting callers and the queue of names to resolve.
 class name_lookup::names : public std::enable_shared_from_this<names> {
  public:
   names(asio::io_context& io, name_lookup_options options) : io_(io), options_(std::move(options)) {
@@ -69,19 +69,19 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
       lock.unlock();
       return done(*now);
     }
-    const auto who = std::make_shared<listener>(io_, limit, std::move(done));
-    names_[name].waiting.push_back(who);
-    // Whoever lets go of the listener ends the wait.
-    who->limit.async_wait(
-        [weak = weak_from_this(), weak_who = std::weak_ptr(who), name, limit](auto cancelled) {
-          const auto self = weak.lock();
-          const auto late = weak_who.lock();
-          if (!cancelled && self && late) self->give_up(name, late, limit);
-        });
+    const auto caller = std::make_shared<listener>(io_, limit, std::move(done));
+    names_[name].waiting.push_back(caller);
+    // Destroying the listener cancels the wait.
+    caller->limit.async_wait([weak = weak_from_this(), weak_caller = std::weak_ptr(caller), name,
+                              limit](auto cancelled) {
+      const auto self = weak.lock();
+      const auto late = weak_caller.lock();
+      if (!cancelled && self && late) self->give_up(name, late, limit);
+    });
   }
 
   void stop() {
-    std::unordered_map<std::string, entry> forgotten;  // callers' objects end outside of the lock
+    std::unordered_map<std::string, entry> forgotten;  // destroyed after unlocking
     const std::lock_guard lock(mutex_);
     stopped_ = true;
     to_ask_.clear();
@@ -90,8 +90,8 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
 
  private:
   struct listener {
-    listener(asio::io_context& io, std::chrono::milliseconds most, answer tell)
-        : limit(io, most), done(std::move(tell)) {}
+    listener(asio::io_context& io, std::chrono::milliseconds most, answer notify)
+        : limit(io, most), done(std::move(notify)) {}
     asio::steady_timer limit;
     answer done;
   };
@@ -101,25 +101,25 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
 
   struct entry {
     host_addresses last;
-    steady::time_point until;  ///< so long `last` is good
+    steady::time_point until;  ///< when `last` expires
     asking state = asking::no;
     std::vector<listener_ptr> waiting;
   };
 
-  static host_addresses refusal() { return {{}, "too many DNS lookups in progress", true}; }
+  static host_addresses overload_result() { return {{}, "too many DNS lookups in progress", true}; }
 
-  /// What can be said at once; nothing when the name is being asked for.
+  /// The result if one is available now; empty while the name is being resolved.
   std::optional<host_addresses> known_or_asked(const std::string& name) {
-    if (!names_.contains(name) && !make_room()) return refusal();
+    if (!names_.contains(name) && !evict()) return overload_result();
     auto& e = names_[name];
     if (steady::now() < e.until) return e.last;
     const bool is_asked = e.state != asking::no || ask(name, e);
-    // Where it was a moment ago is answer enough; the next one hears where it is now.
+    // Return the stale result; the next caller gets the refreshed one.
     if (!e.last.found.empty()) return e.last;
-    return is_asked ? std::nullopt : std::optional(refusal());
+    return is_asked ? std::nullopt : std::optional(overload_result());
   }
 
-  bool make_room() {
+  bool evict() {
     if (names_.size() < options_.names_max) return true;
     const auto now = steady::now();
     std::erase_if(names_, [&](const auto& n) {
@@ -137,7 +137,7 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
     return true;
   }
 
-  /// False when this machine has none left.
+  /// False if no thread can be created.
   bool start_thread() {
     try {
       std::thread([self = shared_from_this()] { self->work(); }).detach();
@@ -164,24 +164,25 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
   }
 
   void answered(entry& e, const host_addresses& found) {
-    // Name servers that cannot be reached say nothing of the host.
+    // An unreachable name server does not invalidate the cached result.
     if (!found.may_pass || e.last.found.empty()) e.last = found;
     e.until = steady::now() + options_.kept;
     e.state = asking::no;
-    // Under the lock: after stop() nothing is posted any more.
-    for (const auto& who : std::exchange(e.waiting, {})) {
-      asio::post(io_, [who, found] { who->done(found); });
+    // Under the lock, so that nothing is posted after stop().
+    for (const auto& caller : std::exchange(e.waiting, {})) {
+      asio::post(io_, [caller, found] { caller->done(found); });
     }
   }
 
-  void give_up(const std::string& name, const listener_ptr& who, std::chrono::milliseconds limit) {
+  void give_up(const std::string& name, const listener_ptr& caller,
+               std::chrono::milliseconds limit) {
     std::unique_lock lock(mutex_);
     const auto at = names_.find(name);
-    if (at == names_.end() || std::erase(at->second.waiting, who) == 0) return;
+    if (at == names_.end() || std::erase(at->second.waiting, caller) == 0) return;
     const bool was_asked = at->second.state == asking::now;
     lock.unlock();
-    if (!was_asked) return who->done(refusal());
-    who->done({{}, "the name was not resolved within " + std::to_string(limit.count()) + " ms"});
+    if (!was_asked) return caller->done(overload_result());
+    caller->done({{}, "the name was not resolved within " + std::to_string(limit.count()) + " ms"});
   }
 
   asio::io_context& io_;
@@ -189,7 +190,7 @@ class name_lookup::names : public std::enable_shared_from_this<names> {
   std::mutex mutex_;
   std::unordered_map<std::string, entry> names_;
   std::deque<std::string> to_ask_;
-  std::size_t jobs_ = 0;  ///< names that are asked for or are to be
+  std::size_t jobs_ = 0;  ///< lookups queued or in progress
   std::size_t threads_ = 0;
   bool stopped_ = false;
 };

@@ -1,13 +1,13 @@
-// name_lookup: addresses of hosts that are given by name, each within a limit of time, remembered
-// for a while. Knows nothing of what they are wanted for.
+// name_lookup: resolves host names with a timeout and caches the results. Independent of what the
+// addresses are used for.
 //
-// The system's resolver blocks, for half a minute where a name server is silent, and cannot be
-// stopped. So it has threads of its own, as many as there are names to ask for, and the end of a
-// lookup does not wait for them. Each part of a node that connects has a lookup of its own: none
-// waits for the names of another. An address goes through none of this.
+// The system resolver blocks, for 30 s if a name server does not respond, and cannot be cancelled.
+// So lookups run on their own threads, one per pending name, and the destructor does not wait for
+// them. Each component that connects has its own name_lookup, so none waits for another's names. IP
+// addresses bypass all of this.
 //
-// From any thread. Bounds: names_max names, and jobs_max of them to be asked for; beyond that what
-// was known last is answered, else that it cannot be told now.
+// Thread-safe. Bounds: names_max cached names and jobs_max pending lookups; beyond that it returns
+// the last known result, or `overloaded`.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -21,15 +21,15 @@
 
 namespace troupe::actors {
 
-/// Where a host is, or why that is not known.
+/// A host's addresses, or the reason why it has none.
 struct host_addresses {
-  std::vector<boost::asio::ip::address> found;  ///< empty when there are none
+  std::vector<boost::asio::ip::address> found;  ///< empty on failure
   std::string why;                              ///< "Host not found"
-  bool overloaded = false;                      ///< nobody was asked
-  bool may_pass = false;                        ///< no name server could tell
+  bool overloaded = false;                      ///< no lookup was made
+  bool may_pass = false;                        ///< a temporary DNS failure
 };
 
-/// Blocks for as long as the system's resolver takes; not for an address.
+/// Blocks in the system resolver, unless `host` is an IP address.
 host_addresses look_up(const std::string& host);
 
 struct name_lookup_options {
@@ -37,7 +37,7 @@ struct name_lookup_options {
   std::size_t jobs_max = 256;
   std::size_t names_max = 20'000;
   std::chrono::milliseconds kept{5'000};
-  /// Blocks until it knows, and does not throw; look_up when empty.
+  /// A blocking resolver that does not throw; look_up if empty.
   std::function<host_addresses(const std::string& name)> ask;
 };
 
@@ -51,10 +51,10 @@ class name_lookup {
   name_lookup(const name_lookup&) = delete;
   name_lookup& operator=(const name_lookup&) = delete;
 
-  /// Calls `done` once: before it returns for an address, or a name that is known, though perhaps
-  /// since a while; else on a thread of `io`, within `limit`.
+  /// Calls `done` once: before returning for an IP address or a cached (possibly stale) name,
+  /// otherwise on a thread of `io` within `limit`.
   void resolve(const std::string& host, std::chrono::milliseconds limit, answer done);
-  /// Whoever waits hears nothing any more, nor does who asks from now on.
+  /// No callback is called after this, for pending or later lookups.
   void stop();
 
  private:

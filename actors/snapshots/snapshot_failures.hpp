@@ -1,5 +1,5 @@
-// snapshot_failures: logs why a snapshot was not exported, sent, received or installed.
-// Independent of who retries it.
+// snapshot_failures: logs why a snapshot was not exported, sent, received or installed. Independent
+// of retries.
 #pragma once
 
 #include <string>

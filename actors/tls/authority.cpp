@@ -36,7 +36,7 @@ std::uint64_t random_serial() {
   return number | 1U;
 }
 
-/// By `issuer`; by itself without one.
+/// Signed by `issuer`, or self-signed if there is none.
 certified_key new_signed_key(const std::string& subject, int days,
                              const certificate_extensions& extensions,
                              const certified_key* issuer) {
@@ -66,7 +66,7 @@ certified_key new_signed_key(const std::string& subject, int days,
 }
 
 certified_key new_authority() {
-  // While one replaces another both are trusted, and found by their names.
+  // During a CA rotation both CAs are trusted, and are looked up by name.
   return new_signed_key("Troupe authority " + std::to_string(random_serial()), authority_days,
                         {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                          {NID_key_usage, "critical,keyCertSign"},

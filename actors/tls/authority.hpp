@@ -1,8 +1,8 @@
-// authority: a small certificate authority in a directory, for a cluster that has no other. Knows
-// nothing of nodes, and keeps no record of what it has signed.
+// authority: a minimal certificate authority (CA) in a directory, for clusters without one.
+// Independent of nodes; keeps no record of what it has signed.
 //
-//   authority.pem, authority.key   made when both are missing, never replaced
-//   NAME.pem, NAME.key             each replaced at once, never half written
+//   authority.pem, authority.key   created if both are missing, never replaced
+//   NAME.pem, NAME.key             each replaced atomically
 #pragma once
 
 #include <string>
@@ -15,14 +15,13 @@ namespace troupe::actors {
 constexpr int authority_days = 7'300;
 
 struct wanted_certificate {
-  std::string name;                ///< of its files, and its subject
+  std::string name;                ///< file name and subject
   std::vector<std::string> hosts;  ///< names and IP addresses; at least one
-  int days = 0;                    ///< from now until it expires
+  int days = 0;                    ///< validity from now
 };
 
-/// Makes the directory and the authority where they are missing, and a new P-256 key with a
-/// certificate for each of `wanted`. The paths that were written, or what is wrong; with a wrong
-/// host nothing is written.
+/// Creates the directory and the CA if they are missing, and a new P-256 key and certificate for
+/// each of `wanted`. Returns the written paths or an error. Writes nothing if a host is invalid.
 raft::expected<std::vector<std::string>, std::string> issue_certificates(
     const std::string& directory, const std::vector<wanted_certificate>& wanted);
 

@@ -1,9 +1,9 @@
-// byte_stream: a socket as bytes that come and go, with TLS or without. One type for both, so that
-// nothing above it is compiled twice; without TLS each call is the socket's own. Knows nothing of
-// what the bytes are, nor of time limits: close() ends whatever waits.
+// byte_stream: a socket with or without TLS. One type serves both, so that the code above it is
+// compiled once; without TLS each call goes straight to the socket. Independent of the protocol and
+// of timeouts: close() cancels pending operations.
 //
-// On the socket's strand; write_some() also on another thread, as long as nobody else writes or
-// closes. Handlers have to keep the stream alive.
+// Use it on the socket's strand. write_some() may also run on another thread while no other thread
+// writes or closes. Handlers must keep the stream alive.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -20,7 +20,7 @@
 
 namespace troupe::actors {
 
-/// Names its executor, which saves each operation the allocations of one that could be any.
+/// Has a concrete executor type, which avoids the allocations of a type-erased one.
 using tcp_socket =
     boost::asio::basic_stream_socket<boost::asio::ip::tcp,
                                      boost::asio::strand<boost::asio::io_context::executor_type>>;
@@ -35,17 +35,18 @@ class byte_stream {
   /// `socket` is connected.
   explicit byte_stream(tcp_socket socket);
 
-  /// Before anything else, at a server: shakes hands if the client's first byte is that of TLS.
-  /// Whether it may do without is for the caller to say. Without `tls`, `done` is called at once.
+  /// A server calls this first. Runs the TLS handshake if the client's first byte is a TLS record;
+  /// the caller decides whether plain connections are allowed. Without `tls`, `done` is called at
+  /// once.
   void accept(const tls_ptr& tls, tls_port port, ready done);
-  /// The same at a client, which never falls back to a plain connection.
+  /// The same for a client, which never falls back to a plain connection.
   void connect(const tls_ptr& tls, std::string_view host, ready done);
 
   [[nodiscard]] executor get_executor() { return socket_.get_executor(); }
   [[nodiscard]] const tcp_socket& socket() const { return socket_; }
   /// Null on a plain connection.
   [[nodiscard]] const tls_channel* tls() const { return tls_.get(); }
-  /// Whether TLS has ended the connection, and not the network or either side.
+  /// Whether a TLS error closed the connection, rather than the network or either side.
   [[nodiscard]] bool has_tls_failed() const {
     return tls_ && is_tls_failure(tls_->final_failure());
   }
@@ -54,7 +55,7 @@ class byte_stream {
   std::size_t read_some(boost::asio::mutable_buffer to, failure& failed) {
     return tls_ ? tls_->read(to, failed) : socket_.read_some(to, failed);
   }
-  /// With TLS, what is not taken has to be written next, also when nothing was taken.
+  /// With TLS, the unwritten bytes must be passed to the next write, even if none were written.
   template <class Buffers>
   std::size_t write_some(const Buffers& from, failure& failed) {
     if (!tls_) return socket_.write_some(from, failed);
@@ -67,7 +68,7 @@ class byte_stream {
     if (tls_) return read_with_tls(to, std::move(done));
     socket_.async_read_some(to, std::move(done));
   }
-  /// All of it.
+  /// Writes everything.
   void async_write(std::vector<boost::asio::const_buffer> from, moved done);
 
   template <class Ready>
@@ -77,9 +78,9 @@ class byte_stream {
   }
   void wait_to_write(ready done) { wait(tls_channel::direction::out, std::move(done)); }
 
-  /// Bytes have come that nobody has read.
+  /// Whether unread bytes are available.
   [[nodiscard]] bool has_more() const;
-  /// After wait_to_read(), while nobody reads: whether the end has come, and not a byte.
+  /// Whether the stream is at its end. Call after wait_to_read(), with no read in progress.
   [[nodiscard]] bool has_ended() { return tls_ ? tls_->has_ended() : !has_more(); }
 
   void end_writing();
@@ -95,7 +96,7 @@ class byte_stream {
   std::unique_ptr<tls_channel> tls_;
 };
 
-/// What is left of `buffers` after so many bytes.
+/// The rest of `buffers` after the given number of bytes.
 std::vector<boost::asio::const_buffer> bytes_after(std::vector<boost::asio::const_buffer> buffers,
                                                    std::size_t taken);
 

@@ -15,8 +15,8 @@
 namespace troupe::actors {
 namespace {
 
-/// Positive values are OpenSSL's reasons and those here; negative ones say why a certificate did
-/// not verify.
+/// Positive values are OpenSSL's reason codes and our own; negative ones are certificate
+/// verification errors.
 class tls_category final : public boost::system::error_category {
  public:
   static constexpr int too_long = 1;
@@ -53,7 +53,7 @@ class tls_category final : public boost::system::error_category {
   }
 };
 
-/// Small pieces share a record, and so a system call: an answer's head and its body.
+/// Small buffers, such as a response's head and body, share one record and one system call.
 boost::asio::const_buffer next_record(std::span<const boost::asio::const_buffer> pieces,
                                       std::size_t skipped) {
   thread_local std::array<char, SSL3_RT_MAX_PLAIN_LENGTH> joined;
@@ -77,7 +77,7 @@ bool is_tls_failure(const boost::system::error_code& failed) {
 
 tls_channel::tls_channel(const tls_context& context, int descriptor)
     : connection_(context.new_connection()), descriptor_(descriptor) {
-  // OpenSSL's own way to a socket raises SIGPIPE, which would end a program that embeds this.
+  // OpenSSL's socket BIO raises SIGPIPE, which would kill a program that embeds this library.
   static const BIO_METHOD* const way = [] {
     auto* const m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "troupe socket");
     if (m == nullptr) return m;
@@ -105,13 +105,13 @@ tls_channel::tls_channel(const tls_context& context, int descriptor)
 tls_channel::tls_channel(const tls_context& context, int descriptor, tls_port port)
     : tls_channel(context, descriptor) {
   if (final_) return;
-  // Never destroyed: a node may end after the statics of its program.
+  // Never destroyed: a node may outlive the static objects of its program.
   static auto* const of_ports = new std::array<handshakes, 3>();
   counted_in_ = &of_ports->at(static_cast<std::size_t>(port));
-  // Strangers that keep all places fresh must not keep a member out.
-  const auto patience =
+  // Unknown peers that keep all slots busy must not lock out a member.
+  const auto stall_timeout =
       port == tls_port::peers ? std::chrono::seconds{0} : handshakes::stalled_after;
-  if (!counted_in_->begin(descriptor, handshakes::clock::now(), patience)) {
+  if (!counted_in_->begin(descriptor, handshakes::clock::now(), stall_timeout)) {
     final_ = tls_category::of(tls_category::crowded);
     return;
   }
@@ -132,7 +132,7 @@ tls_channel::tls_channel(const tls_context& context, int descriptor, std::string
   SSL_set_verify(connection_, SSL_VERIFY_PEER, nullptr);
   SSL_set_hostflags(connection_, pem::name_rules);
   const auto name = pem::certified_form(host);
-  // An empty name would turn the check off.
+  // An empty name would disable the check.
   const bool is_checked =
       pem::is_address(name)
           ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(connection_), name.c_str()) == 1
@@ -201,7 +201,7 @@ int tls_channel::send(BIO* bio, const char* from, int size) {
 template <class Call>
 tls_channel::failure tls_channel::attempt(direction& awaited, Call call) {
   if (final_) return final_;
-  // What others left on this thread would be taken for the outcome of the call.
+  // Errors that other code left on this thread would be mistaken for this call's.
   if (ERR_peek_error() != 0) ERR_clear_error();
   const int result = call();
   if (result == 1) return {};
@@ -227,7 +227,7 @@ tls_channel::failure tls_channel::reason_of(int kind) const {
   if (is_unanswered && (reason == 0 || reason == SSL_R_WRONG_VERSION_NUMBER)) {
     return tls_category::of(tls_category::not_spoken);
   }
-  if (final_) return final_;  // the socket's
+  if (final_) return final_;  // a socket error
   return reason != 0 ? tls_category::of(reason) : boost::asio::error::eof;
 }
 
@@ -245,7 +245,7 @@ std::size_t tls_channel::read(boost::asio::mutable_buffer to, failure& failed) {
   const std::lock_guard lock(guard_);
   reading_awaits_ = direction::in;
   const auto room = to.size();
-  int records_left = 32;  // each may hold a single byte: then others have their turn
+  int records_left = 32;  // each may hold one byte; then yield to other connections
   do {
     std::size_t size = 0;
     failed = attempt(reading_awaits_,
@@ -303,7 +303,7 @@ bool tls_channel::has_ended() {
 void tls_channel::end_writing() {
   const std::lock_guard lock(guard_);
   if (final_ || !is_established_ || is_mid_write_) return;
-  // Not waited for: each protocol above knows by itself where its messages end.
+  // Does not wait for the peer: every protocol above delimits its own messages.
   if ((SSL_get_shutdown(connection_) & SSL_SENT_SHUTDOWN) == 0) SSL_shutdown(connection_);
 }
 

@@ -1,8 +1,8 @@
-// channel: TLS of one connection, on a descriptor that it does not own. Never waits: it fails with
-// would_block, and says what for. Knows nothing of event loops.
+// channel: TLS for one connection, on a descriptor that it does not own. Never blocks: it fails
+// with would_block and reports what it waits for. Independent of event loops.
 //
-// One thread may write while another reads. Any other failure is final, but for the orderly end of
-// what is read. Holds no buffers while it is idle.
+// One thread may write while another reads. Every other failure is final, except a clean end of
+// input. Holds no buffers while idle.
 #pragma once
 
 #include <boost/asio/buffer.hpp>
@@ -23,12 +23,12 @@ namespace troupe::actors {
 class handshakes;
 
 enum class tls_port : std::uint8_t {
-  peers,  ///< asks for a certificate, and refuses one that does not verify; a client has none
+  peers,  ///< requests a certificate and rejects an invalid one; clients send none
   http,
   grpc,
 };
 
-/// Whether TLS failed, and not the network: an operator has to hear of it.
+/// Whether the error is from TLS rather than the network, and so should be logged.
 bool is_tls_failure(const boost::system::error_code& failed);
 
 class tls_channel {
@@ -36,30 +36,29 @@ class tls_channel {
   using failure = boost::system::error_code;
   enum class direction : std::uint8_t { in, out };
 
-  /// What a server reads until the handshake is done; beyond it the handshake fails. A browser's
+  /// The most that a server reads during the handshake; beyond it the handshake fails. A browser's
   /// hello takes 2 KiB, and so does each certificate with a large RSA key.
   static constexpr std::size_t handshake_bytes_max = 16U << 10U;
 
   /// The server's end.
   tls_channel(const tls_context& context, int descriptor, tls_port port);
-  /// The client's end: the server's certificate has to name `host`.
+  /// The client's end: the server's certificate must name `host`.
   tls_channel(const tls_context& context, int descriptor, std::string_view host);
   ~tls_channel();
   tls_channel(const tls_channel&) = delete;
   tls_channel& operator=(const tls_channel&) = delete;
 
-  /// Before anything else, until it succeeds. Waits as reading does.
+  /// Call first, and repeat until it succeeds. Fails with would_block like read().
   [[nodiscard]] failure shake_hands();
   /// Some bytes or a failure, never both.
   std::size_t read(boost::asio::mutable_buffer to, failure& failed);
-  /// The same. The next write has to begin with all that was not taken: part of it may be on its
-  /// way already.
+  /// Likewise. The next write must start with all unwritten bytes: some may already be in flight.
   std::size_t write(std::span<const boost::asio::const_buffer> from, failure& failed);
-  /// What the descriptor has to be ready for before `wanted` can go on.
+  /// What the descriptor must be ready for before `wanted` can proceed.
   [[nodiscard]] direction awaited_for(direction wanted) const;
-  /// Whether read() may have something to say although the descriptor has nothing.
+  /// Whether read() may return something although the descriptor is empty.
   [[nodiscard]] bool has_buffered() const;
-  /// Whether the next read finds the end. May empty the descriptor.
+  /// Whether the next read reaches the end of the stream. May drain the descriptor.
   [[nodiscard]] bool has_ended();
 
   void end_writing();
@@ -76,7 +75,7 @@ class tls_channel {
   static int send(bio_st* bio, const char* from, int size);
   void count_control_message();
   void leave_handshakes();
-  /// `call` is one of OpenSSL's that return 1 for success.
+  /// `call` is an OpenSSL function that returns 1 on success.
   template <class Call>
   failure attempt(direction& awaited, Call call);
   [[nodiscard]] failure reason_of(int kind) const;
@@ -92,9 +91,9 @@ class tls_channel {
   direction reading_awaits_ = direction::in;
   direction writing_awaits_ = direction::out;
   bool is_established_ = false;
-  bool has_read_all_ = false;  ///< the other side has said so, and may still read
-  bool is_starved_ = false;    ///< what OpenSSL has buffered is less than a record
-  bool is_mid_write_ = false;  ///< a record is not all with the kernel
+  bool has_read_all_ = false;  ///< the peer stopped writing, but may still read
+  bool is_starved_ = false;    ///< OpenSSL has buffered less than a record
+  bool is_mid_write_ = false;  ///< a record is only partly written
 };
 
 }  // namespace troupe::actors

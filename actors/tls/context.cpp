@@ -46,7 +46,7 @@ raft::expected<tls_files, tls_file_failure> read_tls_files(const tls_settings& s
   return all;
 }
 
-/// RFC 7301. A connection's own data is the one protocol of its port, or null.
+/// ALPN, RFC 7301. A connection's app data is the one protocol of its port, or null.
 int choose_protocol(SSL* connection, const unsigned char** chosen, unsigned char* chosen_bytes,
                     const unsigned char* offered, unsigned offered_bytes, void*) {
   const auto* const ours = static_cast<const char*>(SSL_get_app_data(connection));
@@ -69,7 +69,7 @@ std::int64_t expiry_of(const X509* certificate) {
 
 }  // namespace
 
-/// The files as they were at one time.
+/// The contents of the files at one point in time.
 class tls_context::loaded {
  public:
   explicit loaded(tls_files read) : files(std::move(read)), openssl(SSL_CTX_new(TLS_method())) {
@@ -77,13 +77,13 @@ class tls_context::loaded {
     if (c == nullptr) throw std::bad_alloc();
     SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
     SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20");
-    // Sessions are not resumed: each connection is checked against the authorities of its time.
+    // Sessions are not resumed, so every connection is checked against the current CAs.
     SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(c, 0);
     SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                             SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    SSL_CTX_set_read_ahead(c, 1);  // else a record's header takes a system call of its own
+    SSL_CTX_set_read_ahead(c, 1);  // saves a system call per record header
     SSL_CTX_set_alpn_select_cb(c, choose_protocol, nullptr);
   }
 
@@ -109,7 +109,7 @@ class tls_context::loaded {
     const auto authorities = pem::certificates_in(files.authority.text);
     if (authorities.empty()) return files.authority.fails(no_certificates);
     auto* const store = SSL_CTX_get_cert_store(openssl.get());
-    // An intermediate authority can be trusted without all else that its root has signed.
+    // An intermediate CA can be trusted without trusting everything that its root has signed.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     for (const auto& one : authorities) {
       if (X509_STORE_add_cert(store, one.get()) != 1) {
@@ -143,7 +143,7 @@ class tls_context::loaded {
     return std::nullopt;
   }
 
-  /// As another node will.
+  /// Verifies our certificate as a peer would.
   std::optional<tls_file_failure> verify(int purpose) {
     auto* const own = SSL_CTX_get0_certificate(openssl.get());
     STACK_OF(X509)* between = nullptr;

@@ -1,8 +1,8 @@
-// handshakes: the TLS handshakes that are under way at one kind of port. OpenSSL allocates what a
-// client's hello claims, 150 KiB for nine bytes, so their number has a limit. Knows nothing of TLS.
+// handshakes: limits the TLS handshakes in progress at one kind of port. OpenSSL allocates the size
+// that a client's hello claims, 150 KiB for nine bytes received. Independent of TLS itself.
 //
-// From any thread. At the limit a stalled one makes room; without one the newcomer is refused, so
-// that those of a crowd which have begun can finish.
+// Thread-safe. At the limit a stalled handshake is evicted. If none is stalled the new one is
+// rejected, so that those in progress can finish during a burst.
 #pragma once
 
 #include <sys/socket.h>
@@ -21,12 +21,13 @@ class handshakes {
   static constexpr std::size_t count_max = 1'024;
   static constexpr std::chrono::seconds stalled_after{2};
 
-  /// Without `patience` the oldest always makes room.
+  /// With a `stall_timeout` of zero the oldest is always evicted.
   [[nodiscard]] bool begin(int descriptor, clock::time_point now,
-                           clock::duration patience = stalled_after) {
+                           clock::duration stall_timeout = stalled_after) {
     const std::lock_guard lock(guard_);
     if (all_.size() == count_max) {
-      if (now - all_.front().since < patience && patience != clock::duration::zero()) return false;
+      if (now - all_.front().since < stall_timeout && stall_timeout != clock::duration::zero())
+        return false;
       ::shutdown(all_.front().descriptor, SHUT_RDWR);  // its owner wakes, and closes it
       all_.pop_front();
     }
@@ -34,7 +35,7 @@ class handshakes {
     return true;
   }
 
-  /// Before the descriptor is closed.
+  /// Call before closing the descriptor.
   void end(int descriptor) {
     const std::lock_guard lock(guard_);
     std::erase_if(all_, [descriptor](const one& h) { return h.descriptor == descriptor; });

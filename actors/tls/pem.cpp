@@ -14,7 +14,7 @@
 namespace troupe::actors::pem {
 namespace {
 
-/// OpenSSL would ask at the terminal.
+/// OpenSSL would otherwise prompt on the terminal.
 int no_passphrase(char*, int, int, void*) {
   return -1;
 }
@@ -80,7 +80,7 @@ std::string certified_form(std::string_view host) {
   if (host.find('\0') != std::string_view::npos) return {};
   if (codec::is_ipv6(host)) return std::string(host.substr(0, host.find('%')));
   if (host.ends_with('.')) host.remove_suffix(1);
-  // To OpenSSL ".example.com" is any name below it.
+  // OpenSSL treats ".example.com" as matching any subdomain.
   return std::string(host.starts_with('.') ? std::string_view() : host);
 }
 

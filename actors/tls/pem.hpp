@@ -1,5 +1,5 @@
-// pem: certificates and keys as OpenSSL's objects, and as the text of files. For the sources of
-// this folder alone: no other header includes OpenSSL. Knows nothing of connections.
+// pem: converts certificates and keys between OpenSSL objects and PEM text. Private to this folder:
+// no other header includes OpenSSL. Independent of connections.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -25,20 +25,20 @@ struct release {
 template <class T>
 using owned = std::unique_ptr<T, release>;
 
-/// Of 4 MiB at most; else what is wrong, without the path.
+/// Reads at most 4 MiB. The error does not include the path.
 raft::expected<std::string, std::string> read_file(const std::string& path);
-/// None when any of them is damaged.
+/// Empty if any certificate is corrupt.
 std::vector<owned<X509>> certificates_in(std::string_view text);
 /// Null when there is none, or it needs a passphrase.
 owned<EVP_PKEY> key_in(std::string_view text);
 std::string text_of(const X509& certificate);
 std::string text_of(const EVP_PKEY& key);
 
-/// A host as certificates have it: without the zone of an address and the last dot of a name.
-/// Empty when no certificate can name it.
+/// A host as it appears in certificates: without an IPv6 zone or a trailing dot. Empty if no
+/// certificate can name it.
 std::string certified_form(std::string_view host);
 bool is_address(const std::string& host);
-/// RFC 9525 §6.3: alternative names alone count, and a wildcard is a whole label.
+/// RFC 9525 §6.3: only subject alternative names count, and a wildcard is a whole label.
 constexpr unsigned name_rules =
     X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
 bool names(X509& certificate, std::string_view host);

@@ -1,5 +1,5 @@
-// settings: what can be set of TLS (docs/tls.md), and the handle that options pass on. Knows
-// nothing of OpenSSL.
+// settings: the TLS settings (docs/tls.md), and the context handle that options carry. Does not
+// depend on OpenSSL.
 #pragma once
 
 #include <cstdint>
@@ -8,22 +8,22 @@
 
 namespace troupe::actors {
 
-/// Nodes that are one step apart work together, and `accept` is one step from no TLS.
+/// Nodes in adjacent modes interoperate; `accept` is adjacent to no TLS.
 enum class tls_mode : std::uint8_t {
-  accept,  ///< every port takes TLS and plain connections; other nodes are dialed without TLS
+  accept,  ///< every port accepts TLS and plain connections; other nodes are dialed without TLS
   dial,    ///< other nodes are dialed with TLS
-  nodes,   ///< nodes without TLS are refused
-  all,     ///< clients without TLS are refused, too
+  nodes,   ///< nodes without TLS are rejected
+  all,     ///< clients without TLS are rejected too
 };
 
-/// Files are PEM. A client needs no more than `authority`.
+/// Files are PEM. A client needs only `authority`.
 struct tls_settings {
-  std::string authority{};    ///< certificates to trust; empty, for clients only: the system's
-  std::string certificate{};  ///< of this node, then those of intermediate authorities
+  std::string authority{};    ///< trusted CA certificates; empty (clients only): the system's
+  std::string certificate{};  ///< this node's certificate, then any intermediate CAs
   std::string key{};          ///< without a passphrase
   tls_mode mode = tls_mode::all;
-  std::string host{};       ///< that `certificate` has to name; empty: not checked
-  std::string http_host{};  ///< likewise: where other nodes reach HTTP
+  std::string host{};       ///< `certificate` must name it; empty: not checked
+  std::string http_host{};  ///< likewise, for the advertised HTTP address
 };
 
 class tls_context;

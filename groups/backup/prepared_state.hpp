@@ -1,9 +1,9 @@
-// prepared_state: the message by which a node gives its own member the state of a backup, as if a
-// leader had sent it a snapshot. Knows nothing of where the state is from.
+// prepared_state: the message by which a node gives its own replica the state from a backup, as if
+// a leader had sent a snapshot. Independent of where the state comes from.
 //
-// Only the one voter of a group may take it. What it has is what is committed, so nobody can hold,
-// or elect a leader with, anything that contradicts the new state; its index is beyond every entry
-// of the log before. The others get it from there, as they get any snapshot.
+// Only a group's sole voter may accept it. Its log defines what is committed, so no node can hold
+// anything that contradicts the new state, or elect a leader that does; the new index is beyond
+// every earlier entry. The other replicas then receive it like any snapshot.
 #pragma once
 
 #include <utility>
@@ -14,14 +14,14 @@
 
 namespace troupe::groups {
 
-/// Whoever holds `snapshot.source` still needs the files. The level that the state says travels in
-/// the place of the term: this is no message between members.
+/// The files are needed as long as `snapshot.source` is held. The term field carries the state's
+/// feature level: this message never leaves the node.
 inline raft::message prepared_state(raft::node_id self, codec::group_level level,
                                     raft::install_snapshot snapshot) {
   return {self, self, raft::term{static_cast<std::uint64_t>(level)}, std::move(snapshot)};
 }
 
-/// Null when it is a message of another member.
+/// Null if the message comes from another replica.
 inline const raft::install_snapshot* prepared_in(const raft::message& m) {
   return m.from == m.to ? std::get_if<raft::install_snapshot>(&m.body) : nullptr;
 }

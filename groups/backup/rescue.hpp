@@ -1,6 +1,6 @@
-// rescue: asks the member of a running node what is left of its group, and has it go on without the
-// members that it does not reach (raft/rescue.hpp). Knows nothing of other nodes' logs: choosing
-// the survivor with the most up-to-date one is the caller's job. docs/rescue.md.
+// rescue: asks a running node's replica what is left of its group, and makes it continue without
+// the members that it cannot reach (raft/rescue.hpp). Independent of other nodes' logs: the caller
+// must choose the survivor with the most up-to-date one. docs/rescue.md.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ enum class quorum_state : std::uint8_t {
   present,  ///< the members that this one reaches can elect a leader
   fading,   ///< they cannot, but a leader is still known
   lost,
-  outside,  ///< this node was removed, or has nothing of the group
+  outside,  ///< this node was removed, or has no data of the group
 };
 
 struct rescue_view {
@@ -30,14 +30,14 @@ struct rescue_view {
   raft::term last_term;
   std::vector<raft::node_id> reached;  ///< members, this one included
   std::vector<raft::node_id> lost;     ///< the other members
-  std::string plan;                    ///< changes with the end of the log and with who is lost
+  std::string plan;                    ///< changes with the log's end and the lost members
   bool is_copy = false;                ///< its vote waits for all voters, the lost ones too
 };
 
 using rescue_result = raft::expected<rescue_view, error>;
 
-/// With an empty `plan` nothing changes. Else it has to be that of the present view, whose quorum
-/// is lost; the group is rescued once it has applied the entry after `last_index`. Errors:
+/// An empty `plan` changes nothing. Otherwise it must match the current view, whose quorum must be
+/// lost; the group is rescued once it has applied the entry after `last_index`. Errors:
 /// unknown_group, no_leader (the group is being loaded), refused. `done` runs on any thread.
 void rescue(node& on, const std::string& group, std::string plan,
             std::function<void(rescue_result)> done);

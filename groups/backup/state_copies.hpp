@@ -1,5 +1,5 @@
-// state_copies: the states of a node's groups as files, out of the running node and into it, for
-// backups. Knows nothing of what a backup is, nor of how members are brought to agree.
+// state_copies: exports and imports the states of a running node's groups as files, for backups.
+// Independent of the backup format and of how the members are brought into agreement.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,7 @@ namespace troupe {
 
 class node;
 
-/// The files go with the last who reads them.
+/// The files are deleted when the last reader releases them.
 struct state_copy {
   state_copy(std::string where, persistence::snapshot_manifest what)
       : directory(std::move(where)), manifest(std::move(what)) {}
@@ -34,23 +34,22 @@ class state_copies {
   state_copies& operator=(const state_copies&) = delete;
   virtual ~state_copies() = default;
 
-  /// The group as it stands on this node, at one index; null when it has applied nothing. Blocks
-  /// for as long as writing it takes, and holds up nobody else. Errors: unknown_group,
-  /// storage_failed.
+  /// Exports the group's local state at one index; null if it has applied nothing. Blocks only the
+  /// caller, until the files are written. Errors: unknown_group, storage_failed.
   virtual raft::expected<state_copy_ptr, error> copy(const std::string& group) = 0;
-  /// The group's state becomes the snapshot in `directory`, whose files are used up, if this node
-  /// is its only voter, has its configuration and level, and nothing beyond it: see
-  /// groups/backup/prepared_state.hpp. Blocks until that is over; whoever then has applied the
+  /// Replaces the group's state with the snapshot in `directory`, consuming its files, if this node
+  /// is the only voter, has the snapshot's configuration and level, and has nothing beyond it: see
+  /// groups/backup/prepared_state.hpp. Blocks until done; a replica that has then applied the
   /// snapshot's index has the state. Errors: unknown_group, no_leader (the group is being loaded).
   virtual error replace(const std::string& group, const raft::snapshot_point& point,
                         codec::group_level level, const std::string& directory) = 0;
-  /// For files of their own; emptied when the node starts.
+  /// For the caller's temporary files; emptied when the node starts.
   [[nodiscard]] virtual std::string scratch_directory() const = 0;
-  /// The same, and what is there stays.
+  /// Likewise, but kept across restarts.
   [[nodiscard]] virtual std::string lasting_directory() const = 0;
 };
 
-/// Keeps the node.
+/// Keeps the node alive.
 std::shared_ptr<state_copies> copies_of(std::shared_ptr<node> of);
 
 }  // namespace troupe

@@ -16,14 +16,14 @@ struct finder_state {
 
 using finder_pointer = actors::woken_actor::stateful_pointer<finder_state>;
 
-/// Of nodes that are away, and only where the other one speaks of the same data directory.
-void take_addresses(const codec::known_nodes& told, const node_facts& facts) {
+/// Only for unreachable nodes, and only if the peer's record is for the same data directory.
+void take_addresses(const codec::known_nodes& reported, const node_facts& facts) {
   for (const auto& [id, ours] : facts.nodes->remembered()) {
-    const auto at = told.find(id);
-    if (at == told.end() || id == facts.self || facts.nodes->is_connected(id)) continue;
+    const auto at = reported.find(id);
+    if (at == reported.end() || id == facts.self || facts.nodes->is_connected(id)) continue;
     const auto& theirs = at->second;
     if (theirs.address == ours.address || !split_address(theirs.address)) continue;
-    if (theirs.removed || theirs.added < ours.added) continue;  // it lags, and tells of the past
+    if (theirs.removed || theirs.added < ours.added) continue;  // its record is stale
     if (ours.birth != 0 && ours.birth != theirs.birth) continue;
     if (!facts.nodes->meet(id, ours.birth, theirs.address)) {
       actors::log_info("node {} has moved to {}", to_string(id), theirs.address);
@@ -38,13 +38,15 @@ actors::woken_actor::behavior_type make_finder(finder_pointer self,
   return {[=](actors::woken) {
     self->delayed_send(actors::woken_actor(self), finder_pause, actors::woken{});
     auto there = neighbours(facts, links).others();
-    const auto away = std::erase_if(there, [](const auto& other) { return !other.is_connected; });
-    if (away == 0 || there.empty() || facts->nodes->agreed() < codec::group_level::second) return;
+    const auto unreachable =
+        std::erase_if(there, [](const auto& other) { return !other.is_connected; });
+    if (unreachable == 0 || there.empty() || facts->nodes->agreed() < codec::group_level::second)
+      return;
     ask_part(*links, there[self->state.questions++ % there.size()].node, addresses_question, {},
              self->clock().now(), finder_pause, [facts](const result& answer) {
                if (!answer) return;
-               const auto told = codec::decode_roster(answer->data.view());
-               if (told) take_addresses(*told, *facts);
+               const auto reported = codec::decode_roster(answer->data.view());
+               if (reported) take_addresses(*reported, *facts);
              });
   }};
 }

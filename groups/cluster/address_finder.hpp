@@ -1,11 +1,11 @@
-// address_finder: asks the nodes that are connected where those are that are not. A node that moves
-// tells the others by dialing them; two that move at the same time would dial each other's old
-// address for ever. Knows nothing of groups.
+// address_finder: asks connected nodes for the addresses of unreachable ones. A node that moves
+// informs the others by dialing them, but two that move at the same time would dial each other's
+// old address forever. Independent of groups.
 //
 //   accepts  woken            from itself, a second later
-//   sends    forward_request  to one peer link, in turn, while a node is away
+//   sends    forward_request  to one peer link, in turn, while a node is unreachable
 //   blocks   no
-//   bound    one question a second
+//   bound    one request per second
 #pragma once
 
 #include "groups/requests/neighbours.hpp"
@@ -17,7 +17,7 @@ inline constexpr std::string_view addresses_question = "#addresses";
 
 actors::woken_actor spawn_address_finder(caf::actor_system& system, const node_parts& node);
 
-/// Answers the finders of other nodes from now on.
+/// Starts responding to other nodes' address requests.
 void serve_addresses(neighbours& others, const node_parts& node);
 
 }  // namespace troupe::groups

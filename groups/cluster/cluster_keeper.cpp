@@ -15,8 +15,8 @@
 namespace troupe::groups {
 namespace {
 
-constexpr const char* peers_question = "#peers";
-constexpr int questions_per_timeout = 3;
+constexpr const char* peers_part = "#peers";
+constexpr int requests_per_timeout = 3;
 /// A program's groups are founded together if it adds each within this many ticks of the last.
 constexpr int registration_ticks = 3;
 /// Deciding takes time in proportion to the number of groups; this bounds its share of a core.
@@ -198,13 +198,13 @@ class keeper {
                             peer.sent_claims != claims || peer.sent_wanted != wanted_.size();
     if (!has_update && now < peer.ask_at) return peer.ask_at;
     peer.is_asked = true;
-    peer.ask_at = now + (timeout() / questions_per_timeout);
+    peer.ask_at = now + (timeout() / requests_per_timeout);
     peer.sent_claims = claims;
     peer.sent_version = version_;
     peer.sent_wanted = wanted_.size();
     const auto question =
         peer.is_legacy ? codec::encode_peer_report({facts().self, {}}) : report_for(peer);
-    ask_part(*node_.links, id, peers_question, raft::bytes(question), now, 2 * timeout(),
+    ask_part(*node_.links, id, peers_part, raft::bytes(question), now, 2 * timeout(),
              [to = self.address(), id, round](const result& answer) {
                send_to(to, peer_response{id, round, answer ? error_code::ok : answer.error().code,
                                          answer ? answer->data : raft::bytes{}});
@@ -282,7 +282,7 @@ class keeper {
 
   clock::time_point watch_anchor(const cluster_keeper_actor& self, clock::time_point now) {
     const bool is_awaited = !anchor_.group().is_none() && (!anchor_.view() || !unfounded_.empty());
-    const auto interval = is_awaited ? facts().tick : timeout() / questions_per_timeout;
+    const auto interval = is_awaited ? facts().tick : timeout() / requests_per_timeout;
     return anchor_.poll(
         *node_.groups, now, interval, timeout(),
         [to = self.address()](anchor_status status) { send_to(to, std::move(status)); });
@@ -371,7 +371,7 @@ class keeper {
       const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
       if (is_known || wanted_.size() >= codec::wanted_groups_max) continue;
       const auto since = table().requested_since(entry->id());
-      if (since && now >= *since + (timeout() / questions_per_timeout)) {
+      if (since && now >= *since + (timeout() / requests_per_timeout)) {
         wanted_.push_back(entry->name());
       }
     }
@@ -394,7 +394,7 @@ class keeper {
     logged_ = std::move(why);
   }
 
-  /// Completions outlive a keeper that has ended, and must not keep it alive.
+  /// Completions outlive a keeper that has exited, and must not keep it alive.
   template <class Message>
   static void send_to(const caf::actor_addr& to, Message message) {
     if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(to)) {
@@ -499,7 +499,7 @@ cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, node_parts 
 }
 
 void serve_peer_reports(neighbours& others, const node_parts& node) {
-  others.serve(peers_question, [running = node.keeper](raft::bytes report, completion done) {
+  others.serve(peers_part, [running = node.keeper](raft::bytes report, completion done) {
     const error dropped{error_code::shutting_down, "the node is starting or stopping", {}};
     const auto promised = std::make_shared<actors::promise>(std::move(done), dropped);
     if (const auto to = running->get()) {

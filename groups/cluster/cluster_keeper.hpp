@@ -26,7 +26,7 @@ namespace troupe::groups {
 cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, node_parts node,
                                           std::string path);
 
-/// Must be called before the node listens: a node without this part is taken for an older release.
+/// Must be called before the node listens: a node without this part is treated as an older release.
 void serve_peer_reports(neighbours& others, const node_parts& node);
 
 }  // namespace troupe::groups

@@ -408,10 +408,10 @@ std::vector<raft::node_id> founder::without_processor(raft::group_id group) cons
       return std::ranges::any_of(peer->second.reported.groups,
                                  [](const auto& each) { return each.second.is_registered; });
     };
-    const bool is_lacking =
+    const bool is_missing =
         founded ? is_current && !peer->second.is_legacy && !has_processor && has_others()
                 : !is_current || !has_processor;
-    if (is_lacking) nodes.push_back(member.id);
+    if (is_missing) nodes.push_back(member.id);
   }
   return nodes;
 }

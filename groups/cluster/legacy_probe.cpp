@@ -19,13 +19,13 @@ struct legacy_answers {
   std::function<void(legacy_report)> done;
 };
 
-/// `take` returns false if the response tells nothing.
+/// `take` returns false if the response is inconclusive.
 template <class Take>
 completion collect_into(const std::shared_ptr<legacy_answers>& all, Take take) {
   return [all, take](const result& response) {
     const std::lock_guard lock(all->guard);
     if (!take(*all, response) || --all->missing > 0) return;
-    // A node that was added is no initial member, whatever the flags say.
+    // A node that was added is not an initial member, whatever the flags say.
     if (all->was_added) all->report.members.clear();
     all->done(std::move(all->report));
   };

@@ -1,8 +1,9 @@
-// level_agreement: when the leader of a group proposes a higher level. Pure: it is told what the
-// group has agreed on, what all nodes know, and the time. Knows nothing of links or of the core.
+// level_agreement: decides when a group's leader proposes a higher feature level. Pure: its inputs
+// are the group's level, the level that all nodes support, and the time. Independent of links and
+// of the core.
 //
-// The entry that says so must reach nobody who cannot read it, so all nodes of the cluster have to
-// be there, members of this group or not: any of them may become one.
+// The level entry must not reach a node that cannot read it, so all nodes of the cluster must be
+// connected, members of this group or not: any of them may become one.
 #pragma once
 
 #include <chrono>
@@ -21,11 +22,11 @@ class level_agreement {
   void agreed(codec::group_level level) { agreed_ = std::max(agreed_, level); }
   [[nodiscard]] codec::group_level level() const { return agreed_; }
 
-  /// Somebody came or went, or this member leads: the next look need not wait.
+  /// A node connected or disconnected, or this replica became leader: check again at once.
   void look_soon() { next_look_ = time_point::min(); }
 
-  /// What to propose as the leader of `term`, if anything. `common()` is the highest level that all
-  /// nodes know; it is asked for at most once a second.
+  /// The level to propose as the leader of `term`, if any. `common()` returns the highest level
+  /// that all nodes support; it is called at most once a second.
   template <class Common>
   std::optional<codec::group_level> wanted(raft::term term, time_point now, Common&& common) {
     if (agreed_ == codec::newest_group_level || term == proposed_in_ || now < next_look_) {
@@ -35,7 +36,7 @@ class level_agreement {
     const codec::group_level all = common();
     return all > agreed_ ? std::optional(all) : std::nullopt;
   }
-  /// The entry is in the log. Whoever leads next decides anew.
+  /// The entry is in the log. The next leader decides again.
   void proposed(raft::term term) { proposed_in_ = term; }
 
  private:

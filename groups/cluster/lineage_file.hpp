@@ -1,5 +1,5 @@
-// lineage_file: which cluster this node belongs to, kept over its restarts. Knows nothing of where
-// the lineage comes from.
+// lineage_file: stores this node's cluster ID across restarts. Independent of where the ID comes
+// from.
 #pragma once
 
 #include <string>

@@ -37,14 +37,14 @@ raft::expected<codec::address_book, std::string> book_after(
     if (c.address.empty()) {
       return raft::unexpected("address: " + who + " is unknown, give host:port");
     }
-    // The roster remembers who was removed.
+    // The peer table remembers removed nodes.
     record = {c.id, c.address, time_of_addition(clock_us, record.added)};
   }
   return book;
 }
 
 void mark_to_vote(codec::address_book& book, const std::vector<raft::node_id>& learners) {
-  // An empty address is no news to whoever reads the record as one of a member.
+  // A reader that treats this as a member's record ignores the empty address.
   for (const auto id : learners) book.push_back({id, {}, 0});
 }
 
@@ -63,9 +63,9 @@ void tell_births(codec::address_book& book, const peer_table& nodes, raft::node_
   known[self].birth = birth;
   for (const auto& record : codec::address_book(book)) {
     const auto node = known.find(record.id);
-    const bool is_met = node != known.end() && node->second.birth != 0;
-    // Who was just added again has yet to be met.
-    if (is_met && !record.address.empty() && node->second.added == record.added) {
+    const bool is_identified = node != known.end() && node->second.birth != 0;
+    // A node that was just re-added has not connected yet.
+    if (is_identified && !record.address.empty() && node->second.added == record.added) {
       book.push_back({record.id, {}, node->second.birth});
     }
   }

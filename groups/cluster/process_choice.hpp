@@ -1,4 +1,4 @@
-// process_choice: which process this node takes for each other node, when a cloned data directory
+// process_choice: which process this node accepts as each other node, when a cloned data directory
 // runs beside its original. A pure state machine: independent of actors, clocks, locks and links.
 //
 // A process is identified by the address in its hello. A node first *claims* a process, then asks
@@ -22,8 +22,8 @@ class process_choice {
   /// In any unit; it never decreases.
   using time = std::uint64_t;
 
-  /// A process that is silent for `timeout` no longer keeps another out, and a peer that does not
-  /// respond within it is not waited for. Peers must be asked at least twice per `timeout`.
+  /// A process that is unresponsive for `timeout` no longer keeps another out, and a peer that does
+  /// not respond within it is not waited for. Peers must be asked at least twice per `timeout`.
   process_choice(raft::node_id self, time timeout) : self_(self), timeout_(timeout) {}
 
   /// A hello or any later frame has arrived from this process. Returns the address of the process

@@ -1,6 +1,6 @@
-// standing: what this node is to a group that it hears no leader of, judged by the newest
-// committed configuration that it has and by what the other nodes say of it. One node alone decides
-// nothing: its record may be old. Knows nothing of links, logs or time.
+// standing: this node's membership status in a group with no known leader, judged by its newest
+// committed configuration and by the other nodes' rejections. A single rejection decides nothing:
+// that node's record may be stale. Independent of links, logs and time.
 #pragma once
 
 #include <cstdint>
@@ -14,17 +14,18 @@ namespace troupe::groups {
 
 enum class standing : std::uint8_t {
   belongs,
-  waits,         ///< nobody has added it yet
-  removed,       ///< the group goes on without it
-  lost_its_data  ///< it may have forgotten votes and entries that the others count on
+  waits,         ///< not added yet
+  removed,       ///< the group continues without it
+  lost_its_data  ///< it may have forgotten votes and entries that the others rely on
 };
 
-/// Whether a majority of the voters, this node aside, says so. Any majority that could have changed
-/// the members since has one of them in it: not all of them can be behind.
+/// Whether a majority of the other voters give this reason. Any majority that could have changed
+/// the membership since includes one of them, so they cannot all be out of date.
 bool is_said_by_most(const raft::configuration& peers, raft::node_id self,
-                     const std::map<raft::node_id, rejection_reason>& said, rejection_reason what);
+                     const std::map<raft::node_id, rejection_reason>& rejections,
+                     rejection_reason what);
 
 standing standing_of(raft::node_id self, const raft::configuration& newest,
-                     const std::map<raft::node_id, rejection_reason>& said);
+                     const std::map<raft::node_id, rejection_reason>& rejections);
 
 }  // namespace troupe::groups

@@ -10,9 +10,9 @@ constexpr std::uint32_t campaigns_max = 3;
 
 }  // namespace
 
-/// One after the other: who should lead first hardly waits, the next ones until it would have won.
-/// Groups that lost their leaders together spread over a heartbeat. The pre-vote keeps a needless
-/// campaign harmless.
+/// Campaigns are staggered: the preferred leader barely waits, and each next one waits until its
+/// predecessor would have won. Groups that lost their leaders together spread over a heartbeat
+/// interval. Pre-vote makes a needless campaign harmless.
 void candidacy::stand_soon(const raft::configuration& peers, clock::time_point now,
                            raft::node_id gone) {
   const auto& facts = *facts_;
@@ -21,10 +21,10 @@ void candidacy::stand_soon(const raft::configuration& peers, clock::time_point n
   const auto timeout = facts.tick * facts.election_timeout_ticks;
   const auto turn = facts.tick * (1 + group_.value() % facts.heartbeat_ticks);
   const auto yields = (priority_of_leaders - facts.election_priority) * timeout;
-  if (!gone.is_none()) return stand_at(now + turn + rank * 2 * heartbeat + yields);
-  // Nothing says that the leader is gone: if it lives it is heard within a heartbeat. Where a whole
-  // cluster starts, others may take long to load.
-  stand_at(now + heartbeat + turn + rank * timeout / 2 + yields);
+  if (!gone.is_none()) return campaign_at(now + turn + rank * 2 * heartbeat + yields);
+  // The leader may still be alive, and then its heartbeat arrives within one interval. When a whole
+  // cluster starts, the others may take long to load.
+  campaign_at(now + heartbeat + turn + rank * timeout / 2 + yields);
 }
 
 bool candidacy::is_due(bool has_leader, clock::time_point now) {
@@ -34,10 +34,10 @@ bool candidacy::is_due(bool has_leader, clock::time_point now) {
   }
   if (now < next_) return false;
   next_ = clock::time_point::max();
-  // Who did not know yet that the leader is gone has not answered: it is asked again, long before
-  // the election timeout, but ever less often.
+  // A voter that did not yet know that the leader is gone has not replied. Ask again, well before
+  // the election timeout, with backoff.
   if (++campaigns_ < campaigns_max) {
-    stand_at(now + (3U << campaigns_) * facts_->heartbeat_ticks * facts_->tick / 2);
+    campaign_at(now + (3U << campaigns_) * facts_->heartbeat_ticks * facts_->tick / 2);
   }
   return true;
 }

@@ -1,5 +1,5 @@
-// candidacy: when a member stands for election before its election timeout has passed, and whether
-// its disk lets it lead. Knows neither the core nor the disk: it is told of both.
+// candidacy: decides when a replica campaigns before its election timeout, and whether its disk
+// allows it to lead. Independent of the core and the disk, whose states are inputs.
 #pragma once
 
 #include <algorithm>
@@ -15,33 +15,33 @@ namespace troupe::groups {
 
 class candidacy {
  public:
-  /// `facts` has to outlive it.
+  /// `facts` must outlive it.
   candidacy(const node_facts& facts, raft::group_id group) : facts_(&facts), group_(group) {}
 
   // ---- elections --------------------------------------------------------------------------------
 
-  /// No leader is known. `gone` is the node of the one that led until now; none when that may live.
+  /// No leader is known. `gone` is the previous leader's node; none if it may still be alive.
   void stand_soon(const raft::configuration& peers, clock::time_point now, raft::node_id gone = {});
-  /// Whether to campaign now. Once a leader is known there is no need to.
+  /// Whether to campaign now. Always false once a leader is known.
   bool is_due(bool has_leader, clock::time_point now);
-  /// When is_due() is to be asked again at the latest.
+  /// The latest time to call is_due() again.
   [[nodiscard]] clock::time_point next() const { return next_; }
 
-  // ---- a disk that hangs ------------------------------------------------------------------------
+  // ---- a stalled disk ---------------------------------------------------------------------------
 
-  /// The log has been at its present write for so long. True: too long for a leader.
+  /// Takes the duration of the current log write. True if that is too long for a leader.
   bool look_at_disk(clock::duration at_one_write);
-  /// We lead, and our disk has been full, or our data wrong, for so long. True: others are asked to
-  /// take over, at first and then once in a while. Not for ever: where all disks are full one of
-  /// them has to lead.
+  /// Takes how long this leader's disk has been full, or its data wrong. True if it should offer
+  /// leadership to others: at first, and then periodically. Not constantly, because if all disks
+  /// are full one node must still lead.
   [[nodiscard]] bool yields_while_unfit(clock::duration unfit_for) const;
-  /// We lead, and another one is to take over, as the disk hangs.
+  /// This leader is transferring leadership because its disk has stalled.
   void make_way() { makes_way_ = true; }
-  /// Leadership has ended. True, and only once, when that was to make way.
+  /// Call when leadership ends. Returns true, once, if that was caused by make_way().
   bool made_way() { return std::exchange(makes_way_, false); }
 
  private:
-  void stand_at(clock::time_point when) { next_ = std::min(next_, when); }
+  void campaign_at(clock::time_point when) { next_ = std::min(next_, when); }
 
   const node_facts* facts_;
   raft::group_id group_;

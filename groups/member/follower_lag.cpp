@@ -9,19 +9,19 @@ std::vector<story_line> follower_lag::look(const raft::core_status& status, time
   std::vector<story_line> lines;
   for (const auto& follower : status.progress) {
     if (follower.id == status.self) continue;
-    const auto lacks = status.commit.value() - std::min(status.commit, follower.match).value();
+    const auto missing = status.commit.value() - std::min(status.commit, follower.match).value();
     const auto who = "node " + to_string(follower.id);
-    if (lacks < entries_min) {
+    if (missing < entries_min) {
       const auto at = behind_.find(follower.id);
       if (at == behind_.end()) continue;
-      if (at->second.is_told) lines.push_back({false, who + " has caught up"});
+      if (at->second.is_logged) lines.push_back({false, who + " has caught up"});
       behind_.erase(at);
       continue;
     }
     auto& known = behind_.try_emplace(follower.id, lag{now}).first->second;
-    if (known.is_told || now - known.since < patience) continue;
-    known.is_told = true;
-    lines.push_back({true, who + " is behind by " + std::to_string(lacks) + " entries" +
+    if (known.is_logged || now - known.since < patience) continue;
+    known.is_logged = true;
+    lines.push_back({true, who + " is behind by " + std::to_string(missing) + " entries" +
                                (follower.recently_active ? "" : ", and does not respond")});
   }
   return lines;

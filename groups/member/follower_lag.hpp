@@ -1,5 +1,5 @@
-// follower_lag: which followers lack much of a leader's log for long, told once for each time, and
-// that they have it again. Knows neither the core nor the log of messages.
+// follower_lag: reports, once per episode, a follower that stays far behind the leader, and again
+// when it has caught up. Independent of the core and of logging.
 #pragma once
 
 #include <map>
@@ -16,21 +16,21 @@ class follower_lag {
  public:
   using time_point = actors::clock::time_point;
 
-  /// Fewer are on their way at any time.
+  /// Fewer entries than this are normally in flight.
   static constexpr std::uint64_t entries_min = 1'024;
   static constexpr std::chrono::seconds patience{10};
   static constexpr std::chrono::seconds pause{2};
 
   [[nodiscard]] bool is_due(time_point now) const { return now >= next_look_; }
-  /// Of a leader. `status` has how far each follower is.
+  /// For a leader. `status` has each follower's progress.
   std::vector<story_line> look(const raft::core_status& status, time_point now);
-  /// This node leads no longer.
+  /// This node is no longer the leader.
   void forget() { behind_.clear(); }
 
  private:
   struct lag {
     time_point since;
-    bool is_told = false;
+    bool is_logged = false;
   };
   std::map<raft::node_id, lag> behind_;
   time_point next_look_{};

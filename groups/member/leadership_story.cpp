@@ -38,8 +38,8 @@ story_line leadership_story::lost_by_us(const raft::soft_state& before,
 
 std::optional<story_line> leadership_story::found(const raft::soft_state& now_is, time_point now) {
   const auto since = std::exchange(without_since_, std::nullopt);
-  is_length_told_ = false;
-  const bool is_worth_it = std::exchange(is_loss_told_, false);
+  is_outage_logged_ = false;
+  const bool is_worth_it = std::exchange(is_loss_logged_, false);
   const bool is_us = now_is.leader == self_;
   if (!is_us && !is_worth_it) return std::nullopt;
   auto text = is_us ? std::string("this node") : "node " + to_string(now_is.leader);
@@ -57,24 +57,26 @@ std::optional<story_line> leadership_story::changed(const raft::soft_state& now_
   if (!has_leader && !without_since_) without_since_ = now;
   if (before.leader == self_ && now_is.leader != self_) {
     auto line = lost_by_us(before, now_is, votes);
-    is_loss_told_ = line.is_warning && !has_leader;
+    is_loss_logged_ = line.is_warning && !has_leader;
     return line;
   }
-  const bool is_news = now_is.leader != before.leader || now_is.term != before.term;
-  if (has_leader) return is_news ? found(now_is, now) : std::nullopt;
+  const bool is_change = now_is.leader != before.leader || now_is.term != before.term;
+  if (has_leader) return is_change ? found(now_is, now) : std::nullopt;
   if (before.leader.is_none() || !is_gone) return std::nullopt;
-  is_loss_told_ = true;
+  is_loss_logged_ = true;
   return story_line{true, "no leader: node " + to_string(before.leader) + ", which led in term " +
                               to_string(before.term) + ", is gone"};
 }
 
 story_line leadership_story::still_without(const raft::configuration& peers,
-                                           const std::vector<raft::node_id>& away, time_point now) {
-  is_length_told_ = is_loss_told_ = true;
+                                           const std::vector<raft::node_id>& unreachable,
+                                           time_point now) {
+  is_outage_logged_ = is_loss_logged_ = true;
   auto text = "no leader for " + milliseconds_between(without_since_.value_or(now), now);
-  if (!away.empty()) {
-    text += raft::has_quorum_without(peers, away) ? ": " : ", quorum lost: ";
-    text += listed(away) + (away.size() == 1 ? " is unreachable" : " are unreachable");
+  if (!unreachable.empty()) {
+    text += raft::has_quorum_without(peers, unreachable) ? ": " : ", quorum lost: ";
+    text +=
+        listed(unreachable) + (unreachable.size() == 1 ? " is unreachable" : " are unreachable");
   }
   return {true, text};
 }

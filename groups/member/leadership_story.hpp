@@ -1,5 +1,5 @@
-// leadership_story: what the log tells of a group that loses its leader and finds one, a line for
-// each turn of the story. Decides by what it is told; knows neither the core nor the log.
+// leadership_story: the log messages about a group losing and finding its leader, one per
+// transition. Independent of the core and of logging.
 #pragma once
 
 #include <optional>
@@ -27,23 +27,23 @@ class leadership_story {
   leadership_story(raft::node_id self, actors::clock::duration election_timeout)
       : self_(self), election_timeout_(election_timeout) {}
 
-  /// Whether this node, which leads, gives leadership away: its end is no loss then.
+  /// Whether this leader is transferring leadership, so that stepping down is not a loss.
   void hands_over(bool does) { hands_over_ = does; }
-  /// What has changed. `votes`: this node takes part in elections; `is_gone`: the node of the one
-  /// that led has ended its connection.
+  /// The message for a state change. `votes`: this node is a voter; `is_gone`: the previous
+  /// leader's connection has closed.
   std::optional<story_line> changed(const raft::soft_state& now_is, bool votes, bool is_gone,
                                     time_point now);
   /// Zero while a leader is known.
   [[nodiscard]] actors::clock::duration time_without(time_point now) const {
     return now - without_since_.value_or(now);
   }
-  /// There has been no leader for longer than an election takes, and nobody has been told so.
+  /// There has been no leader for longer than an election takes, and this is not yet logged.
   [[nodiscard]] bool is_long_without(time_point now) const {
-    return !is_length_told_ && without_since_ && now - *without_since_ >= 2 * election_timeout_;
+    return !is_outage_logged_ && without_since_ && now - *without_since_ >= 2 * election_timeout_;
   }
-  /// Then. `away`: the voters that are not connected.
-  story_line still_without(const raft::configuration& peers, const std::vector<raft::node_id>& away,
-                           time_point now);
+  /// The message for that case. `unreachable`: the voters that are not connected.
+  story_line still_without(const raft::configuration& peers,
+                           const std::vector<raft::node_id>& unreachable, time_point now);
 
  private:
   story_line lost_by_us(const raft::soft_state& before, const raft::soft_state& now_is, bool votes);
@@ -53,9 +53,9 @@ class leadership_story {
   actors::clock::duration election_timeout_;
   raft::soft_state was_;
   bool hands_over_ = false;
-  std::optional<time_point> without_since_;  ///< none: there is a leader, or nothing is known yet
-  bool is_loss_told_ = false;                ///< so its end is worth a line, too
-  bool is_length_told_ = false;              ///< that it lasts
+  std::optional<time_point> without_since_;  ///< none: there is a leader, or no state yet
+  bool is_loss_logged_ = false;              ///< so the recovery is logged too
+  bool is_outage_logged_ = false;            ///< the long outage is logged
 };
 
 }  // namespace troupe::groups

@@ -1,4 +1,4 @@
-// What a member does when an operator says that the majority of its group is lost for good.
+// What a replica does when an operator declares the majority of its group permanently lost.
 
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
@@ -20,7 +20,7 @@ rescue_view member::what_is_left() const {
   }
   // On an initial member an empty log is that of a group which has never had a leader.
   const bool has_no_data = known.last.is_none() && start_.may_have_lost_all;
-  // A learner never gives up on a silent leader.
+  // A learner never forgets an unresponsive leader.
   const bool is_led =
       known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;
   // With a leader it catches up by itself.

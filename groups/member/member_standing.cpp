@@ -1,4 +1,4 @@
-// What a member does when it hears of no leader because the group goes on without it.
+// What a replica does when its node is not, or no longer, a member of the group.
 
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
@@ -30,7 +30,7 @@ void member::update_membership(clock::time_point now) {
   }
 }
 
-/// Another node can do what is asked here: nobody has to wait for that.
+/// Fails at once, because another node can serve the request.
 error member::not_a_member() const {
   return {error_code::no_leader,
           "this node is not a member of group '" + spec_.name + "': use another node",

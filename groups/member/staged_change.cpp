@@ -7,7 +7,7 @@ namespace {
 
 using raft::change_kind;
 
-/// Only who is added comes with an address.
+/// Only a node that is being added has an address.
 bool is_new_voter(const codec::wanted_change& c, const raft::configuration& now) {
   return c.kind == change_kind::add_voter && !c.address.empty() && !now.is_voter(c.id);
 }
@@ -17,7 +17,7 @@ bool takes_vote(const codec::wanted_change& c, const raft::configuration& now) {
          now.is_voter(c.id);
 }
 
-/// The newcomers that are no members yet, as learners.
+/// Adds the new nodes that are not members yet, as learners.
 codec::membership_request first_step(const codec::membership_request& asked,
                                      const raft::configuration& now) {
   codec::membership_request first;

@@ -1,6 +1,6 @@
-// staged_change: what becomes of an operator's request for voters that have nothing of the log yet.
-// They begin as learners: as voters they could hold up every decision, and one with a mistyped
-// address for ever. Knows neither the log nor addresses.
+// staged_change: splits an operator's request to add voters into stages. New nodes start as
+// learners: as voters with an empty log they could block every commit, forever if an address is
+// mistyped. Independent of the log and of addresses.
 #pragma once
 
 #include <vector>
@@ -12,14 +12,14 @@
 namespace troupe::groups {
 
 struct staged_change {
-  codec::membership_request first;     ///< what is to be done now
+  codec::membership_request first;     ///< the change to propose now
   std::vector<raft::node_id> to_vote;  ///< learners that become voters once they have caught up
-  /// The request would also take votes away: that waits until the newcomers can take over, and is
-  /// to be asked for again.
+  /// The request also removes or demotes voters. That must wait until the new nodes can take over,
+  /// and must be requested again.
   bool is_unfinished = false;
 };
 
-/// `to_vote`: who is to become a voter already.
+/// `to_vote`: the learners that are already scheduled for promotion.
 staged_change staged(const codec::membership_request& asked, const raft::configuration& now,
                      const std::vector<raft::node_id>& to_vote);
 

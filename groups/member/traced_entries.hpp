@@ -1,5 +1,5 @@
-// traced_entries: follows the entries of traced writes at their leader until they are durable here
-// and committed. Knows neither clocks nor what is proposed.
+// traced_entries: follows the entries of traced writes at their leader until they are locally
+// durable and committed. Independent of clocks and of the entries' content.
 //
 //   bound    one record for each such entry: the core limits their bytes
 #pragma once

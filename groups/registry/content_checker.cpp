@@ -11,23 +11,23 @@
 namespace troupe::groups {
 namespace {
 
-/// A large state takes long to read; who does not answer in time is asked another time.
-constexpr std::chrono::seconds patience{30};
+/// A large state takes long to read; a node that times out is asked again in a later round.
+constexpr std::chrono::seconds response_timeout{30};
 constexpr int pause_per_reading = 200;
 
-/// Between groups while a node waits for the data of some.
+/// The pause between groups while some node is waiting for data.
 constexpr std::chrono::milliseconds short_pause{200};
 
 bool is_same_entry(const replica& one, const replica& other) {
   return one.content.index == other.content.index && one.content.term == other.content.term;
 }
 
-/// What comparisons leave behind for the next ones; they end on any thread.
+/// Results that later comparisons need. Comparisons finish on any thread.
 struct findings {
   std::mutex guard;
-  /// By group: the last entry after which all members were found to hold the same.
+  /// Per group: the last entry at which all replicas were found equal.
   std::map<raft::group_id, raft::log_index> same_at;
-  /// So many groups are looked at without the usual pause.
+  /// This many groups are checked without the usual pause.
   std::size_t urgent = 0;
 };
 
@@ -41,8 +41,8 @@ struct checker_state {
 
 using self_pointer = actors::woken_actor::stateful_pointer<checker_state>;
 
-/// Collects what the replicas answer; whoever lets go of it last judges, so that one that is away
-/// delays nobody.
+/// Collects the replicas' responses. The destructor evaluates them, so an unreachable node blocks
+/// no thread.
 class comparison {
  public:
   comparison(group_entry_ptr entry, replica own, std::size_t members,
@@ -54,11 +54,11 @@ class comparison {
         groups_(groups) {}
   comparison(const comparison&) = delete;
   comparison& operator=(const comparison&) = delete;
-  ~comparison() { judge(); }  // NOLINT(bugprone-exception-escape): only memory may lack
+  ~comparison() { judge(); }  // NOLINT(bugprone-exception-escape): only bad_alloc
 
   void add(raft::node_id node, const result& answer) {
     const std::lock_guard guard(mutex_);
-    if (is_lack_of_data(answer)) lacking_ = node;
+    if (is_lack_of_data(answer)) awaiting_data_ = node;
     if (const auto held = replica_of(answer)) others_.push_back({node, *held});
   }
 
@@ -66,13 +66,13 @@ class comparison {
   void judge() const {
     compare();
     help();
-    // It may rest, and heal others or hand over only when it is woken.
-    const bool is_wanted = entry_->differs() || !lacking_.is_none();
+    // The group may be quiesced, and repairs others or transfers leadership only when woken.
+    const bool is_wanted = entry_->differs() || !awaiting_data_.is_none();
     const auto member = is_wanted ? entry_->actor() : std::nullopt;
     if (member) actors::send(*member, actors::flush{});
   }
 
-  /// A replica that was found wrong stays so until it is replaced, or found right.
+  /// A replica that was found wrong stays so until it is replaced or found correct.
   void compare() const {
     const auto others = differing(own_, others_);
     if (others.empty()) return agree();
@@ -104,12 +104,12 @@ class comparison {
     found_->same_at[entry_->id()] = own_.content.index;
   }
 
-  /// Any sound replica will do for a node that has none, or cannot apply an entry.
+  /// Any healthy replica can repair a node that has no state or cannot apply an entry.
   void help() const {
     const auto differs = entry_->differs();
     const bool is_sound = !(differs && differs->is_ours) && !wants_data(*entry_);
-    if (lacking_.is_none() || !is_sound) return;
-    entry_->set_to_heal(lacking_);
+    if (awaiting_data_.is_none() || !is_sound) return;
+    entry_->set_to_heal(awaiting_data_);
     const std::lock_guard guard(found_->guard);
     found_->urgent = groups_;
   }
@@ -127,7 +127,7 @@ class comparison {
   std::size_t groups_;
   std::mutex mutex_;
   std::vector<other_replica> others_;
-  raft::node_id lacking_;  ///< waits for its data; one is enough for a time
+  raft::node_id awaiting_data_;  ///< waits for a snapshot; one node per round
 };
 
 void ask_others(const content_checker_options& o, const std::shared_ptr<findings>& found,
@@ -137,7 +137,7 @@ void ask_others(const content_checker_options& o, const std::shared_ptr<findings
       std::make_shared<comparison>(entry, own, nodes.size(), found, o.groups->all().size());
   for (const auto& [node, address] : nodes) {
     if (node == o.facts->self || !o.links->find(node)) continue;
-    ask_part(*o.links, node, content_question, raft::bytes(entry->name()), now, patience,
+    ask_part(*o.links, node, content_question, raft::bytes(entry->name()), now, response_timeout,
              [all, node = node](const result& answer) { all->add(node, answer); });
   }
 }
@@ -147,7 +147,7 @@ void wake_after(self_pointer self, clock::duration pause) {
                actors::wake_request{self->clock().now() + pause, actors::woken_actor(self)});
 }
 
-/// Only the members of these all know the question.
+/// The groups whose members all support the request.
 std::vector<group_entry_ptr> comparable(const directory& all) {
   auto groups = all.all();
   std::erase_if(groups, [](const auto& g) { return g->level() < codec::group_level::second; });
@@ -236,11 +236,11 @@ std::size_t agreeing(const replica& own, const std::vector<other_replica>& other
 verdict_on_data weigh(const replica& own, const std::vector<other_replica>& others,
                       std::size_t members, raft::log_index same_at) {
   std::map<std::uint64_t, std::size_t> witnesses;
-  const auto hear = [&](const replica& held) {
+  const auto receive = [&](const replica& held) {
     if (is_same_entry(held, own) && held.copied_at <= same_at) ++witnesses[held.content.hash];
   };
-  hear(own);
-  for (const auto& other : others) hear(other.held);
+  receive(own);
+  for (const auto& other : others) receive(other.held);
   for (const auto& [hash, count] : witnesses) {
     if (count * 2 <= members) continue;
     return hash == own.content.hash ? verdict_on_data::right : verdict_on_data::wrong;

@@ -1,8 +1,7 @@
-// content_checker: asks the other nodes what they have made of the same entries, one group after
-// the other, and says so where a replica has other data. Replicas are compared when they have
-// applied the same last entry: one that never rests is compared when it happens to. A group whose
-// members have not all agreed on level 1 is left alone. What a leader should send its own data is
-// noted for it. Knows nothing of what the data mean.
+// content_checker: compares state hashes with the other nodes, one group at a time, and reports
+// replicas whose data differs. Replicas are compared only at the same applied index, so a busy
+// group is compared when they happen to match. Groups below feature level 1 are skipped. It also
+// records which nodes a leader should send its state to. Independent of what the data means.
 //
 //   accepts  woken             from the ticker
 //   sends    wake_request      to the ticker
@@ -10,8 +9,8 @@
 //            content_job       to the snapshotter, which reads the group's whole state
 //            forward_request   to the links of the other members
 //   blocks   no
-//   bound    one group at a time, and a pause of two hundred times what reading took; a short one
-//            once a node was found that has lost its data: it may lack those of all groups
+//   bound    one group at a time, and a pause of 200 times the reading time; a short one
+//            once a node is found to have lost its data, which may affect all groups
 #pragma once
 
 #include <memory>
@@ -25,8 +24,8 @@
 
 namespace troupe::groups {
 
-/// Stands where a request names its group, and is the name of none: programs that do not know it
-/// answer unknown_group. The data is the name of the group that is asked about.
+/// Used in place of a request's group name, and never a valid one: older programs respond with
+/// unknown_group. The request's data is the name of the group to check.
 inline constexpr std::string_view content_question = "#content";
 
 struct replica {
@@ -34,12 +33,12 @@ struct replica {
   raft::log_index copied_at;  ///< of its group_entry
 };
 
-/// Hash and copied_at travel as the answer's data, index and term as its own.
+/// The hash and copied_at are the response's data; index and term use its own fields.
 response to_response(const replica& held);
-/// Nothing when the answer is none of that form.
+/// Empty if the response is not of that form.
 std::optional<replica> replica_of(const result& answer);
-/// Says that a replica waits for another's data: its own are lost, or an entry that others have
-/// applied asks for more memory than it has.
+/// The response of a replica that waits for a snapshot: its state is lost, or an entry that others
+/// have applied needs more memory than it has.
 response lacks_data();
 bool is_lack_of_data(const result& answer);
 
@@ -48,19 +47,19 @@ struct other_replica {
   replica held;
 };
 
-/// Those that have applied the same last entry as `own` and hold other data.
+/// The replicas with the same applied index as `own` and different data.
 std::vector<raft::node_id> differing(const replica& own, const std::vector<other_replica>& others);
-/// How many have applied the same last entry and hold the same, `own` among them.
+/// The number of replicas with the same applied index and data, including `own`.
 std::size_t agreeing(const replica& own, const std::vector<other_replica>& others);
 
 enum class verdict_on_data : std::uint8_t {
-  open,   ///< not enough replicas have applied the same last entry, or they disagree
-  right,  ///< more than half of all members came to the same data, `own` among them
-  wrong,  ///< more than half of all members came to the same data, and `own` is other data
+  open,   ///< too few replicas have the same applied index, or they disagree
+  right,  ///< a majority of the members has the same data, including `own`
+  wrong,  ///< a majority of the members has the same data, and `own` differs
 };
-/// A copy of another replica says nothing that this one does not say itself: a wrong leader that
-/// sent its state to one node would have a majority. It counts from the moment on at which all
-/// members were found to hold the same, last after entry `same_at`.
+/// A replica that was copied from another is not independent evidence: a wrong leader that sent its
+/// state to one node would have a majority. It counts again once all members were found equal, most
+/// recently at entry `same_at`.
 verdict_on_data weigh(const replica& own, const std::vector<other_replica>& others,
                       std::size_t members, raft::log_index same_at);
 

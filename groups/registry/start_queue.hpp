@@ -1,7 +1,6 @@
-// start_queue: whose turn it is to start, when many groups want to at once. Elections of ten
-// thousand groups together would take so long that each group's voters give up before they are
-// through, and begin anew. So only so many groups start at a time: who has found its leader, or had
-// time enough to do so, makes room. Knows neither actors nor time.
+// start_queue: limits how many groups start at once. With 10,000 simultaneous elections, each would
+// time out before it finished and start over. A group frees its slot once it has found a leader or
+// has had enough time to. Independent of actors and time.
 #pragma once
 
 #include <cstddef>
@@ -17,15 +16,15 @@ class start_queue {
  public:
   explicit start_queue(std::size_t starting_max) : starting_max_(starting_max) {}
 
-  /// Behind all others. Who waits already keeps its place.
+  /// Queues the group last. One that is already waiting keeps its position.
   void add(raft::group_id g) {
     if (waiting_.insert(g).second) order_.push_back(g);
   }
-  /// Before all others: it has had its turn.
+  /// Queues the group first, because it has already had its turn.
   void add_again(raft::group_id g) {
     if (waiting_.insert(g).second) order_.push_front(g);
   }
-  /// Who is to start now; none while enough others do.
+  /// The next group to start; none while all slots are taken.
   std::optional<raft::group_id> next() {
     if (order_.empty() || starting_.size() >= starting_max_) return std::nullopt;
     const auto g = order_.front();
@@ -34,7 +33,7 @@ class start_queue {
     starting_.insert(g);
     return g;
   }
-  /// It has started, or ended before that.
+  /// The group has started, or exited before that.
   void make_room(raft::group_id g) { starting_.erase(g); }
 
  private:

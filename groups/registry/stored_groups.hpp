@@ -76,7 +76,7 @@ class stored_groups {
   std::mutex disk_;  ///< held during disk work; taken before guard_
   persistence::group_names names_;
 
-  mutable std::mutex guard_;  ///< of what follows; never held during disk work
+  mutable std::mutex guard_;  ///< guards the fields below; never held during disk work
   std::condition_variable woken_;
   std::set<raft::group_id> registered_;
   std::map<raft::group_id, unregistered_group> unregistered_;

@@ -72,7 +72,7 @@ bool can_replace(const replica_report& source, const replica_report& faulty) {
 bool can_rebuild(const replica_report& source, const replica_report& faulty) {
   if (!can_replace(source, faulty)) return false;
   if (faulty.state == replica_state::unsupported_version) {
-    // It cannot apply old commands, but could go on from a state that is past them.
+    // It cannot apply old commands, but could continue from a state that is past them.
     return faulty.needs > faulty.applied && source.version_active >= faulty.version_lowest &&
            source.version_active <= faulty.version_highest;
   }

@@ -17,7 +17,7 @@ std::optional<group_problem> fault_of(const std::string& group, const actors::re
 /// Adds the problems, the versions and the count of exceptions.
 void describe_processor(const actors::apply_monitor& monitor, group_status& status);
 
-/// True in the states in which the replica answers no query, and takes no proposal as a leader.
+/// True in the states in which the replica serves no query, and accepts no proposal as a leader.
 constexpr bool is_out_of_service(codec::replica_state state) {
   return state > codec::replica_state::stuck;
 }
@@ -27,7 +27,7 @@ constexpr bool has_doubtful_data(codec::replica_state state) {
   return state >= codec::replica_state::applied_skipped;
 }
 
-/// What a client is told by a replica that is out of service. The request was not applied.
+/// The error from a replica that is out of service. The request was not applied.
 error out_of_service(const std::string& group, codec::replica_state state);
 
 /// The replica's reason for the node not to be ready, or nothing: a fault counts only while the

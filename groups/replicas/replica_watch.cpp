@@ -11,7 +11,7 @@
 namespace troupe::groups {
 namespace {
 
-constexpr const char* reports_question = "#replicas";
+constexpr const char* reports_part = "#replicas";
 constexpr std::chrono::milliseconds reports_timeout{2'000};
 constexpr std::chrono::seconds stuck_after_min{2};
 constexpr std::size_t groups_per_turn = 256;
@@ -53,7 +53,7 @@ void request_reports(const std::shared_ptr<actors::peer_links>& links,
     reports->received(peer, *std::move(batch));
     if (const auto again = weak.lock(); again && has_more) request_reports(again, reports, peer);
   };
-  ask_part(*links, peer, reports_question, raft::bytes(codec::encode_report_cursor(*cursor)),
+  ask_part(*links, peer, reports_part, raft::bytes(codec::encode_report_cursor(*cursor)),
            clock::now(), reports_timeout, std::move(receive));
 }
 
@@ -99,7 +99,7 @@ actors::woken_actor::behavior_type make_watch(watch_pointer self, node_parts nod
   return {[self](actors::woken) { watch_turn(self); }};
 }
 
-void reject_question(const completion& done, const codec::decode_error& why) {
+void reject_request(const completion& done, const codec::decode_error& why) {
   done(raft::unexpected(error{error_code::invalid_argument, why.what, {}}));
 }
 
@@ -108,16 +108,16 @@ void reject_question(const completion& done, const codec::decode_error& why) {
 std::shared_ptr<report_table> serve_replica_watch(neighbours& others, const node_parts& node,
                                                   std::uint64_t run) {
   auto reports = std::make_shared<report_table>(run);
-  others.serve(reports_question, [reports](const raft::bytes& question, const completion& done) {
+  others.serve(reports_part, [reports](const raft::bytes& question, const completion& done) {
     const auto cursor = codec::decode_report_cursor(question.view());
-    if (!cursor) return reject_question(done, cursor.error());
+    if (!cursor) return reject_request(done, cursor.error());
     done(
         response{raft::bytes(codec::encode_report_batch(reports->changes_since(*cursor))), {}, {}});
   });
   others.serve(std::string(control_question),
                [groups = node.groups](const raft::bytes& question, completion done) {
                  const auto asked = codec::decode_group_control(question.view());
-                 if (!asked) return reject_question(done, asked.error());
+                 if (!asked) return reject_request(done, asked.error());
                  send_control(groups->find(asked->group), asked->wanted, false, std::move(done));
                });
   return reports;

@@ -1,6 +1,6 @@
 // watched_replica: the part of watching one replica that depends on time: how long its processor
 // has made no progress, how long a difference has been open, and when a peer may be rebuilt again.
-// It is told the time. Independent of actors and of the network.
+// Time is an input. Independent of actors and of the network.
 #pragma once
 
 #include <chrono>
@@ -49,7 +49,7 @@ class watched_replica {
   raft::node_id self_;
   clock::duration stuck_after_;
   /// Grows with the hooks that did return: else a slow leader_started would pass the leadership
-  /// round for ever.
+  /// round forever.
   clock::duration hook_stuck_after_;
 
   actors::processor_progress progress_;

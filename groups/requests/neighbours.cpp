@@ -13,33 +13,33 @@ std::vector<neighbours::other> neighbours::others() const {
 }
 
 void ask_node(const actors::peer_links& links, raft::node_id node, codec::request r,
-              clock::time_point now, std::chrono::milliseconds patience, completion done) {
+              clock::time_point now, std::chrono::milliseconds timeout, completion done) {
   const auto link = links.find(node);
   if (!link) {
     return done(raft::unexpected(
         error{error_code::unreachable, "there is no link to node " + to_string(node), {}}));
   }
-  r.timeout_ms = static_cast<std::uint32_t>(patience.count());
+  r.timeout_ms = static_cast<std::uint32_t>(timeout.count());
   r.forwarded = true;
   const error lost{error_code::unreachable, "the link was restarted", {}};
   actors::send(*link,
-               actors::forward_request{std::move(r), now + patience,
+               actors::forward_request{std::move(r), now + timeout,
                                        std::make_shared<actors::promise>(std::move(done), lost)});
 }
 
 void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
-              raft::bytes question, clock::time_point now, std::chrono::milliseconds patience,
+              raft::bytes payload, clock::time_point now, std::chrono::milliseconds timeout,
               completion done) {
   codec::request r;
   r.kind = codec::request_kind::query_local;
   r.group = part;
-  r.data = std::move(question);
-  ask_node(links, node, std::move(r), now, patience, std::move(done));
+  r.data = std::move(payload);
+  ask_node(links, node, std::move(r), now, timeout, std::move(done));
 }
 
-void neighbours::ask(raft::node_id node, std::string_view part, raft::bytes question,
-                     std::chrono::milliseconds patience, completion done) const {
-  ask_part(*links_, node, part, std::move(question), clock::now(), patience, std::move(done));
+void neighbours::ask(raft::node_id node, std::string_view part, raft::bytes payload,
+                     std::chrono::milliseconds timeout, completion done) const {
+  ask_part(*links_, node, part, std::move(payload), clock::now(), timeout, std::move(done));
 }
 
 void neighbours::serve(const std::string& part, handler answer) {
@@ -51,14 +51,14 @@ void neighbours::serve(const std::string& part, handler answer) {
   }
 }
 
-void neighbours::answer(const std::string& part, raft::bytes question, completion done) const {
+void neighbours::answer(const std::string& part, raft::bytes payload, completion done) const {
   std::shared_ptr<const handler> served;
   {
     const std::lock_guard lock(guard_);
     const auto found = parts_.find(part);
     if (found != parts_.end()) served = found->second;
   }
-  if (served) return (*served)(std::move(question), std::move(done));
+  if (served) return (*served)(std::move(payload), std::move(done));
   done(raft::unexpected(error{error_code::unknown_group, "no such server component: " + part, {}}));
 }
 

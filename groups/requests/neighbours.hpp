@@ -1,9 +1,9 @@
-// neighbours: how a part of a server talks to the same part on the other nodes: it asks, and serves
-// what others ask. Questions travel as requests over the links that nodes have anyway, to a group
-// that cannot be: the name of a part begins with '#'. Knows nothing of what is said.
+// neighbours: peer RPC between a server component (a "part") and the same component on other nodes.
+// Requests use the existing links and are addressed to an invalid group name: a part's name starts
+// with '#'. Independent of the payload.
 //
-// From any thread; waits for nothing. A program that does not have the part answers unknown_group.
-// Bounds: those of a link (actors/links/peer_link.hpp) and of a frame: 16 MiB a question or answer.
+// Thread-safe and non-blocking. A program without the part responds with unknown_group. Bounds:
+// those of a link (actors/links/peer_link.hpp) and of a frame: 16 MiB per request or response.
 #pragma once
 
 #include <chrono>
@@ -23,17 +23,17 @@ namespace troupe::groups {
 
 /// Sends a request that the other node is to handle itself, without forwarding it.
 void ask_node(const actors::peer_links& links, raft::node_id node, codec::request r,
-              clock::time_point now, std::chrono::milliseconds patience, completion done);
+              clock::time_point now, std::chrono::milliseconds timeout, completion done);
 
-/// Asks a part of another node; see neighbours::ask.
+/// Sends a request to a part on another node; see neighbours::ask.
 void ask_part(const actors::peer_links& links, raft::node_id node, std::string_view part,
-              raft::bytes question, clock::time_point now, std::chrono::milliseconds patience,
+              raft::bytes payload, clock::time_point now, std::chrono::milliseconds timeout,
               completion done);
 
 class neighbours {
  public:
-  /// Called on a thread that serves sockets: it must not wait. `done` may be called later.
-  using handler = std::function<void(raft::bytes question, completion done)>;
+  /// Called on an I/O thread, so it must not block. `done` may be called later.
+  using handler = std::function<void(raft::bytes payload, completion done)>;
 
   neighbours(std::shared_ptr<const node_facts> facts,
              std::shared_ptr<const actors::peer_links> links)
@@ -41,19 +41,19 @@ class neighbours {
 
   struct other {
     raft::node_id node;
-    bool is_connected = false;  ///< our connection to it stands
+    bool is_connected = false;  ///< our connection to it is up
   };
   /// All nodes of the cluster but this one.
   [[nodiscard]] std::vector<other> others() const;
 
-  /// `done` is called once: unreachable when the question surely was not heard.
-  void ask(raft::node_id node, std::string_view part, raft::bytes question,
-           std::chrono::milliseconds patience, completion done) const;
+  /// `done` is called once; `unreachable` means that the request was not delivered.
+  void ask(raft::node_id node, std::string_view part, raft::bytes payload,
+           std::chrono::milliseconds timeout, completion done) const;
 
-  /// From now on `answer` gets what others ask this part; null: nobody does any more.
+  /// Registers `answer` as the handler of this part; null unregisters it.
   void serve(const std::string& part, handler answer);
-  /// Somebody asks.
-  void answer(const std::string& part, raft::bytes question, completion done) const;
+  /// Dispatches an incoming request.
+  void answer(const std::string& part, raft::bytes payload, completion done) const;
 
  private:
   const std::shared_ptr<const node_facts> facts_;

@@ -13,7 +13,7 @@
 namespace troupe::groups {
 namespace {
 
-constexpr const char* poll_question = "#poll";
+constexpr const char* poll_part = "#poll";
 
 std::string ids_of_running(const std::vector<group_status>& all) {
   std::string ids;
@@ -37,7 +37,7 @@ std::set<raft::group_id> polled_groups_in(std::string_view ids) {
 
 void serve_polls(node& running) {
   running.inside().others->serve(
-      poll_question, [on = &running](const raft::bytes&, completion done) {
+      poll_part, [on = &running](const raft::bytes&, completion done) {
         if (on->inside().room->is_spent()) return done(response{});
         on->status([done = std::move(done)](const node_status& status) {
           done(response{raft::bytes(ids_of_running(status.groups)), {}, {}});
@@ -59,7 +59,7 @@ void poll_nodes(const neighbours& peers, std::chrono::milliseconds timeout,
   shared->awaited = others.size();
   shared->done = std::move(done);
   for (const auto& other : others) {
-    peers.ask(other.node, poll_question, {}, timeout, [shared, id = other.node](const auto& reply) {
+    peers.ask(other.node, poll_part, {}, timeout, [shared, id = other.node](const auto& reply) {
       std::unique_lock lock(shared->guard);
       if (reply) {
         shared->responding.push_back({id, polled_groups_in(reply->data.view())});

@@ -1,9 +1,9 @@
-// pauses: calls functions a little later, on one thread that the process has for that, so that
-// whoever has to try again neither blocks nor calls itself. Knows nothing of what is tried.
+// pauses: calls functions after a delay, on one process-wide thread, so that a retry neither blocks
+// nor recurses. Independent of what is retried.
 //
 //   bound   one entry for each command of a session that waits for its next attempt: at most 64 a
 //           session
-//   fails   never; when a node or client ends, cut_short() lets go of what waits on its behalf
+//   fails   never; when a node or client stops, cut_short() releases its entries
 #pragma once
 
 #include <algorithm>
@@ -24,9 +24,9 @@ namespace troupe::groups {
 class pauses {
  public:
   using clock = std::chrono::steady_clock;
-  using owner = const group_backend*;  ///< on whose behalf somebody waits; only compared
+  using owner = const group_backend*;  ///< identifies whose entry it is; only compared
 
-  /// Never destroyed: at the end of the process its thread may still be waiting.
+  /// Never destroyed: its thread may still be waiting when the process exits.
   static pauses& of_process() {
     static auto* const all = new pauses;
     return *all;
@@ -40,8 +40,8 @@ class pauses {
     changed_.notify_all();
   }
 
-  /// Calls whoever waits on behalf of `of` at once; when this returns all of them have returned.
-  /// Those that are called must find that there is nothing left to wait for.
+  /// Calls all of `of`'s functions at once, and returns after they have. They must not schedule
+  /// further calls.
   void cut_short(owner of) {
     std::unique_lock lock(guard_);
     for (;;) {
@@ -86,7 +86,7 @@ class pauses {
     auto taken = waiting_.extract(who);
     lock.unlock();
     taken.mapped().then();
-    taken = {};  // what it holds may end here, too
+    taken = {};  // captures may be destroyed here
     lock.lock();
   }
 
@@ -94,7 +94,7 @@ class pauses {
   std::condition_variable changed_;
   callers waiting_;
   std::thread::id thread_;
-  owner called_ = nullptr;  ///< on whose behalf the thread is calling
+  owner called_ = nullptr;  ///< the owner of the running call
   bool has_thread_ = false;
 };
 

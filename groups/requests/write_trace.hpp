@@ -1,5 +1,5 @@
-// write_trace: when one traced write reached each stage on this node; one line of the node's log
-// once it is answered (docs/tracing.md). From any thread. Knows nothing of what is written.
+// write_trace: records when one traced write reached each stage on this node, and logs one line
+// when it completes (docs/tracing.md). Thread-safe. Independent of the write's content.
 //
 //   bound    stages_max stages; further ones are only counted
 #pragma once
@@ -19,7 +19,7 @@ class write_trace : public std::enable_shared_from_this<write_trace> {
  public:
   static constexpr std::size_t stages_max = 32;
 
-  /// `what` names the request. Like the stages it is logged as it is: never a client's text.
+  /// `what` names the request. Like the stages it is logged verbatim, so never pass client input.
   write_trace(const codec::trace_context& parent, std::string_view what,
               std::chrono::steady_clock::time_point begun);
 
@@ -27,7 +27,7 @@ class write_trace : public std::enable_shared_from_this<write_trace> {
   [[nodiscard]] const codec::trace_context& context() const { return context_; }
 
   void reached(std::string_view stage);
-  /// Logs the line. To be called once.
+  /// Logs the line. Call once.
   void answered(std::string_view outcome);
 
  private:

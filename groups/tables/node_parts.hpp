@@ -1,5 +1,5 @@
-// node_parts: what a node has once and all its actors work with, whichever of them are restarted
-// meanwhile: the facts, the tables, the stores. Knows no actor.
+// node_parts: the per-node objects that all actors share and that outlive their restarts: settings,
+// tables and stores. Does not depend on any actor.
 #pragma once
 
 #include <chrono>
@@ -29,22 +29,22 @@ struct node_facts {
   std::chrono::milliseconds tick{20};
   std::uint32_t election_timeout_ticks = 50;
   std::uint32_t heartbeat_ticks = 5;
-  raft::core_options core;  ///< limits; what is said below goes before
+  raft::core_options core;  ///< limits; the fields below take precedence
   std::uint8_t election_priority = 4;
   std::uint32_t quiesce_after_ticks = 0;
   raft::read_policy reads = raft::read_policy::quorum;
-  /// A disk that has been at one write for longer is stalled; 0: none ever is.
+  /// A disk whose current write takes longer counts as stalled; 0: never.
   std::chrono::milliseconds disk_stall_max{0};
-  std::uint64_t birth = 0;  ///< of the data directory
+  std::uint64_t birth = 0;  ///< storage ID of the data directory
   std::uint64_t seed = 1;   ///< differs between nodes and starts, so that timeouts do too
-  std::uint32_t requests_max = 65536;  ///< unanswered requests a group; more are overloaded
-  std::uint64_t request_bytes_max = 256U << 20U;  ///< of all of them together
-  /// A group's log is cut when it has more of either; see groups/member/member_snapshots.cpp.
+  std::uint32_t requests_max = 65536;  ///< pending requests per group; beyond: overloaded
+  std::uint64_t request_bytes_max = 256U << 20U;  ///< their total size
+  /// A group's log is compacted beyond either limit; see groups/member/log_compaction.cpp.
   std::uint64_t log_entries_max = 200'000;
   std::uint64_t log_bytes_max = 256U << 20U;
   std::uint64_t log_entries_kept = 10'000;
   std::uint64_t snapshot_bytes_per_second = 64U << 20U;
-  codec::group_level level_max = codec::newest_group_level;  ///< that groups here agree on
+  codec::group_level level_max = codec::newest_group_level;  ///< highest level to enable
 
   std::shared_ptr<peer_table> nodes;
 

@@ -1,4 +1,4 @@
-// peer_names: finds the node that an operator's text means. Knows nothing of what is done with it.
+// peer_names: resolves a node ID or address that an operator entered. Independent of its use.
 #pragma once
 
 #include <string>

@@ -14,7 +14,7 @@ bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
     return r.key == agreement_key || r.key == foundings_key || r.key == "book" ||
            refers_to_log(r.key);
   }
-  // Where nodes serve HTTP, which each announces by itself: processors/server_list.hpp.
+  // The HTTP addresses, which each node announces itself: see server_list.hpp.
   static const auto announcements = codec::group_id_of("nacos_config");
   return group == announcements && r.key.substr(0, 1) == "s";
 }

@@ -1,6 +1,6 @@
-// cluster_records: which records of a group tell of the cluster itself, and not of what it keeps:
-// what its members agreed on, where its nodes are. They are in no backup: a restored cluster has
-// its own. Knows nothing of what they say.
+// cluster_records: identifies the records that describe the cluster rather than user data: feature
+// levels and node addresses. Backups omit them, because a restored cluster has its own. Independent
+// of their content.
 #pragma once
 
 #include "codec/backup_format.hpp"
@@ -8,7 +8,7 @@
 
 namespace troupe::persistence {
 
-/// Replicas compare hashes without them: not to be changed but with a new group level.
+/// Replica hashes exclude these records, so change the set only with a new feature level.
 bool tells_of_cluster(raft::group_id group, const codec::backup_record& r);
 
 }  // namespace troupe::persistence

@@ -1,5 +1,5 @@
-// damage_watch: what stored data turned out to be damaged is told once, whoever met it first. Knows
-// nothing of who has to act on it.
+// damage_watch: reports corruption of stored data once, whichever reader finds it first.
+// Independent of how it is handled.
 #pragma once
 
 #include <atomic>
@@ -15,18 +15,18 @@ class damage_watch {
  public:
   using told = std::function<void(const status& damage)>;
 
-  /// `tell` may be empty. Called from any thread.
-  explicit damage_watch(told tell) : tell_(std::move(tell)) {}
+  /// `report` may be empty. Called from any thread.
+  explicit damage_watch(told report) : report_(std::move(report)) {}
 
-  /// Failures of other kinds do not count.
+  /// Ignores other kinds of failure.
   void note(const status& failure) {
     const bool is_damage = failure.code() == status_code::corrupt;
-    if (is_damage && tell_ && !is_told_.exchange(true)) tell_(failure);
+    if (is_damage && report_ && !is_reported_.exchange(true)) report_(failure);
   }
 
  private:
-  const told tell_;
-  std::atomic<bool> is_told_{false};
+  const told report_;
+  std::atomic<bool> is_reported_{false};
 };
 
 }  // namespace troupe::persistence

@@ -22,7 +22,7 @@ using raft::unexpected;
 
 constexpr std::uint64_t made_table_bytes = 64U << 20U;
 
-/// As the store writes its own.
+/// The same options as the store's own tables.
 rocksdb::Options options_of_tables() {
   rocksdb::Options options;
   set_common_options(options);
@@ -113,7 +113,7 @@ status snapshot_maker::put(const codec::backup_record& r) {
                      r.value);
 }
 
-/// Stands between the processor's records and the host's.
+/// Sorts between the processor's records and the host's.
 status snapshot_maker::put_point() {
   if (std::exchange(has_point_, true)) return {};
   const auto& at = manifest_.point;

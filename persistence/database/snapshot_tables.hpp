@@ -1,5 +1,5 @@
-// snapshot_tables: the records in the files of a snapshot, read one after the other, and such files
-// made of records. Knows nothing of the store that they come from or go to.
+// snapshot_tables: reads the records of a snapshot's files in order, and writes such files from
+// records. Independent of the state store.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ class SstFileWriter;
 
 namespace troupe::persistence {
 
-/// Writes tables one after the other, each as long as it may be.
+/// Writes a sequence of tables, each up to the maximum size.
 class table_writer {
  public:
   table_writer(const rocksdb::Options& options, std::string directory, std::uint64_t table_bytes);
@@ -53,8 +53,8 @@ class snapshot_records {
   snapshot_records& operator=(const snapshot_records&) = delete;
 
   [[nodiscard]] const snapshot_manifest& manifest() const { return manifest_; }
-  /// The processor's and the host's records in order; nothing behind the last. The views live until
-  /// the next call.
+  /// The processor's and the host's records in order; empty after the last. The views are valid
+  /// until the next call.
   raft::expected<std::optional<codec::backup_record>, status> next();
 
  private:
@@ -67,8 +67,7 @@ class snapshot_records {
   std::unique_ptr<open_table> table_;
 };
 
-/// A snapshot of the group at `point`, in `directory`, of records that come in order. Not
-/// thread-safe.
+/// Builds a snapshot of the group at `point` in `directory` from sorted records. Not thread-safe.
 class snapshot_maker {
  public:
   static raft::expected<std::unique_ptr<snapshot_maker>, status> begin(const std::string& directory,

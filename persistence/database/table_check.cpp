@@ -51,8 +51,8 @@ void table_check::run(const std::vector<std::string>& paths) {
   for (const auto& path : paths) {
     const auto began = std::chrono::steady_clock::now();
     const auto outcome = read_table(*db_, path);
-    // Compactions delete tables meanwhile. One that is missing from the start is noticed when the
-    // database is opened.
+    // Compactions delete tables concurrently. A table that is missing from the start is detected
+    // when the database is opened.
     if (!outcome.IsPathNotFound()) damage_->note(to_status(outcome, "read", path));
     std::unique_lock lock(mutex_);
     const auto took = std::chrono::steady_clock::now() - began;

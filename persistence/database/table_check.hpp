@@ -1,6 +1,6 @@
-// table_check: reads all tables that a database has when it is opened, once and on a thread of its
-// own, so that damage shows before somebody asks for what it has hit. Rests as long as it reads.
-// Knows nothing of what is in them.
+// table_check: reads every table of a newly opened database once, on its own thread, so that
+// corruption is found before a request hits it. Sleeps as long as it reads. Independent of the
+// tables' contents.
 #pragma once
 
 #include <condition_variable>
@@ -31,7 +31,7 @@ class table_check {
 
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<damage_watch> damage_;
-  std::mutex mutex_;  ///< guards what follows it
+  std::mutex mutex_;  ///< guards the fields below
   std::condition_variable wake_;
   bool is_ending_ = false;
 
