@@ -18,7 +18,7 @@ LIMIT_MS = 10
 SAMPLE_MS = 4
 # Functions for snapshots, backups and log compaction. Their bytes pass through the common socket
 # code, so that part shows only in the running time.
-SNAPSHOT_WORK = re.compile(r"troupe::.*(snapshot|compact|export|install|backup|offered_copies)")
+SNAPSHOT_WORK = re.compile(r"troupe::.*(snapshot|compact|export|install|backup)")
 Stack = list[str]
 
 

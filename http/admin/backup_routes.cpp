@@ -3,11 +3,11 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "groups/backup/backup_exports.hpp"
+#include "groups/backup/restorer.hpp"
 #include "groups/node.hpp"
 #include "http/admin/control_routes.hpp"
-#include "http/admin/offered_copies.hpp"
 #include "http/admin/rescue_routes.hpp"
-#include "http/admin/restorer.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
@@ -16,10 +16,14 @@ namespace troupe::http {
 
 namespace {
 
+using groups::backup_exports;
+using groups::restore_plan;
+using groups::restore_progress;
+using groups::wanted_restore;
 using json = nlohmann::ordered_json;
 
 /// Whoever fetched a copy may never come back.
-void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<offered_copies>& copies) {
+void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<backup_exports>& copies) {
   const auto held = copies.lock();
   if (!held) {
     return;
@@ -41,7 +45,7 @@ std::optional<std::uint64_t> number_in(const exchange_ptr& call, std::string_vie
   return text ? parse_number(*text, 0, UINT64_MAX) : std::nullopt;
 }
 
-void send_part(const exchange_ptr& call, offered_copies& copies, const std::string& name) {
+void send_part(const exchange_ptr& call, backup_exports& copies, const std::string& name) {
   const auto number = number_in(call, "part");
   if (!number) {
     return call->respond(invalid_argument("part: is missing, or no number"));
@@ -78,7 +82,7 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
                         optional.get<std::vector<std::string>>()};
 }
 
-void begin_restore(const exchange_ptr& call, restorer& restorer) {
+void begin_restore(const exchange_ptr& call, groups::restorer& restorer) {
   const auto wanted = read_wanted(call->request().body);
   if (!wanted) {
     return call->respond(
@@ -91,7 +95,7 @@ void begin_restore(const exchange_ptr& call, restorer& restorer) {
   call->respond(json_answer(body));
 }
 
-response last_restore(const restorer& restorer) {
+response last_restore(const groups::restorer& restorer) {
   const auto plan = restorer.last_plan().value_or(restore_plan{});
   auto groups = json::array();
   for (const auto& g : plan.groups) groups.push_back({{"group", g.name}, {"index", g.at.value()}});
@@ -121,8 +125,8 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   add_rescue_routes(routes, running);
   add_control_routes(routes, running);
   const auto states = copies_of(running);
-  const auto copies = std::make_shared<offered_copies>(states);
-  const auto restorer = std::make_shared<http::restorer>(view, states);
+  const auto copies = std::make_shared<backup_exports>(states);
+  const auto restorer = std::make_shared<groups::restorer>(view, states);
   routes.add("DELETE", "/admin/v1/groups/{group}",
              [running](const exchange_ptr& call, const std::string& group) {
                running->remove_group(group, [call](const error& e) {

@@ -19,7 +19,7 @@
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 struct restored_group {
   std::string name;
@@ -71,4 +71,4 @@ codec::membership_request standing_alone(const group_status& now);
 codec::membership_request bringing_back(const restore_plan& plan, const group_status& group,
                                         const node_status& now);
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

@@ -1,4 +1,4 @@
-#include "http/admin/offered_copies.hpp"
+#include "groups/backup/backup_exports.hpp"
 
 #include <atomic>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 namespace {
 
@@ -33,7 +33,7 @@ std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t s
 }  // namespace
 
 /// One copy on its way to whoever wants it.
-class offered_copies::offered {
+class backup_exports::offered {
  public:
   using part_result = raft::expected<std::string, error>;
 
@@ -129,11 +129,11 @@ class offered_copies::offered {
   std::atomic<std::chrono::steady_clock::time_point> used_ = std::chrono::steady_clock::now();
 };
 
-offered_copies::offered_copies(std::shared_ptr<state_copies> states,
+backup_exports::backup_exports(std::shared_ptr<state_copies> states,
                                std::chrono::steady_clock::duration patience)
     : states_(std::move(states)), patience_(patience) {}
 
-raft::expected<std::string, error> offered_copies::offer(const std::string& group) {
+raft::expected<std::string, error> backup_exports::offer(const std::string& group) {
   const std::lock_guard lock(guard_);
   forget_old();
   const error full{error_code::overloaded, "too many copies are being fetched", {}};
@@ -151,7 +151,7 @@ raft::expected<std::string, error> offered_copies::offer(const std::string& grou
   return name;
 }
 
-raft::expected<std::string, error> offered_copies::part(const std::string& name,
+raft::expected<std::string, error> backup_exports::part(const std::string& name,
                                                         std::uint64_t number) {
   std::shared_ptr<offered> copy;
   {
@@ -166,27 +166,27 @@ raft::expected<std::string, error> offered_copies::part(const std::string& name,
   return copy->part(number);
 }
 
-void offered_copies::withdraw(const std::string& name) {
+void backup_exports::withdraw(const std::string& name) {
   const std::lock_guard lock(guard_);
   const auto found = copies_.find(name);
   if (found != copies_.end() && discard_later(found->second)) copies_.erase(found);
 }
 
-bool offered_copies::discard_later(const std::shared_ptr<offered>& copy) {
+bool backup_exports::discard_later(const std::shared_ptr<offered>& copy) {
   return making_.post([copy] { copy->discard(); });
 }
 
-bool offered_copies::tidy_up() {
+bool backup_exports::tidy_up() {
   const std::lock_guard lock(guard_);
   forget_old();
   return !copies_.empty();
 }
 
-void offered_copies::forget_old() {
+void backup_exports::forget_old() {
   const auto now = std::chrono::steady_clock::now();
   std::erase_if(copies_, [&](const auto& each) {
     return each.second->used() + patience_ < now && discard_later(each.second);
   });
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

@@ -1,12 +1,12 @@
-#include "http/admin/restore_plan.hpp"
+#include "groups/backup/restore_plan.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "codec/bounded_json.hpp"
 #include "codec/unnamed_group.hpp"
-#include "http/wire/json_body.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 namespace {
 
@@ -63,7 +63,7 @@ std::string encode_plan(const restore_plan& plan) {
 }
 
 raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
-  const auto read = parse_json(record);
+  const auto read = read_json<nlohmann::json>(record).value;
   restore_plan plan;
   try {
     plan.backup = read.at("backup").get<std::string>();
@@ -153,4 +153,4 @@ codec::membership_request bringing_back(const restore_plan& plan, const group_st
   return change;
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

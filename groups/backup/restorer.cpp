@@ -1,4 +1,4 @@
-#include "http/admin/restorer.hpp"
+#include "groups/backup/restorer.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -16,7 +16,7 @@
 #include "persistence/group_agreement.hpp"
 #include "persistence/sealed_record.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 namespace {
 
@@ -583,4 +583,4 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   return states_->replace(wanted.name, point, level, directory).message;
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

@@ -1,10 +1,10 @@
-#include "http/admin/offered_copies.hpp"
+#include "groups/backup/backup_exports.hpp"
 
 #include <catch2/catch.hpp>
 #include <future>
 #include <thread>
 
-namespace troupe::http {
+namespace troupe::groups {
 namespace {
 
 /// Makes one copy, and tells on which thread it is deleted.
@@ -35,7 +35,7 @@ struct watched_copies final : state_copies {
 TEST_CASE("the files of a copy are not deleted on the thread that withdraws it") {
   const auto states = std::make_shared<watched_copies>();
   auto deleted_on = states->deleted_on.get_future();
-  offered_copies copies(states);
+  backup_exports copies(states);
   const auto name = copies.offer("kv").value();
   REQUIRE(copies.offer("next"));
   states->is_made.get_future().wait();
@@ -44,4 +44,4 @@ TEST_CASE("the files of a copy are not deleted on the thread that withdraws it")
   CHECK(copies.part(name, 0).error().code == error_code::invalid_argument);
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

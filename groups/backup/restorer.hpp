@@ -1,7 +1,7 @@
 // restorer: takes in a backup and puts it in place of what its groups hold, through to the end,
 // whatever is interrupted meanwhile: from the moment at which the whole backup lies on this node's
 // disk, checked, it goes on by itself, also after a restart. Knows nothing of HTTP;
-// http/admin/restore_plan.hpp says what the steps are.
+// groups/backup/restore_plan.hpp says what the steps are.
 //
 // Any thread. One backup at a time. A thread of its own carries the steps out.
 #pragma once
@@ -20,11 +20,11 @@
 #include <vector>
 
 #include "codec/backup_format.hpp"
+#include "groups/backup/restore_plan.hpp"
 #include "groups/backup/state_copies.hpp"
-#include "http/admin/restore_plan.hpp"
 #include "persistence/open_file.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 enum class restore_state : std::uint8_t {
   none,       ///< none since this node started
@@ -113,4 +113,4 @@ class restorer {
   std::thread worker_;  ///< checks, then carries out
 };
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

@@ -1,4 +1,4 @@
-// offered_copies: states of groups that somebody fetches in parts, for a backup. Knows nothing of
+// backup_exports: states of groups that somebody fetches in parts, for a backup. Knows nothing of
 // HTTP, nor of how a backup is written.
 //
 // Any thread. Bound: so many copies at a time, each gone when nobody has asked for a part for
@@ -15,7 +15,7 @@
 #include "actors/blocking_work.hpp"
 #include "groups/backup/state_copies.hpp"
 
-namespace troupe::http {
+namespace troupe::groups {
 
 /// What a part begins with. On the wire: do not change.
 enum class part_kind : char {
@@ -24,11 +24,11 @@ enum class part_kind : char {
   end = 'e',      ///< how many records there were and their hash, 8 bytes each; the last
 };
 
-class offered_copies {
+class backup_exports {
  public:
   static constexpr std::size_t copies_max = 16;
 
-  explicit offered_copies(std::shared_ptr<state_copies> states,
+  explicit backup_exports(std::shared_ptr<state_copies> states,
                           std::chrono::steady_clock::duration patience = std::chrono::minutes(1));
 
   /// Begins to copy the group as it stands here; the answer names the copy. Errors: overloaded.
@@ -56,4 +56,4 @@ class offered_copies {
   naming::blocking_work making_{1, 2 * copies_max};  ///< ends first
 };
 
-}  // namespace troupe::http
+}  // namespace troupe::groups

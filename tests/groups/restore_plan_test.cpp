@@ -1,12 +1,12 @@
 // How groups get the state of a backup, by how they stand.
-#include "http/admin/restore_plan.hpp"
+#include "groups/backup/restore_plan.hpp"
 
 #include <catch2/catch.hpp>
 
 namespace restore_plan_test {
 
 using namespace troupe;
-using http::restore_step;
+using groups::restore_step;
 
 namespace {
 
@@ -23,7 +23,7 @@ group_status group_of(const std::string& name) {
   return g;
 }
 
-http::restored_group wanted(const std::string& name) {
+groups::restored_group wanted(const std::string& name) {
   return {name, at, {node(1), node(2), node(3)}};
 }
 
@@ -37,9 +37,9 @@ node_status node_with(std::vector<group_status> groups) {
   return s;
 }
 
-std::vector<std::string> due(const http::restore_plan& plan, const node_status& now) {
+std::vector<std::string> due(const groups::restore_plan& plan, const node_status& now) {
   std::vector<std::string> names;
-  for (const auto& each : http::next_steps(plan, now)) {
+  for (const auto& each : groups::next_steps(plan, now)) {
     names.push_back(each.group.name + std::to_string(static_cast<int>(each.step)));
   }
   return names;
@@ -50,33 +50,33 @@ std::vector<std::string> due(const http::restore_plan& plan, const node_status& 
 TEST_CASE("restore plan: a group is led, stands alone, takes the state, and gets its voters back") {
   auto g = group_of("kv");
   g.core.soft.role = raft::role::follower;
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::lead);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::lead);
   g.core.soft.role = raft::role::leader;
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::stand_alone);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::stand_alone);
   g.core.peers = raft::make_configuration({node(1)}, {node(2), node(3)});
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::take_state);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::take_state);
   g.core.applied = at;
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::bring_back);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::bring_back);
   g.core.peers = raft::make_configuration({node(1), node(2), node(3)});
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::none);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::none);
   g.core.soft.role = raft::role::follower;
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::none);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::none);
 }
 
 TEST_CASE("restore plan: who stands alone only as far as he knows does not take the state") {
   auto g = group_of("kv");
   g.core.peers = raft::make_configuration({node(1)}, {node(2), node(3)});
   g.core.peers_committed = false;
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::stand_alone);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::stand_alone);
   g.core.peers_committed = true;
   g.core.peers.outgoing = {node(1), node(2), node(3)};
-  CHECK(http::step_of(wanted("kv"), g) == restore_step::stand_alone);
+  CHECK(groups::step_of(wanted("kv"), g) == restore_step::stand_alone);
 }
 
 TEST_CASE(
     "restore plan: no group takes its state before all stand alone, nor votes before all have "
     "theirs") {
-  const http::restore_plan plan{"b", {wanted("a"), wanted("b")}};
+  const groups::restore_plan plan{"b", {wanted("a"), wanted("b")}};
   auto a = group_of("a");
   auto b = group_of("b");
   a.core.peers = raft::make_configuration({node(1)});
@@ -89,46 +89,46 @@ TEST_CASE(
   CHECK(due(plan, node_with({a, b})) == std::vector<std::string>{"b0"});
   b.core.applied = at;
   CHECK(due(plan, node_with({a, b})) == std::vector<std::string>{"a3", "b3"});
-  CHECK_FALSE(http::is_carried_out(plan, node_with({a, b})));
+  CHECK_FALSE(groups::is_carried_out(plan, node_with({a, b})));
   a.core.peers = b.core.peers = group_of("a").core.peers;
   CHECK(due(plan, node_with({a, b})).empty());
-  CHECK(http::is_carried_out(plan, node_with({a, b})));
+  CHECK(groups::is_carried_out(plan, node_with({a, b})));
 }
 
 TEST_CASE("restore plan: a group that is being loaded is waited for") {
-  const http::restore_plan plan{"b", {wanted("a"), wanted("b")}};
+  const groups::restore_plan plan{"b", {wanted("a"), wanted("b")}};
   auto b = group_of("b");
   b.available = false;
   const auto now = node_with({group_of("a"), b});
   CHECK(due(plan, now).empty());
-  CHECK_FALSE(http::is_carried_out(plan, now));
-  CHECK_FALSE(http::is_carried_out(plan, node_with({})));
+  CHECK_FALSE(groups::is_carried_out(plan, now));
+  CHECK_FALSE(groups::is_carried_out(plan, node_with({})));
 }
 
 TEST_CASE("restore plan: only who voted before votes again") {
-  const http::restore_plan plan{"b", {wanted("a")}};
+  const groups::restore_plan plan{"b", {wanted("a")}};
   auto a = group_of("a");
-  const auto alone = http::standing_alone(a);
+  const auto alone = groups::standing_alone(a);
   REQUIRE(alone.changes.size() == 2);
   CHECK(alone.changes[0] == codec::wanted_change{raft::change_kind::add_learner, node(2), {}});
   a.core.peers = raft::make_configuration({node(1), node(2)}, {node(3), node(4)});
-  const auto back = http::bringing_back(plan, a, node_with({a}));
+  const auto back = groups::bringing_back(plan, a, node_with({a}));
   REQUIRE(back.changes.size() == 1);
   CHECK(back.changes[0] ==
         codec::wanted_change{raft::change_kind::add_voter, node(3), "127.0.0.1:7003"});
 }
 
 TEST_CASE("restore plan: it is read as it was written, and nothing else is") {
-  const http::restore_plan plan{"b", {wanted("a"), wanted("b")}};
-  const auto record = http::encode_plan(plan);
+  const groups::restore_plan plan{"b", {wanted("a"), wanted("b")}};
+  const auto record = groups::encode_plan(plan);
   CHECK(record == R"({"backup":"b","groups":[{"at":1000,"name":"a","voters":[1,2,3]},)"
                   R"({"at":1000,"name":"b","voters":[1,2,3]}]})");
-  const auto read = http::decode_plan(record);
+  const auto read = groups::decode_plan(record);
   REQUIRE(read);
   CHECK(*read == plan);
   for (const auto* other : {"", "[]", "{}", R"({"backup":1,"groups":[]})",
                             R"({"backup":"b","groups":[{"name":"a","at":"x","voters":[]}]})"}) {
-    CHECK_FALSE(http::decode_plan(other));
+    CHECK_FALSE(groups::decode_plan(other));
   }
 }
 
