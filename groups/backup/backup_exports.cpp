@@ -20,7 +20,7 @@ error unreadable(const persistence::status& why) {
 }
 
 error no_such_copy() {
-  return {error_code::invalid_argument, "there is no such copy, or no longer", {}};
+  return {error_code::invalid_argument, "the copy does not exist or has expired", {}};
 }
 
 std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t second) {
@@ -32,8 +32,8 @@ std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t s
 
 }  // namespace
 
-/// One copy on its way to whoever wants it.
-class backup_exports::offered {
+/// One export that a client is fetching.
+class backup_exports::exported_state {
  public:
   using part_result = raft::expected<std::string, error>;
 
@@ -55,21 +55,21 @@ class backup_exports::offered {
     const std::lock_guard lock(guard_);
     used_ = std::chrono::steady_clock::now();
     if (!made_) {
-      return raft::unexpected(error{error_code::no_leader, "the copy is being made", {}});
+      return raft::unexpected(error{error_code::no_leader, "the copy is still being exported", {}});
     }
     if (!*made_) {
       return raft::unexpected(made_->error());
     }
     if (**made_ == nullptr) {
       return raft::unexpected(
-          error{error_code::refused, "this node has nothing of the group yet", {}});
+          error{error_code::refused, "this node has no data of the group yet", {}});
     }
     if (number + 1 == next_) {
       return last_;
     }
     if (number != next_ || is_over_) {
       return raft::unexpected(
-          error{error_code::invalid_argument, "part: parts are read one after the other", {}});
+          error{error_code::invalid_argument, "part: parts must be read in order", {}});
     }
     auto made = number == 0 ? first() : more();
     if (made) {
@@ -79,7 +79,7 @@ class backup_exports::offered {
     return made;
   }
 
-  /// One that is being made is waited for. Without the lock, which is held while files are read.
+  /// An export in progress counts as in use. Takes no lock, which is held while files are read.
   [[nodiscard]] std::chrono::steady_clock::time_point used() const {
     return is_made_ ? used_.load() : std::chrono::steady_clock::now();
   }
@@ -130,8 +130,8 @@ class backup_exports::offered {
 };
 
 backup_exports::backup_exports(std::shared_ptr<state_copies> states,
-                               std::chrono::steady_clock::duration patience)
-    : states_(std::move(states)), patience_(patience) {}
+                               std::chrono::steady_clock::duration idle_timeout)
+    : states_(std::move(states)), idle_timeout_(idle_timeout) {}
 
 raft::expected<std::string, error> backup_exports::offer(const std::string& group) {
   const std::lock_guard lock(guard_);
@@ -140,7 +140,7 @@ raft::expected<std::string, error> backup_exports::offer(const std::string& grou
   if (copies_.size() >= copies_max) {
     return raft::unexpected(full);
   }
-  const auto copy = std::make_shared<offered>();
+  const auto copy = std::make_shared<exported_state>();
   const bool is_taken =
       making_.post([copy, states = states_, group] { copy->begin(states->copy(group)); });
   if (!is_taken) {
@@ -153,7 +153,7 @@ raft::expected<std::string, error> backup_exports::offer(const std::string& grou
 
 raft::expected<std::string, error> backup_exports::part(const std::string& name,
                                                         std::uint64_t number) {
-  std::shared_ptr<offered> copy;
+  std::shared_ptr<exported_state> copy;
   {
     const std::lock_guard lock(guard_);
     forget_old();
@@ -172,7 +172,7 @@ void backup_exports::withdraw(const std::string& name) {
   if (found != copies_.end() && discard_later(found->second)) copies_.erase(found);
 }
 
-bool backup_exports::discard_later(const std::shared_ptr<offered>& copy) {
+bool backup_exports::discard_later(const std::shared_ptr<exported_state>& copy) {
   return making_.post([copy] { copy->discard(); });
 }
 
@@ -185,7 +185,7 @@ bool backup_exports::tidy_up() {
 void backup_exports::forget_old() {
   const auto now = std::chrono::steady_clock::now();
   std::erase_if(copies_, [&](const auto& each) {
-    return each.second->used() + patience_ < now && discard_later(each.second);
+    return each.second->used() + idle_timeout_ < now && discard_later(each.second);
   });
 }
 

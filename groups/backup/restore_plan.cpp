@@ -100,7 +100,7 @@ restore_step step_of(const restored_group& wanted, const group_status& now) {
 }
 
 std::vector<due_step> next_steps(const restore_plan& plan, const node_status& now) {
-  // Leading and standing alone are one stage: who stands alone may have to lead again.
+  // One stage, because a sole voter may have to become leader again.
   const auto stage = [](restore_step s) { return std::max(s, restore_step::stand_alone); };
   std::vector<due_step> due;
   for (const auto& wanted : plan.groups) {

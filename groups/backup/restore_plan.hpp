@@ -1,12 +1,12 @@
-// restore_plan: how groups get the state of a backup, step after step, by how they stand now. One
-// node takes the states in: for that time it is the only voter, so that nobody can hold anything
-// else; then the others vote again, and have the state from it. Pure: knows neither files nor who
-// carries the steps out.
+// restore_plan: derives the next step of a restore from the groups' current status. One node
+// installs the states while it is the only voter, so that no other node can hold conflicting data.
+// Then the others become voters again and receive the state from it. Pure: independent of files and
+// of how the steps are executed.
 //
 //     lead -> stand_alone -> take_state -> bring_back -> none
 //
-// No group takes its state before all stand alone, and none brings voters back before all have
-// their states: whatever interrupts it, going on from what is there leads to the whole.
+// No group installs its state until all have a sole voter, and none restores its voters until all
+// have their states. So after any interruption, continuing from the current status completes it.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +23,13 @@ namespace troupe::groups {
 
 struct restored_group {
   std::string name;
-  raft::log_index at;                 ///< the new state's: whoever has applied it has the state
-  std::vector<raft::node_id> voters;  ///< before, this node among them
+  raft::log_index at;                 ///< a replica that has applied it has the new state
+  std::vector<raft::node_id> voters;  ///< before the restore, including this node
   friend bool operator==(const restored_group&, const restored_group&) = default;
 };
 
 struct restore_plan {
-  std::string backup;  ///< names the backup
+  std::string backup;  ///< identifies the backup
   std::vector<restored_group> groups;
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
@@ -49,7 +49,7 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
 
 /// On disk; see docs/backup.md.
 std::string encode_plan(const restore_plan& plan);
-/// Nothing that was not written by encode_plan().
+/// Accepts only what encode_plan() wrote.
 raft::expected<restore_plan, std::string> decode_plan(std::string_view record);
 
 enum class restore_step : std::uint8_t { lead, stand_alone, take_state, bring_back, none };
@@ -60,14 +60,14 @@ struct due_step {
   restore_step step = restore_step::none;
   group_status group;
 };
-/// What the groups that are the furthest behind need next; empty: there are none, or one is being
-/// loaded and waited for.
+/// The next steps of the groups that are furthest behind; empty if there are none, or while a group
+/// is being loaded.
 std::vector<due_step> next_steps(const restore_plan& plan, const node_status& now);
 bool is_carried_out(const restore_plan& plan, const node_status& now);
 
-/// Everybody but this node loses his vote.
+/// Demotes every voter except this node.
 codec::membership_request standing_alone(const group_status& now);
-/// Who voted before does so again as soon as he has the state.
+/// Promotes each former voter again, as soon as it has the state.
 codec::membership_request bringing_back(const restore_plan& plan, const group_status& group,
                                         const node_status& now);
 

@@ -23,12 +23,12 @@ namespace {
 using persistence::status;
 using std::chrono::milliseconds;
 
-constexpr milliseconds between_looks{100};
-/// A change that brings voters back stands in the log: it is repeated only when it may be lost.
+constexpr milliseconds poll_interval{100};
+/// A change that restores voters is in the log, so it is repeated only if it may have been lost.
 constexpr milliseconds between_changes{1'000};
-constexpr std::chrono::seconds answer_patience{10};
-/// The new state's index is so far beyond the log, that it stays so while the state is prepared.
-constexpr std::uint64_t room_for_entries = 1'000'000;
+constexpr std::chrono::seconds response_timeout{10};
+/// The new state's index is this far beyond the log, so it stays ahead while it is prepared.
+constexpr std::uint64_t index_margin = 1'000'000;
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";
@@ -48,24 +48,24 @@ std::optional<std::string> last_restored(const std::string& directory) {
 raft::expected<restore_plan, std::string> read_plan(const std::string& path) {
   const auto text = persistence::read_file(path);
   const auto body = text ? persistence::unseal(plan_key, *text) : std::nullopt;
-  return body ? decode_plan(*body) : raft::unexpected<std::string>("is damaged");
+  return body ? decode_plan(*body) : raft::unexpected<std::string>("is corrupt");
 }
 
-/// Outlives whoever waits for it.
+/// A result whose callback may outlive the waiting caller.
 template <class T>
 class awaited {
  public:
   [[nodiscard]] std::function<void(T)> taker() const {
-    return [told = told_](T value) { told->set_value(std::move(value)); };
+    return [promise = promise_](T value) { promise->set_value(std::move(value)); };
   }
   T wait(T otherwise) {
-    auto future = told_->get_future();
-    return future.wait_for(answer_patience) == std::future_status::ready ? future.get()
-                                                                         : std::move(otherwise);
+    auto future = promise_->get_future();
+    return future.wait_for(response_timeout) == std::future_status::ready ? future.get()
+                                                                          : std::move(otherwise);
   }
 
  private:
-  std::shared_ptr<std::promise<T>> told_ = std::make_shared<std::promise<T>>();
+  std::shared_ptr<std::promise<T>> promise_ = std::make_shared<std::promise<T>>();
 };
 
 error not_stored(const status& why) {
@@ -98,7 +98,7 @@ bool sorts_before(const codec::backup_record& one, const codec::backup_record& o
   return std::pair(one.space, one.key) < std::pair(other.space, other.key);
 }
 
-/// What the copy says of the cluster, and of nothing else.
+/// The export's cluster records.
 raft::expected<std::vector<kept_record>, status> cluster_records_in(const state_copy& copy) {
   auto all = persistence::snapshot_records::open(copy.directory);
   if (!all) {
@@ -130,7 +130,7 @@ codec::group_level level_in(const std::vector<kept_record>& kept) {
   return codec::group_level::first;
 }
 
-/// Whether a processor has written anything that is not the cluster's own.
+/// Whether a processor has written anything other than cluster records.
 raft::expected<bool, status> has_data(const state_copy& copy) {
   auto all = persistence::snapshot_records::open(copy.directory);
   if (!all) {
@@ -167,7 +167,7 @@ status verify_prepared(const std::string& directory, const codec::content_sum& s
   return {persistence::status_code::corrupt, directory + " does not have the backup's hash"};
 }
 
-/// The backup's records and those that the cluster keeps, in their common order.
+/// Merges the backup's records with the cluster's own, in key order.
 class mixed_snapshot {
  public:
   mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept)
@@ -252,7 +252,7 @@ void restorer::report(restore_state state, std::string why) {
   progress_.why = std::move(why);
 }
 
-/// The last one has come to its end.
+/// The previous worker must have finished its work.
 void restorer::start_worker(std::function<void()> work) {
   if (worker_.joinable()) {
     worker_.join();
@@ -271,7 +271,7 @@ node_status restorer::status_now() {
   return answer.wait({});
 }
 
-// ---- taking the backup in ----------------------------------------------------------------------
+// ---- receiving the backup ----------------------------------------------------------------------
 
 error restorer::objection_to(const std::vector<std::string>& groups, bool replace) {
   // Copying a large state takes longer than the caller waits.
@@ -287,8 +287,8 @@ error restorer::objection_to(const std::vector<std::string>& groups, bool replac
     if (*found) {
       return {error_code::refused,
               "group " + group +
-                  " has data already: restore into a new cluster, or with --replace, and what the "
-                  "groups hold is lost",
+                  " has data already: restore into a new cluster, or use --replace to discard the "
+                  "groups' data",
               {}};
     }
   }
@@ -346,7 +346,7 @@ error restorer::take(std::uint64_t offset, std::string_view bytes) {
   const std::lock_guard turn(receiving_);
   if (progress().state != restore_state::receiving || offset != arrived_) {
     return {error_code::invalid_argument,
-            "offset: is not what comes next of the backup; begin again",
+            "offset: is not the next position in the backup; start again",
             {}};
   }
   if (const auto written = file_.write(bytes, file_in(incoming())); !written.ok()) {
@@ -363,7 +363,7 @@ error restorer::commit() {
     return {error_code::shutting_down, "the node is stopping", {}};
   }
   if (progress_.state != restore_state::receiving) {
-    return {error_code::invalid_argument, "no backup is arriving: begin again", {}};
+    return {error_code::invalid_argument, "no backup is being uploaded; start again", {}};
   }
   progress_.state = restore_state::checking;
   start_worker([this] {
@@ -404,15 +404,15 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
         !found->core.peers.is_voter(now.id)) {
       return raft::unexpected("group " + name + " is being loaded, its members are changing, or " +
                               "node " + to_string(now.id) +
-                              " does not vote in it, as while another node restores a backup");
+                              " is not a voter of it, as during a restore on another node");
     }
-    const auto beyond = std::max((*saved)->index, found->core.last).value() + room_for_entries;
+    const auto beyond = std::max((*saved)->index, found->core.last).value() + index_margin;
     plan.groups.push_back({name, raft::log_index{beyond}, found->core.peers.voters});
   }
 }
 
 std::string restorer::accept() {
-  // Not in commit(): a large file takes longer than its sender waits for an answer.
+  // Not in commit(): syncing a large file takes longer than the client waits for a response.
   if (const auto file = std::move(file_); ::fsync(file.number()) != 0) {
     return persistence::system_failure("sync", file_in(incoming())).message();
   }
@@ -422,20 +422,20 @@ std::string restorer::accept() {
   }
   auto done = persistence::replace_file(incoming() + "/plan",
                                         persistence::seal(plan_key, encode_plan(*plan)));
-  // From here on it is carried out.
+  // After this rename the restore always runs to completion.
   if (done.ok()) {
     done = persistence::rename_directory(incoming(), accepted());
   }
   return done.ok() ? std::string() : done.message();
 }
 
-// ---- carrying it out ---------------------------------------------------------------------------
+// ---- restoring ---------------------------------------------------------------------------------
 
 void restorer::carry_out() {
   const auto plan = read_plan(accepted() + "/plan");
   if (!plan) {
-    actors::log_error("{}/plan {}: the restore cannot go on; begin with new nodes", accepted(),
-                      plan.error());
+    actors::log_error("{}/plan {}: the restore cannot continue; start again with new nodes",
+                      accepted(), plan.error());
     return report(restore_state::failed, accepted() + "/plan " + plan.error());
   }
   {
@@ -443,14 +443,14 @@ void restorer::carry_out() {
     progress_.backup = plan->backup;
     progress_.groups = plan->groups.size();
   }
-  actors::log_info("a backup of {} groups is being restored", plan->groups.size());
+  actors::log_info("restoring a backup of {} groups", plan->groups.size());
   do {
     const auto now = status_now();
     if (is_carried_out(*plan, now)) {
       return finish(*plan);
     }
     carry_out(*plan, next_steps(*plan, now), now);
-  } while (pause(between_looks));
+  } while (pause(poll_interval));
 }
 
 void restorer::finish(const restore_plan& plan) {
@@ -464,7 +464,7 @@ void restorer::finish(const restore_plan& plan) {
     actors::log_warning("{}", noted.message());
   }
   std::error_code ignored;
-  // In one step: a node that found a part of it at its start could neither go on nor begin anew.
+  // Atomic: a node that found only part of it at startup could neither continue nor start over.
   std::filesystem::rename(accepted(), incoming(), ignored);
   std::filesystem::remove_all(incoming(), ignored);
   actors::log_info("the backup is restored");
@@ -480,7 +480,7 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
   }
   if (due.front().step == restore_step::take_state) {
     if (const auto why = take_states(plan, due); !why.empty()) {
-      actors::log_warning("restoring a backup: {}; trying again", why);
+      actors::log_warning("restoring a backup: {}; retrying", why);
     }
     return;
   }
@@ -497,11 +497,11 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
       auto change = step == restore_step::stand_alone ? standing_alone(group)
                                                       : bringing_back(plan, group, now);
       if (change.changes.empty()) {
-        continue;  // what is there is not committed yet
+        continue;  // the current configuration is not committed yet
       }
       view_->change_members(group.name, std::move(change), answer.taker());
     }
-    const auto why = answer.wait({error_code::read_timed_out, "no answer", {}});
+    const auto why = answer.wait({error_code::read_timed_out, "no response", {}});
     if (why.code != error_code::ok) {
       actors::log_debug("restoring a backup: group {}: {}", group.name, why.message);
     }
@@ -549,11 +549,11 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (!kept) {
     return kept.error().message();
   }
-  const auto& stands = (*copy)->manifest;
+  const auto& exported = (*copy)->manifest;
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, saved.term),
-                                   stands.point.peers};
+                                   exported.point.peers};
   const auto directory = states_->scratch_directory() + "/restored-" + wanted.name;
-  const auto made = persistence::snapshot_maker::begin(directory, stands.group, point);
+  const auto made = persistence::snapshot_maker::begin(directory, exported.group, point);
   if (!made) {
     return made.error().message();
   }

@@ -1,9 +1,8 @@
-// restorer: takes in a backup and puts it in place of what its groups hold, through to the end,
-// whatever is interrupted meanwhile: from the moment at which the whole backup lies on this node's
-// disk, checked, it goes on by itself, also after a restart. Knows nothing of HTTP;
-// groups/backup/restore_plan.hpp says what the steps are.
+// restorer: receives a backup and replaces its groups' data with it. Once the whole backup is on
+// this node's disk and verified, the restore runs to completion by itself, even across restarts.
+// Independent of HTTP; groups/backup/restore_plan.hpp has the steps.
 //
-// Any thread. One backup at a time. A thread of its own carries the steps out.
+// Thread-safe. One backup at a time. The steps run on the restorer's own thread.
 #pragma once
 
 #include <atomic>
@@ -28,9 +27,9 @@ namespace troupe::groups {
 
 enum class restore_state : std::uint8_t {
   none,       ///< none since this node started
-  receiving,  ///< the backup is arriving
-  checking,   ///< it is here, and is being read
-  restoring,  ///< it is whole: from here on it is carried out, whatever happens
+  receiving,  ///< the backup is being uploaded
+  checking,   ///< it is uploaded and being verified
+  restoring,  ///< it is verified; the restore will run to completion
   done,
   failed  ///< before anything was changed
 };
@@ -38,42 +37,42 @@ std::string_view name_of(restore_state s);
 
 struct restore_progress {
   restore_state state = restore_state::none;
-  std::string backup;                   ///< names it
-  std::size_t groups = 0;               ///< that it holds
-  std::size_t restored = 0;             ///< of them those that are in place on all nodes
+  std::string backup;                   ///< identifies the backup
+  std::size_t groups = 0;               ///< in the backup
+  std::size_t restored = 0;             ///< of those, restored on all nodes
   std::string why;                      ///< of a failure
   std::vector<std::string> left_out{};  ///< optional groups that the cluster does not have
 };
 
 struct wanted_restore {
   std::string backup;
-  std::vector<std::string> groups;  ///< others of the backup are left out
-  bool replace = false;             ///< what the groups hold may be lost
+  std::vector<std::string> groups;  ///< the backup's other groups are skipped
+  bool replace = false;             ///< existing data may be discarded
   /// Those of `groups` that are left out, instead of rejected, if the cluster does not have them.
   std::vector<std::string> optional{};
 };
 
 class restorer {
  public:
-  /// Goes on with what the node's last life left unfinished.
+  /// Resumes a restore that an earlier run left unfinished.
   restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states);
   ~restorer();
   restorer(const restorer&) = delete;
   restorer& operator=(const restorer&) = delete;
 
-  /// Makes ready for the bytes of a backup, unless this very one is being restored or was the last:
-  /// the answer says what to do. Whatever was arriving is forgotten. Errors: unknown_group,
-  /// refused (a group has data), change_pending (another backup is being restored), storage_failed.
+  /// Prepares for an upload, unless this same backup is being restored or was the last one; the
+  /// returned state shows which. Discards a partial upload. Errors: unknown_group, refused (a group
+  /// has data), change_pending (another backup is being restored), storage_failed.
   raft::expected<restore_progress, error> begin(const wanted_restore& wanted);
   /// The next bytes of the file. Errors: invalid_argument, storage_failed.
   error take(std::uint64_t offset, std::string_view bytes);
-  /// All bytes are here. How it goes on is what progress() says.
+  /// Ends the upload. progress() reports what follows.
   error commit();
   [[nodiscard]] restore_progress progress() const;
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
-  /// Lets go of the node; what is unfinished goes on when it starts again.
+  /// Stops using the node; an unfinished restore resumes at its next start.
   void stop();
 
  private:
@@ -83,7 +82,7 @@ class restorer {
   [[nodiscard]] persistence::status make_ready();
   void start_worker(std::function<void()> work);
   void report(restore_state state, std::string why = {});
-  /// Empty, or why the backup is not taken.
+  /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string accept();
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
   void carry_out();
@@ -95,22 +94,22 @@ class restorer {
                                        const codec::backup_group& saved,
                                        codec::backup_reader& from);
   [[nodiscard]] node_status status_now();
-  /// False when there is no time for it: the node stops.
+  /// False if the node is stopping.
   bool pause(std::chrono::milliseconds length);
 
   std::shared_ptr<cluster_view> view_;
   std::shared_ptr<state_copies> states_;
   std::string directory_;
 
-  std::mutex receiving_;      ///< of the file that arrives; taken before guard_
-  mutable std::mutex guard_;  ///< never held while the disk works: I/O threads ask for progress()
+  std::mutex receiving_;      ///< guards the uploaded file; taken before guard_
+  mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()
   std::condition_variable woken_;
   restore_progress progress_;
   std::vector<std::string> wanted_;  ///< the groups to restore, by their names in this cluster
   persistence::open_file file_;
   std::uint64_t arrived_ = 0;
   std::atomic<bool> stopping_ = false;
-  std::thread worker_;  ///< checks, then carries out
+  std::thread worker_;  ///< verifies, then restores
 };
 
 }  // namespace troupe::groups

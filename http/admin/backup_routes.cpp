@@ -28,7 +28,7 @@ void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<backup_expor
   if (!held) {
     return;
   }
-  const auto timer = std::make_shared<boost::asio::steady_timer>(io, held->patience());
+  const auto timer = std::make_shared<boost::asio::steady_timer>(io, held->idle_timeout());
   timer->async_wait([&io, timer, copies](boost::system::error_code failure) {
     const auto left = copies.lock();
     if (!failure && left && left->tidy_up()) {

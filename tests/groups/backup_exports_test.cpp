@@ -7,7 +7,7 @@
 namespace troupe::groups {
 namespace {
 
-/// Makes one copy, and tells on which thread it is deleted.
+/// Makes one copy, and reports the thread that deletes it.
 struct watched_copies final : state_copies {
   raft::expected<state_copy_ptr, error> copy(const std::string& group) override {
     if (group == "next") {

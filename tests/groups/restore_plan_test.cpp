@@ -1,4 +1,4 @@
-// How groups get the state of a backup, by how they stand.
+// The steps of a restore, derived from the groups' status.
 #include "groups/backup/restore_plan.hpp"
 
 #include <catch2/catch.hpp>
@@ -63,7 +63,7 @@ TEST_CASE("restore plan: a group is led, stands alone, takes the state, and gets
   CHECK(groups::step_of(wanted("kv"), g) == restore_step::none);
 }
 
-TEST_CASE("restore plan: who stands alone only as far as he knows does not take the state") {
+TEST_CASE("restore plan: a sole voter installs the state only once that is committed and applied") {
   auto g = group_of("kv");
   g.core.peers = raft::make_configuration({node(1)}, {node(2), node(3)});
   g.core.peers_committed = false;
@@ -73,9 +73,7 @@ TEST_CASE("restore plan: who stands alone only as far as he knows does not take 
   CHECK(groups::step_of(wanted("kv"), g) == restore_step::stand_alone);
 }
 
-TEST_CASE(
-    "restore plan: no group takes its state before all stand alone, nor votes before all have "
-    "theirs") {
+TEST_CASE("restore plan: all groups finish one stage before any starts the next") {
   const groups::restore_plan plan{"b", {wanted("a"), wanted("b")}};
   auto a = group_of("a");
   auto b = group_of("b");
@@ -105,7 +103,7 @@ TEST_CASE("restore plan: a group that is being loaded is waited for") {
   CHECK_FALSE(groups::is_carried_out(plan, node_with({})));
 }
 
-TEST_CASE("restore plan: only who voted before votes again") {
+TEST_CASE("restore plan: only former voters are promoted again") {
   const groups::restore_plan plan{"b", {wanted("a")}};
   auto a = group_of("a");
   const auto alone = groups::standing_alone(a);
@@ -118,7 +116,7 @@ TEST_CASE("restore plan: only who voted before votes again") {
         codec::wanted_change{raft::change_kind::add_voter, node(3), "127.0.0.1:7003"});
 }
 
-TEST_CASE("restore plan: it is read as it was written, and nothing else is") {
+TEST_CASE("restore plan: it round-trips, and other input is rejected") {
   const groups::restore_plan plan{"b", {wanted("a"), wanted("b")}};
   const auto record = groups::encode_plan(plan);
   CHECK(record == R"({"backup":"b","groups":[{"at":1000,"name":"a","voters":[1,2,3]},)"
