@@ -1,5 +1,7 @@
 #include "processors/configuration.hpp"
 
+#include "codec/group_name.hpp"
+#include "persistence/database/cluster_records.hpp"
 #include "processors/payload.hpp"
 #include "processors/refusals.hpp"
 #include "raft/expected.hpp"
@@ -23,6 +25,11 @@ reply unknown(std::string_view verb) {
 }
 
 }  // namespace
+
+configuration::configuration(std::vector<part_ptr> parts) : parts_(std::move(parts)) {
+  // The keys of server_list: a restored cluster announces its own HTTP addresses.
+  persistence::declare_cluster_keys(codec::group_id_of(group_name), "s");
+}
 
 configuration_part* configuration::part_for(std::string_view verb) const {
   for (const auto& p : parts_) {

@@ -19,7 +19,7 @@ class configuration : public processor, public loads_aside, public never_blocks 
   static constexpr std::string_view group_name = "nacos_config";
   using part_ptr = std::unique_ptr<configuration_part>;
 
-  explicit configuration(std::vector<part_ptr> parts) : parts_(std::move(parts)) {}
+  explicit configuration(std::vector<part_ptr> parts);
 
   [[nodiscard]] std::string group() const override { return std::string(group_name); }
   reply apply(const command& entry, persistence::state_batch& batch) override;

@@ -1,12 +1,35 @@
 #include "persistence/database/cluster_records.hpp"
 
-#include "codec/group_name.hpp"
+#include <map>
+#include <mutex>
+#include <utility>
+
 #include "persistence/apply_records.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/group_foundings.hpp"
 
 namespace troupe::persistence {
+namespace {
+
+struct declared_keys {
+  std::mutex guard;
+  std::map<raft::group_id, std::string> prefixes;
+};
+
+/// Never destroyed: a node may outlive the static objects of its program.
+declared_keys& cluster_keys() {
+  static auto* const all = new declared_keys;
+  return *all;
+}
+
+}  // namespace
+
+void declare_cluster_keys(raft::group_id group, std::string prefix) {
+  auto& declared = cluster_keys();
+  const std::lock_guard lock(declared.guard);
+  declared.prefixes.insert_or_assign(group, std::move(prefix));
+}
 
 bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   if (r.space == static_cast<char>(state_space::own)) {
@@ -14,9 +37,10 @@ bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
     return r.key == agreement_key || r.key == foundings_key || r.key == "book" ||
            refers_to_log(r.key);
   }
-  // The HTTP addresses, which each node announces itself: see server_list.hpp.
-  static const auto announcements = codec::group_id_of("nacos_config");
-  return group == announcements && r.key.substr(0, 1) == "s";
+  auto& declared = cluster_keys();
+  const std::lock_guard lock(declared.guard);
+  const auto found = declared.prefixes.find(group);
+  return found != declared.prefixes.end() && r.key.starts_with(found->second);
 }
 
 }  // namespace troupe::persistence

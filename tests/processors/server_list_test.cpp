@@ -4,6 +4,9 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "codec/group_name.hpp"
+#include "persistence/database/cluster_records.hpp"
+#include "processors/configuration.hpp"
 #include "tests/processors/applied_group.hpp"
 
 namespace server_list_test {
@@ -105,6 +108,14 @@ TEST_CASE_METHOD(fixture, "servers: poison entries are refused and leave no trac
     CHECK(r.error.rfind("Server operation failed. ", 0) == 0);
   }
   CHECK(g.keys().empty());
+}
+
+TEST_CASE("server addresses are cluster records, which backups and hashes omit") {
+  const processors::configuration declaring{std::vector<processors::configuration::part_ptr>{}};
+  const auto group = codec::group_id_of("nacos_config");
+  CHECK(persistence::tells_of_cluster(group, {'d', "s1", ""}));
+  CHECK_FALSE(persistence::tells_of_cluster(group, {'d', "u1", ""}));
+  CHECK_FALSE(persistence::tells_of_cluster(codec::group_id_of("kv"), {'d', "s1", ""}));
 }
 
 }  // namespace server_list_test
