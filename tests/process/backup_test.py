@@ -145,12 +145,12 @@ class BackupTest(unittest.TestCase):
         new = self.fresh_cluster()
         middle = len(whole) // 2
         changed = whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1:]
-        for content, cause in ((whole[:middle], b"is cut off at byte"),
-                               (whole[:-1], b"is cut off at byte"),
-                               (changed, b"is damaged at byte"),
-                               (whole + b"x", b"has something behind its end"),
-                               (b"", b"is no backup"),
-                               (b"{}" * 100, b"is no backup"),
+        for content, cause in ((whole[:middle], b"is truncated at byte"),
+                               (whole[:-1], b"is truncated at byte"),
+                               (changed, b"is corrupt at byte"),
+                               (whole + b"x", b"has trailing data"),
+                               (b"", b"not a troupectl backup"),
+                               (b"{}" * 100, b"not a troupectl backup"),
                                (whole[:8] + b"\0\0\0\x09" + whole[12:], b"has format 9")):
             self.file.write_bytes(content)
             done = ctl(new.endpoints(), "restore", str(self.file))
@@ -188,7 +188,7 @@ class BackupTest(unittest.TestCase):
         new = self.fresh_cluster()
         done = ctl(new.endpoints(), "restore", str(self.file))
         self.assertEqual(done.returncode, 1)
-        self.assertIn(b"is cut off", done.stderr)
+        self.assertIn(b"is truncated", done.stderr)
         failed = ctl(self.old.endpoints(), "backup", str(self.file) + "-2", timeout="1")
         self.assertEqual(failed.returncode, 3)
         self.assertEqual([path.name for path in self.file.parent.glob("backup-*")], [])

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import unittest
 import urllib.parse
 
@@ -15,6 +16,20 @@ CONFIGS = "/nacos/v1/cs/configs"
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 WIDE = (1280, 860)
 PHONE = (390, 844)
+WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
+TEXT = re.compile(r'^  "?([\w.]+)"?: "(.*)",$', re.MULTILINE)
+
+
+def table(language):
+    text = (WEB / "texts" / f"{language}.js").read_text(encoding="utf-8")
+    found = TEXT.findall(text)
+    assert len(found) == text.count('",\n'), f"{language}.js has an entry that is not one line"
+    return dict(found)
+
+
+def label(key, language="english", **values):
+    """The console's text for a key, so that tests do not depend on its wording."""
+    return table(language)[key].format(**values)
 
 
 class ConsoleCase(unittest.TestCase):

@@ -3,7 +3,7 @@ holds the page and the search."""
 
 import concurrent.futures
 
-from console_case import PHONE, WIDE, ConsoleCase
+from console_case import PHONE, WIDE, ConsoleCase, label
 from http_client import naming_target
 from waiting import wait_until
 
@@ -88,9 +88,9 @@ class ConsoleListsTest(ConsoleCase):
             browser.theme(theme)
             for page, text in (("start", "Overview"), ("services", "svc-0000"),
                                ("config/public/DEFAULT_GROUP/app.yaml", "a: 1"),
-                               ("namespaces", "public"), ("keys", "Begins with"),
+                               ("namespaces", "public"), ("keys", label("keys.prefix")),
                                ("groups", "nacos_config"), ("group/kv", "leader"),
-                               ("nodes", "UP"), ("users", "Authentication is off")):
+                               ("nodes", "UP"), ("users", label("users.off"))):
                 self.go(page)
                 browser.wait_text("main", text)
                 self.assertLessEqual(self.overflow_px(), 0, page)

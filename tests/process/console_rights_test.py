@@ -3,7 +3,7 @@ permissions, on a desktop and on a phone."""
 
 import subprocess
 
-from console_case import CONFIGS, PHONE, WIDE, ConsoleCase
+from console_case import CONFIGS, PHONE, WIDE, ConsoleCase, label
 from waiting import wait_until
 
 KEY = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0"
@@ -22,7 +22,7 @@ class ConsoleRightsTest(ConsoleCase):
         case.token = None
         # The first administrator is created in the browser.
         cls.browser.open(f"http://{case.node.http_address}/console/")
-        cls.browser.wait_text("dialog", "first administrator")
+        cls.browser.wait_text("dialog", label("signIn.first"))
         case.enter("secret")
         cls.browser.wait_text("header", "nacos")
         case.become("nacos", "secret")
@@ -71,7 +71,7 @@ class ConsoleRightsTest(ConsoleCase):
         browser.reload()
         browser.wait_text("dialog", "Sign in")
         self.enter("guess", "ann")
-        browser.wait_text("dialog .why", "password is wrong")
+        browser.wait_text("dialog .why", label("signIn.wrong"))
         self.enter("secret")
         self.wait_closed()
         browser.wait_text("main", "orders")
@@ -81,7 +81,7 @@ class ConsoleRightsTest(ConsoleCase):
         for size in (WIDE, PHONE):
             browser.resize(*size)
             self.sign_in("ann")
-            browser.wait_text("main", "What you may do")
+            browser.wait_text("main", label("start.rights"))
             if size == WIDE:
                 self.screenshot("start-reader")
             for page, text in (("services", "orders"), ("configs", "other"),
@@ -109,24 +109,24 @@ class ConsoleRightsTest(ConsoleCase):
         self.go("service/public/DEFAULT_GROUP/orders")
         browser.wait_text("main button", "Deregister")
         self.go("service/public/DEFAULT_GROUP/other")
-        browser.wait_text("main .notice", "You may not do this")
+        browser.wait_text("main .notice", label("error.forbidden"))
 
     def test_a_user_without_permissions_is_shown_the_command_that_grants_them(self):
         self.sign_in("bob")
-        self.browser.wait_text("main", "may not see anything yet")
+        self.browser.wait_text("main", label("start.noRights", user="bob"))
         shown = self.browser.text("main pre")
         done = subprocess.run(["bash", "-c", shown.replace("TOKEN", self.token)],
                               capture_output=True, text=True, check=False)
         self.assertIn("add permission ok", done.stdout)
         self.browser.reload()
-        self.browser.wait_text("main", "What you may do")
+        self.browser.wait_text("main", label("start.rights"))
 
     def test_signing_out_clears_the_page(self):
         browser = self.browser
         self.sign_in("ann", "services")
         browser.wait_text("main", "orders")
         browser.click("header button", "Sign out")
-        browser.wait_text("main", "not signed in")
+        browser.wait_text("main", label("error.signedOut"))
         self.assertNotIn("orders", browser.text("main"))
         browser.click("main button", "Sign in")
         self.enter("secret", "ann")

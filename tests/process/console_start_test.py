@@ -2,7 +2,7 @@
 
 import subprocess
 
-from console_case import WIDE, ConsoleCase
+from console_case import WIDE, ConsoleCase, label
 
 
 class ConsoleStartTest(ConsoleCase):
@@ -17,24 +17,24 @@ class ConsoleStartTest(ConsoleCase):
         browser = self.browser
         browser.resize(*WIDE)
         self.go("start")
-        browser.wait_text("main", "What to do next")
+        browser.wait_text("main", label("start.next"))
         browser.wait_text("main .command button", "Copy")
         self.screenshot("start")
         self.assertEqual(self.run_shown("/cs/configs"), "true")
         self.assertIn("version", self.run_shown("/kv/v1/"))
         self.assertEqual(self.run_shown("/ns/instance"), "ok")
-        browser.wait_no_text("main", "What to do next")
+        browser.wait_no_text("main", label("start.next"))
         for page, text in (("services", "orders"), ("configs", "app.yaml"), ("keys", "hello")):
             self.go(page)
             browser.wait_text("main table", text)
 
         self.go("services?namespace=it's dev")
-        browser.wait_text("main", "Register an instance")
+        browser.wait_text("main", label("first.service"))
         self.assertIn("illegal", self.run_shown("/ns/instance"))
         self.go("configs?namespace=dev")
-        browser.wait_text("main", "Publish one")
+        browser.wait_text("main", label("first.config"))
         self.assertEqual(self.run_shown("/cs/configs"), "true")
         browser.wait_text("main table", "app.yaml")
         browser.click("header nav a", "Services")  # keeps the namespace
-        browser.wait_text("main", "Register an instance")
+        browser.wait_text("main", label("first.service"))
         self.assertEqual(browser.run("return location.hash"), "#/services?namespace=dev")

@@ -9,7 +9,7 @@ import threading
 import urllib.parse
 
 from bulk import put_many
-from console_case import CONFIGS, FORM, ConsoleCase
+from console_case import CONFIGS, FORM, ConsoleCase, label
 from http_client import naming_target
 from waiting import wait_until
 
@@ -61,7 +61,7 @@ class ConsoleTest(ConsoleCase):
         browser.wait_text("td", "3.5")
         browser.click("td button", "Deregister")
         browser.click("dialog button[type=submit]")
-        browser.wait_text("main", "No instances")
+        browser.wait_text("main", label("instances.none"))
 
     def test_names_and_metadata_with_any_characters_are_shown_as_text(self):
         browser = self.browser
@@ -123,7 +123,7 @@ class ConsoleTest(ConsoleCase):
         browser.wait_text("main table[aria-label=Listeners]", "127.0.0.1")
         self.publish("awaited", "a: 2")
         waits.join()
-        browser.wait_text("main", "Nobody waits for changes")
+        browser.wait_text("main", label("listeners.none"))
 
         self.register("followed", self.node.http_port)
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as pushes:
@@ -151,7 +151,7 @@ class ConsoleTest(ConsoleCase):
         browser.type("dialog input[name=name]", "Again")
         browser.type("dialog input[name=id]", "try")
         browser.click("dialog button[type=submit]")
-        browser.wait_text("dialog .why", "exists already")
+        browser.wait_text("dialog .why", label("error.refused"))
         browser.press("escape")
         self.wait_closed()
         browser.click("button[data-focus='change try']")
@@ -178,7 +178,7 @@ class ConsoleTest(ConsoleCase):
         seen = self.points()
         put_many(leader.http_port, "drawn", 100)
         wait_until(lambda: self.points() > seen, "another point")
-        self.assertRegex(browser.text("main .graph"), r"≤ [\d.]+\s+Answered after")
+        self.assertRegex(browser.text("main .graph"), r"≤ [\d.]+\s+" + label("graph.answered"))
         self.screenshot("nodes")
 
     def points(self):
@@ -220,7 +220,7 @@ class ConsoleTest(ConsoleCase):
         lost = self.cluster.nodes[1:]
         for node in lost:
             node.kill()
-        browser.wait_text(".notice", "no leader")
+        browser.wait_text(".notice", "have no leader")
         self.screenshot("leader-lost")
         for node in lost:
             node.start()

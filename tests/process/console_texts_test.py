@@ -6,18 +6,9 @@ import unittest
 
 from browser import Browser
 from cluster import Cluster
-from console_case import SCREENSHOTS
+from console_case import SCREENSHOTS, WEB, label, table
 
-WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
-TEXT = re.compile(r'^  "?([\w.]+)"?: "(.*)",$', re.MULTILINE)
 LANGUAGES = ("english", "chinese")
-
-
-def table(language):
-    text = (WEB / "texts" / f"{language}.js").read_text(encoding="utf-8")
-    found = TEXT.findall(text)
-    assert len(found) == text.count('",\n'), f"{language}.js has an entry that is not one line"
-    return dict(found)
 
 
 class ConsoleTextsTest(unittest.TestCase):
@@ -42,7 +33,7 @@ class ConsoleTextsTest(unittest.TestCase):
             browser.wait_text("h1", "服务")
             self.assertEqual(browser.run("return document.documentElement.lang"), "zh-CN")
             browser.click("header nav a", "总览")
-            browser.wait_text("main", "接下来做什么")
+            browser.wait_text("main", label("start.next", "chinese"))
             if SCREENSHOTS:
                 browser.screenshot(pathlib.Path(SCREENSHOTS) / "start-chinese.png")
             browser.click("header nav a", "服务")

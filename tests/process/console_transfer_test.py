@@ -3,7 +3,7 @@
 import pathlib
 import tempfile
 
-from console_case import CONFIGS, ConsoleCase
+from console_case import CONFIGS, ConsoleCase, label
 from waiting import wait_until
 
 
@@ -24,12 +24,13 @@ class ConsoleTransferTest(ConsoleCase):
             self.ask("DELETE", f"{CONFIGS}?dataId={data_id}&group=DEFAULT_GROUP")
         browser.wait_no_text("main table", "app.yaml")
 
-        for skipped in ("1 published, 0 left out", "0 published, 1 left out"):
+        for skipped in (0, 1):
             browser.click("main button", "Import")
             browser.choose_file("dialog input[name=file]", file)
             browser.run("document.querySelector('dialog select').value = 'SKIP'")
             browser.click("dialog button[type=submit]", "Import")
-            browser.wait_text("main [role=status]", skipped)
+            browser.wait_text("main [role=status]",
+                              label("import.done", published=1 - skipped, skipped=skipped))
         self.assertEqual(self.published("app.yaml"), "a: 1\r\n")
         browser.wait_text("main table", "app.yaml")
         self.assertNotIn("other", browser.text("main table"))

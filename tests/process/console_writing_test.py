@@ -2,7 +2,7 @@
 
 import json
 
-from console_case import CONFIGS, ConsoleCase
+from console_case import CONFIGS, ConsoleCase, label
 
 
 class ConsoleWritingTest(ConsoleCase):
@@ -54,12 +54,12 @@ class ConsoleWritingTest(ConsoleCase):
         self.edit("left", "a: mine")
         browser.press("escape")
         self.wait_closed()
-        browser.click("main button", "Go on writing")
+        browser.click("main button", label("draft.goOn"))
         self.assertEqual(self.typed(), "a: mine")
         browser.type("dialog textarea", "a: still mine")
         browser.reload()
-        browser.wait_text("main", "not published")
-        browser.click("main button", "Go on writing")
+        browser.wait_text("main", label("draft.there"))
+        browser.click("main button", label("draft.goOn"))
         self.assertEqual(self.typed(), "a: still mine")
         self.compare()
         browser.wait_text(".diff .added", "a: still mine")
@@ -69,9 +69,9 @@ class ConsoleWritingTest(ConsoleCase):
         browser.click("dialog button", "Later")
         self.wait_closed()
         self.assertEqual(self.published("left"), "a: 1")
-        browser.click("main button", "Throw away")
-        browser.click("dialog button[type=submit]", "Throw away")
-        browser.wait_no_text("main", "not published")
+        browser.click("main button", label("draft.drop"))
+        browser.click("dialog button[type=submit]", label("draft.drop"))
+        browser.wait_no_text("main", label("draft.there"))
 
     def test_the_draft_of_a_new_configuration_is_restored(self):
         browser = self.browser
@@ -99,7 +99,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.assertIn("b: theirs", browser.text("dialog .sides"))
         self.screenshot("configuration-raced")
         self.assertEqual(self.published("raced"), "a: 1\nb: theirs\n")
-        browser.click("dialog button[type=submit]", "Go on with mine")
+        browser.click("dialog button[type=submit]", label("race.goOn"))
         browser.wait_text("dialog h2", "Edit raced")
         self.assertEqual(self.typed(), "a: mine\nb: 1\n")
         browser.type("dialog textarea", "a: mine\nb: theirs\n")
@@ -132,14 +132,14 @@ class ConsoleWritingTest(ConsoleCase):
         browser.wait_text("pre.content", "a: 2")
         browser.click("main table button", "Compare")
         browser.wait_text(".diff .added", "a: 2")
-        browser.click("dialog button[type=submit]", "Publish this version again")
+        browser.click("dialog button[type=submit]", label("version.restore"))
         browser.wait_text("pre.content", '{"a":1}')
         self.assertEqual(self.details("old"), before)
 
         self.ask("DELETE", f"{CONFIGS}?dataId=old&group=DEFAULT_GROUP")
-        browser.wait_text("main", "no such configuration")
+        browser.wait_text("main", label("config.none"))
         browser.click("main table button", "Compare")
-        browser.click("dialog button[type=submit]", "Publish this version again")
+        browser.click("dialog button[type=submit]", label("version.restore"))
         browser.wait_text("pre.content", '{"a":1}')
         self.assertEqual(self.details("old"), before)
 
@@ -149,7 +149,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.ask("PUT", "/kv/v1/bytes", b"\xff\x00")
         self.go("keys")
         browser.wait_text("main table", "a/键")
-        browser.wait_text("main table", "not text")
+        browser.wait_text("main table", label("key.binary"))
         browser.click("main table button", "Edit")
         browser.type("dialog textarea", "x=1\ny=3")
         browser.press("escape")
@@ -183,12 +183,12 @@ class ConsoleWritingTest(ConsoleCase):
         self.publish("back", "a: old")
         self.ask("DELETE", f"{CONFIGS}?dataId=back&group=DEFAULT_GROUP")
         self.go("config/public/DEFAULT_GROUP/back")
-        browser.wait_text("main", "no such configuration")
+        browser.wait_text("main", label("config.none"))
         browser.click("main table button", "Compare")
         browser.wait_text("dialog", "a: old")
         self.publish("back", "a: theirs")
-        browser.click("dialog button[type=submit]", "Publish this version again")
-        browser.wait_text("dialog [role=alert]", "Somebody")
+        browser.click("dialog button[type=submit]", label("version.restore"))
+        browser.wait_text("dialog [role=alert]", label("error.raced"))
         self.assertEqual(self.published("back"), "a: theirs")
         browser.press("escape")
         self.wait_closed()

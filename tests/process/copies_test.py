@@ -131,11 +131,11 @@ class CopiesTest(unittest.TestCase):
                 wait_until(lambda seen=node: both in seen.log.read_text(), "both named in the log")
             asked = ",".join(node.http_address for node in cluster.nodes[:3])
             wait_until(lambda: both in ctl(asked, "status").stdout.decode(), "both in the status")
+            self.assertEqual(ctl(asked, "status", "--check").returncode, 1)
             put(original, 0, WRITES)
             cluster.wait_ready([original])
             copy.kill()
-            wait_until(lambda: "refused: " not in ctl(asked, "status").stdout.decode(),
-                       "a status without it")
+            wait_until(lambda: ctl(asked, "status", "--check").returncode == 0, "a healthy status")
 
 
 class DetectedCopiesTest(unittest.TestCase):
@@ -173,7 +173,7 @@ class DetectedCopiesTest(unittest.TestCase):
         self.assert_rejected(majority)
         third.start()
         for node in majority:
-            wait_for_line(node, "no longer counts as a copy")
+            wait_for_line(node, "no longer marked as a copy")
         cluster.kill_all()
         for node in majority:
             node.start()
@@ -256,7 +256,7 @@ class DetectedCopiesTest(unittest.TestCase):
                 node.data = shutil.copytree(node.data, node.data.with_suffix(".moved"))
             cluster.start()
             for node in cluster.nodes:
-                wait_for_line(node, "no longer counts as a copy")
+                wait_for_line(node, "no longer marked as a copy")
                 self.assertEqual(shown(node), 1 + WRITES)
 
 

@@ -10,7 +10,7 @@ from http_client import kv_target
 from waiting import PATIENCE_S, wait_until
 
 KEYS = 500
-REMEDIES = "Replace a disk|remove it and restart|start the node again"
+REMEDIES = "Replace a disk|remove it and restart|restart the node to rebuild"
 START_AGAIN = 5
 
 

@@ -36,7 +36,7 @@ class CtlAccountsTest(unittest.TestCase):
         # As an editor on Windows saves it.
         self.assertEqual(self.run_ctl("user", "first-admin", stdin=b"\xef\xbb\xbfsecret\r\n"),
                          "administrator nacos\n")
-        self.assertIn("there is an administrator already",
+        self.assertIn("administrator already exists",
                       self.run_ctl("user", "first-admin", stdin=b"other", code=1))
         self.log_in("nacos", b"secret\n")
         self.run_ctl("user", "add", "ann", stdin=b"better")

@@ -62,7 +62,7 @@ class Member(unittest.TestCase):
     def test_a_node_is_added_as_a_voter_when_asked(self):
         said, posted = self.run_ctl([VOTERS, COMMITTED], "member", "add", "4", "h:4", "--voter",
                                     "--group", "kv")
-        self.assertEqual(said, "kv: added 4, which votes once it has caught up\n")
+        self.assertEqual(said, "kv: added 4, which becomes a voter once it has caught up\n")
         self.assertTrue(posted[0]["changes"][0]["voter"])
 
     def test_all_groups_are_changed_when_none_is_named(self):
@@ -118,7 +118,7 @@ class Member(unittest.TestCase):
                    learner, error(409, "not_caught_up"), learner, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "add", "2", "h:2", "--promote",
                                     "--group", "kv")
-        self.assertEqual(said, "kv: added 2, which votes now\n")
+        self.assertEqual(said, "kv: added 2, which is now a voter\n")
         self.assertEqual([each["changes"][0]["op"] for each in posted],
                          ["add", "promote", "promote", "promote"])
 
@@ -171,7 +171,7 @@ class Member(unittest.TestCase):
         answers = [GROUPS, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "remove", "1", code=1)
         self.assertEqual(said, "kv: failed: invalid_argument: so it is\nstrings: removed 1\n")
-        self.assertIn("not done in every group: invalid_argument", self.stderr)
+        self.assertIn("not applied to every group: invalid_argument", self.stderr)
         self.assertEqual(len(posted), 2)
 
     def test_json_has_a_result_for_each_group(self):
@@ -185,8 +185,8 @@ class Member(unittest.TestCase):
         answers = [VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "change", "add-voter:4@h:4", "remove:1",
                                     "--transition", "explicit", "--group", "kv")
-        self.assertEqual(said, "kv: changed add-voter:4@h:4 remove:1; joint until: "
-                               "troupectl member leave-joint\n")
+        self.assertEqual(said, "kv: changed add-voter:4@h:4 remove:1; to end the joint "
+                               "configuration: troupectl member leave-joint\n")
         self.assertEqual(posted, [{"transition": "explicit", "changes": [
             {"op": "add", "id": 4, "address": "h:4", "voter": True}, {"op": "remove", "id": 1}]}])
 

@@ -108,7 +108,7 @@ class DoctorAdviceTest(unittest.TestCase):
             self.start(node)
         self.run_command(self.advice("not ready: node 2: .*waits to be added"))
         self.ctl("member", "add", "3", third.peer_address, "--group", "kv")
-        self.run_command(self.advice("member: node 3 .* is no member of"))
+        self.run_command(self.advice("member: node 3 .* is not a member of"))
         self.assert_repaired()
 
         self.ctl("member", "remove", "3")

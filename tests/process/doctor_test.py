@@ -51,7 +51,7 @@ class DoctorTest(unittest.TestCase):
             gone.kill()
             self.assertIn(gone.http_address, findings(cluster.nodes, "endpoint")[0]["fault"])
             found, = wait_until(lambda: findings(left, "member"), "an unresponsive member")
-            self.assertIn(f"node 3 at {gone.peer_address} does not answer", found["fault"])
+            self.assertIn(f"node 3 at {gone.peer_address} does not respond", found["fault"])
             done = ctl(cluster.endpoints(), *found["remedy"].split("troupectl ")[1].split())
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertEqual(findings(left, "member"), [])

@@ -131,7 +131,7 @@ class HeldFilesTest(unittest.TestCase):
         with (file_gate.Gate(node, lambda one: one.path.startswith("snapshots")),
               mock.patch.dict(os.environ, fast_clock)):
             done = ctl(node.http_address, "backup", node.directory / "b")
-        self.assertIn(b"does not finish its copy", done.stderr)
+        self.assertIn(b"did not finish its export", done.stderr)
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual([], list(node.directory.glob("b*")))
 

@@ -103,7 +103,7 @@ class ImportAnswersTest(unittest.TestCase):
                                       (url, ("restore", file), "")):
             done = ctl(at, *arguments, timeout="3600")
             self.assertEqual(done.returncode, 3, done.stderr)
-            self.assertRegex(done.stderr.decode(), "its certificate is refused.*" + advice)
+            self.assertRegex(done.stderr.decode(), "its certificate was rejected.*" + advice)
         ctl_json(self.endpoints, *command, "--from-authority", authority.file)
 
     def test_invalid_items_are_reported_the_rest_is_imported_and_nothing_is_pruned(self):
@@ -115,7 +115,7 @@ class ImportAnswersTest(unittest.TestCase):
         with OldNacos(configs) as nacos:
             output = self.run_import(nacos, "--prune", "--overwrite", code=1)
         for line in ("cipher-aes-db: .*is encrypted", "名: .*illegal characters",
-                     "broken: .*a bad row", "twice: .*empty tenant", "ours: is kept"):
+                     "broken: .*a bad row", "twice: .*empty tenant", "ours: was not deleted"):
             self.assertRegex(output, line)
         self.assertNotIn("/hidden", output)
         listed = ctl_json(self.endpoints, "config", "list")["configurations"]

@@ -211,7 +211,7 @@ class ImportTest(unittest.TestCase):
                 action="rw")
         written, found = self.run_import(only="users")
         self.assertEqual(written, {"user": 1, "role": 1, "permission": 1})
-        self.assertIn("keeps the password", found["nacos"])
+        self.assertIn("keeps its current password", found["nacos"])
         token = new.log_in("ann", "密码 1")
         new.publish("hers", "text", accessToken=token)
         for route in ("config", "user"):
@@ -257,4 +257,4 @@ class ImportTest(unittest.TestCase):
                       self.command("-", stdin=made.getvalue(), code=1))
         self.assertIn("no ZIP archive", self.command("-", stdin=archive[:40], code=1))
         self.assertIn("No such file", self.command("absent.zip", code=2))
-        self.assertIn("more than", self.command("/dev/zero", code=1))
+        self.assertIn("exceeds the request limit", self.command("/dev/zero", code=1))

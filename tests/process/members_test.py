@@ -70,7 +70,8 @@ class MembersTest(unittest.TestCase):
     def add(self, node):
         node.start()
         said = self.member("add", str(node.id), node.peer_address, "--promote")
-        self.assertEqual(said.count(f"added {node.id}, which votes now"), len(self.groups), said)
+        self.assertEqual(said.count(f"added {node.id}, which is now a voter"), len(self.groups),
+                         said)
         self.cluster.wait_ready([node])
 
     def test_two_nodes_come_and_the_first_leader_goes_under_load(self):

@@ -17,7 +17,7 @@ SENDERS = 100
 CLIENTS_MAX = 40
 # The hello of a native client; see docs/wire-format.md.
 HELLO = bytes.fromhex("54720101000000089a81207f67252f149702a0000000a000")
-SLOTS_FULL = re.compile(r"(\d+) native clients are connected, as many as may be")
+SLOTS_FULL = re.compile(r"limit of \d+ native clients is reached")
 
 
 def peak_mib(node):

@@ -32,9 +32,9 @@ REFUSED_CODE = 4  # the exit code of a node that cannot continue safely
 # What a node logs when it is started with data that the cluster rejects.
 OTHER_CLUSTER = "different clusters of the same name"
 REJECTIONS = {"alone": OTHER_CLUSTER, "three": OTHER_CLUSTER,
-              "stale": "was a member with other data"}
-BUG_MESSAGES = ("invariant broken", "unexpected failure", "the registry ended", "starting it again",
-                "start again from disk", "Assertion", "terminate called")
+              "stale": "was a member with different data"}
+BUG_MESSAGES = ("invariant broken", "unexpected failure", "the registry exited", "); restarting it",
+                "groups from disk", "Assertion", "terminate called")
 CRASHES = (-signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE)
 SERVICE = "walked"
 LOCKS = "nacos_lock"  # a node is ready without it, and gives no reasons about it

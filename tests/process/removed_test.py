@@ -128,7 +128,7 @@ class ReplaceTest(Members):
         self.lose(node)
         unfinished = ctl(others, "member", "replace", "2", timeout="4")
         self.assertEqual(unfinished.returncode, 3)
-        self.assertIn("waits for node 2", unfinished.stdout.decode())
+        self.assertIn("waiting for node 2", unfinished.stdout.decode())
         node.start()
         self.cluster.wait_ready([node])
         wait_until(lambda: self.voters(others) == all_voters, "node 2 votes by itself")
@@ -174,7 +174,7 @@ class ReplaceTest(Members):
         self.cluster.wait_ready([joined])
         wait_until(lambda: ask(node, "/health/live").status == 200, "node 2 is up")
         wait_until(lambda: node.group(KV)["last"] > 0
-                   or "node 2 was a member with other data" in joined.log.read_text(),
+                   or "node 2 was a member with different data" in joined.log.read_text(),
                    "node 4 accepts or rejects node 2")
         self.assertEqual(ctl(joined.http_address, "kv", "put", "k", "v").returncode, 0)
         self.assertEqual(node.group(KV)["last"], 0)

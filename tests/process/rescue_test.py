@@ -58,12 +58,12 @@ class RescueTest(unittest.TestCase):
                               for each in group["members"]],
                              [(node.id, "voter", node.peer_address) for node in nodes])
 
-    def test_one_node_of_three_goes_on_and_becomes_three_again(self):
+    def test_one_node_of_three_continues_and_is_extended_to_three_again(self):
         left, *lost = self.begin()
         self.put("before", left)
         self.lose(*lost)
         for answer in (b"", b"no\n"):
-            self.assertIn("are lost, also acknowledged", self.rescue(answer, code=1))
+            self.assertIn("lost, even acknowledged", self.rescue(answer, code=1))
         self.assert_voters(left, *lost)
         self.assertRegex(self.rescue(), r"kv +1 +2, 3 +1 ")
         self.assert_voters(left)
@@ -93,7 +93,7 @@ class RescueTest(unittest.TestCase):
             node.start()
         for node in (behind, ahead):
             wait_until(lambda: (node.get_json(RESCUE) or {}).get("reached") == [1, 2], "a link")
-        self.assertIn("reaches node 2: name it", self.rescue(at=behind, code=3, timeout="2"))
+        self.assertRegex(self.rescue(at=behind, code=3, timeout="2"), "node 2: .*--endpoints")
         self.rescue()
         self.assert_has("late", behind, ahead)
         self.assert_voters(behind, ahead)
@@ -113,7 +113,7 @@ class RescueTest(unittest.TestCase):
         self.rescue()
         self.put("after", learner)
 
-    def test_a_learner_that_reaches_only_its_leader_refuses(self):
+    def test_a_learner_that_reaches_only_its_leader_rejects_a_rescue(self):
         if reason := network.why_not():
             self.skipTest(reason)
         paths = self.enterContext(network.Network(3))
@@ -134,7 +134,7 @@ class RescueTest(unittest.TestCase):
         answer = client.request("POST", RESCUE, json.dumps({"plan": view["plan"]}))
         self.assertIn(b"has a quorum or a leader", answer.body)
 
-    def test_nodes_that_were_given_up_do_not_disturb_the_survivor(self):
+    def test_nodes_that_a_rescue_removed_do_not_disturb_the_survivor(self):
         left, *lost = self.begin()
         self.lose(*lost)
         self.ask("rescue", "--yes")
@@ -156,18 +156,18 @@ class RescueTest(unittest.TestCase):
         client = left.client()
         self.addCleanup(client.close)
 
-        def refusal(body):
+        def rejection(body):
             return client.request("POST", RESCUE, json.dumps(body)).json()["code"]
 
-        self.assertEqual(refusal({"plan": "1-1-1"}), "refused")
-        self.assertEqual(refusal({"plan": 1}), "invalid_argument")
+        self.assertEqual(rejection({"plan": "1-1-1"}), "refused")
+        self.assertEqual(rejection({"plan": 1}), "invalid_argument")
         with subprocess.Popen([program("troupectl"), "--endpoints", left.http_address, "rescue"],
                               stdin=subprocess.PIPE, stderr=subprocess.PIPE) as asking:
-            self.assertIn(b"GIVES UP", asking.stderr.readline())
+            self.assertIn(b"REMOVES NODES", asking.stderr.readline())
             lost[0].start()
             self.cluster.wait_ready([left, lost[0]])
-            self.assertIn(b"no longer as shown", asking.communicate(b"yes\n", PATIENCE_S)[1])
-        self.assertEqual(refusal(left.get_json(RESCUE)), "refused")
+            self.assertIn(b"changed after the plan", asking.communicate(b"yes\n", PATIENCE_S)[1])
+        self.assertEqual(rejection(left.get_json(RESCUE)), "refused")
         self.assertIn("nothing to do", self.rescue())
         self.assert_voters(left, *lost)
 

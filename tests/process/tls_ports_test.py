@@ -93,7 +93,7 @@ class TlsPortsTest(unittest.TestCase):
         self.assertEqual(self.served(True), [True] * 3)
         self.assertEqual(self.served(False) + self.served(False), [False] * 6)
         self.assertIn(b"use https://", ctl(self.node.http_address, "kv", "get", "a").stderr)
-        self.assert_logged_once(*(f"refused 127.0.0.1{at}: clients need TLS"
+        self.assert_logged_once(*(f"127.0.0.1{at}: clients must use TLS"
                                   for at in ("", " at the HTTP port", " at the gRPC port")))
 
     def test_a_node_needs_a_valid_certificate_that_names_it(self):
@@ -105,8 +105,8 @@ class TlsPortsTest(unittest.TestCase):
         right = trusting(own, shows=own.files_of(2))
         wrong = trusting(own, shows=own.files_of(9))
         foreign = trusting(own, shows=Authority(self.cluster, "foreign").files_of(2))
-        cases = [(None, here, REFUSED, "nodes need TLS"),
-                 (trusting(own), here, REFUSED, "nodes need a certificate"),
+        cases = [(None, here, REFUSED, "nodes must use TLS"),
+                 (trusting(own), here, REFUSED, "nodes must present a certificate"),
                  (wrong, here, REFUSED, "does not name 127.0.0.1"),
                  (wrong, elsewhere, REFUSED, "does not name 127.0.0.1"),
                  (right, elsewhere, REFUSED, "does not name the host in its hello"),
@@ -115,7 +115,7 @@ class TlsPortsTest(unittest.TestCase):
         for tls, address, code, why in 3 * cases:
             self.assertEqual(code_for(self.node, hello(2, address), tls), code, why)
         conflicts = str(self.node.get_json("/admin/v1/conflicts"))
-        self.assertIn("node 2 is refused: nodes need TLS", conflicts)
+        self.assertIn("node 2 is rejected: nodes must use TLS", conflicts)
         self.assertNotIn(elsewhere, conflicts)
         self.assertEqual(code_for(self.node, hello(2, here), right), WELCOME)
         self.assert_logged_once(*(case[-1] for case in cases))
@@ -151,7 +151,7 @@ class TlsPortsTest(unittest.TestCase):
         self.assertIn("TLS", str(wait_until(lambda: self.node.get_json("/admin/v1/conflicts"),
                                             "the node listens")))
         self.assert_logged_once(*(f"cannot connect to {other.peer_address}: TLS: its certificate "
-                                  f"is refused: {why}" for why in cases))
+                                  f"was rejected: {why}" for why in cases))
 
     def test_the_handshake_of_an_unknown_peer_has_a_size_limit(self):
         self.start("nodes")
@@ -229,7 +229,8 @@ class TlsPortsTest(unittest.TestCase):
                            (Authority(self.cluster, "foreign").files_of(1), "does not verify"),
                            ((certificate, own.files_of(9)[1]), "is not the key of"),
                            ((certificate, locked), "passphrase"),
-                           ((key, key), "holds no certificate"), ((certificate,), "No such file")):
+                           ((key, key), "no PEM certificate"),
+                           ((certificate,), "No such file")):
             path_of(self.node, "key").unlink()
             install(self.node, files)
             self.node.start()
