@@ -12,7 +12,7 @@ std::string md5_hex(std::string_view bytes) {
   // Fails only where the library's policy forbids MD5. A node that went on without it would apply
   // entries otherwise than the others do.
   if (EVP_Digest(bytes.data(), bytes.size(), digest, &size, EVP_md5(), nullptr) != 1) {
-    codec::broken_invariant("OpenSSL refuses MD5, which configurations need; allow it");
+    codec::broken_invariant("MD5 is disabled in OpenSSL, but configurations need it; enable it");
   }
   constexpr std::string_view digits = "0123456789abcdef";
   std::string out;

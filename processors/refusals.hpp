@@ -1,4 +1,4 @@
-// refusals: how processors word what they refuse. The words are part of the replicated answer: they
+// refusals: the wording of the processors' rejections. It is part of the replicated reply and must
 // never change.
 #pragma once
 

@@ -1,5 +1,5 @@
-// connected_clients: the clients that keep a connection to this node, as routes show them and as
-// operators send them to other nodes. Knows nothing of how they are connected.
+// connected_clients: the clients that hold a connection to this node, for routes that list them or
+// redirect them to other nodes. Independent of the transport.
 #pragma once
 
 #include <cstddef>
@@ -17,13 +17,13 @@ struct connected_client {
   std::string id;       ///< of the connection
   std::string version;  ///< "Nacos-Java-Client:v3.0.3"
   std::string app;
-  std::string ip;  ///< of the other end of the connection
+  std::string ip;  ///< the remote address of the connection
   std::uint16_t port = 0;
-  std::string said_ip;  ///< what the client believes to have
+  std::string said_ip;  ///< the address that the client reported
   std::uint64_t since_ms = 0;
 };
 
-/// From any thread; waits for nothing.
+/// Thread-safe and non-blocking.
 class connected_clients {
  public:
   connected_clients() = default;
@@ -42,21 +42,21 @@ class connected_clients {
   };
   /// Sorted by service.
   [[nodiscard]] virtual std::vector<publication> published_by(std::string_view id) const = 0;
-  /// As of naming::subscriptions; a client is named by its connection's id.
+  /// Like naming::subscriptions; a client is identified by its connection id.
   [[nodiscard]] virtual std::vector<naming::subscriber> subscribers(
       const naming::service_key& key) const = 0;
   [[nodiscard]] virtual std::vector<naming::service_key> subscribed_by(
       std::string_view id) const = 0;
   [[nodiscard]] virtual naming::push_counts pushes() const = 0;
 
-  /// Who listens to a configuration: addresses. `key`: see config_key().
+  /// The addresses of the clients that listen to a configuration. `key`: see config_key().
   [[nodiscard]] virtual std::vector<std::string> listeners(const std::string& key) const = 0;
-  /// What those at this address listen to: keys.
+  /// The keys that clients at this address listen to.
   [[nodiscard]] virtual std::vector<std::string> listened_by(std::string_view ip) const = 0;
 
-  /// Where they could go: other nodes that are heard and ready, by their addresses of HTTP.
+  /// The HTTP addresses of the responsive, ready nodes that clients can be redirected to.
   [[nodiscard]] virtual std::vector<std::string> elsewhere() const = 0;
-  /// Asks clients to connect to `to`, or to any other node when it is empty, until `left` stay.
+  /// Asks clients to connect to `to`, or to any other node if it is empty, until `left` remain.
   virtual void send_away_all_but(std::size_t left, const std::string& to) = 0;
   /// False when there is no such client.
   virtual bool send_away(std::string_view id, const std::string& to) = 0;

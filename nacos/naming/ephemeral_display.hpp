@@ -1,6 +1,6 @@
-// ephemeral_display: where a node's ephemeral instances are shown, and what is known there of those
-// of other nodes. A node that is alone shows its own in its catalogue; see copies/ for the others.
-// Knows nothing of beats and connections.
+// ephemeral_display: where a node publishes its ephemeral instances and learns about those of other
+// nodes. A single node uses its own catalogue; see copies/ for clusters. Independent of heartbeats
+// and connections.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,10 @@ namespace troupe::naming {
 
 struct ephemeral_registration {
   host instance;
-  /// Rises with each registration, and over all nodes as far as their clocks agree, µs: the latest
-  /// one of an address counts.
+  /// In µs. Increases with each registration, also across nodes as far as their clocks agree. The
+  /// latest registration of an address wins.
   std::uint64_t registered_us = 0;
-  bool beats = false;  ///< else it lives as long as its client's connection
+  bool beats = false;  ///< otherwise it lives as long as its client's connection
 };
 
 class ephemeral_display {
@@ -33,32 +33,32 @@ class ephemeral_display {
   /// Registers or replaces what `r.instance.client()` publishes in the service.
   virtual std::optional<ephemeral_refusal> put_ephemeral(const service_key& key,
                                                          ephemeral_registration r) = 0;
-  /// False when there was none.
+  /// Returns false if there was no such instance.
   virtual bool erase_ephemeral(const service_key& key, std::string_view client) = 0;
 
-  /// What a registration at this moment is stamped with, or a little less.
+  /// A lower bound for the timestamp of a registration made now.
   [[nodiscard]] virtual std::uint64_t now_us() const { return 0; }
 
-  /// This node stops: what ended connections had registered is to stay.
+  /// True while this node shuts down: the instances of closed connections must be kept.
   [[nodiscard]] virtual bool is_leaving() const { return false; }
-  /// This node stood still a moment ago: its clients may be at other nodes without its knowing.
+  /// True shortly after the process was suspended: its clients may have moved to other nodes.
   [[nodiscard]] virtual bool is_waking() const { return false; }
 
   struct elsewhere {
-    host_ptr instance;  ///< null: no other node has it from a client that beats
+    host_ptr instance;  ///< null: no other node has it from a heartbeat client
     std::uint64_t registered_us = 0;
-    bool is_without_node = false;  ///< nobody hears that node any more: take it over
+    bool is_without_node = false;  ///< its node is unreachable: take the instance over
   };
-  /// A client gave a sign of life here for what it registered at another node, which is told.
+  /// A client sent a heartbeat here for an instance of another node, which is notified.
   virtual elsewhere beaten_here(const service_key&, const std::string& /*address*/) { return {}; }
-  /// Likewise when it deregisters. False when no other node has it from a client that beats.
+  /// The same for deregistration. False if no other node has it from a heartbeat client.
   virtual bool withdrawn_here(const service_key&, const std::string& /*address*/) { return false; }
-  /// Addresses of this node's connections that a client has registered or given up at another node
+  /// Addresses of this node's connections that were registered or deregistered at another node
   /// since the last call.
   virtual std::vector<std::pair<service_key, std::string>> take_contested() { return {}; }
 };
 
-/// Of a node that is alone.
+/// The implementation for a single node.
 class own_catalogue final : public ephemeral_display {
  public:
   explicit own_catalogue(std::shared_ptr<catalogue> shown) : catalogue_(std::move(shown)) {}

@@ -223,7 +223,7 @@ void give_up_on_lost(self_pointer self) {
   const auto now = self->clock().now();
   while (!s.open.empty() && s.open.begin()->second.began + answer_time_max <= now) {
     finish_probe(self, s.open.begin()->first,
-                 {probe_verdict::inconclusive, answer_time_max, "the prober did not answer"});
+                 {probe_verdict::inconclusive, answer_time_max, "the probe timed out"});
   }
 }
 
@@ -233,7 +233,7 @@ void begin(checker_state& s, std::uint64_t leadership) {
   s.active = true;
   s.leadership = leadership;
   s.walked_to.emplace();
-  actors::log_info("this node probes the persistent instances now");
+  actors::log_info("this node now runs the health checks of persistent instances");
 }
 
 /// A million of them take a second to let go of.
@@ -261,7 +261,7 @@ void cease(self_pointer self) {
   s.to_see.clear();
   s.walked_to.reset();
   s.look_wanted = false;
-  actors::log_info("this node no longer probes the persistent instances");
+  actors::log_info("this node no longer runs the health checks of persistent instances");
 }
 
 /// nacos-interfaces#probes: not before the settings of the clusters are known, else what has the

@@ -1,5 +1,5 @@
-// lasting_actor: an actor that is started again when it ends, until it is to stop. Whoever tells it
-// something need not know which one runs. Safe from every thread. Knows nothing of what it does.
+// lasting_actor: restarts an actor whenever it exits, until stop() is called. Senders need not know
+// which incarnation is running. Thread-safe. Independent of what the actor does.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@ namespace troupe::naming {
 template <class Handle>
 class lasting_actor : public std::enable_shared_from_this<lasting_actor<Handle>> {
  public:
-  /// `spawn` is called by start() and when the actor has ended, and never after stop().
+  /// `spawn` is called by start() and after each exit, but never after stop().
   lasting_actor(std::string name, std::function<Handle()> spawn)
       : name_(std::move(name)), spawn_(std::move(spawn)) {}
 
@@ -32,7 +32,7 @@ class lasting_actor : public std::enable_shared_from_this<lasting_actor<Handle>>
     });
   }
 
-  /// What is told while there is no actor is lost.
+  /// A message sent while no actor is running is dropped.
   template <class Message>
   void tell(Message&& m) {
     const std::lock_guard lock(guard_);
@@ -52,7 +52,7 @@ class lasting_actor : public std::enable_shared_from_this<lasting_actor<Handle>>
       const std::lock_guard lock(guard_);
       if (stopped_) return;
     }
-    actors::log_error("the {} ended, it starts again", name_);
+    actors::log_error("the {} exited; restarting it", name_);
     start();
   }
 

@@ -1,6 +1,9 @@
 // wake_timer: one pending wake-up for an actor that has many deadlines. CAF's delayed messages
 // cannot be taken back, so one is sent only when none is under way that comes early enough. Knows
 // nothing of actors.
+//
+// actors::alarm does the same through the node's ticker. This class is for actors that have no
+// ticker: it only computes the delay, rounded up to 10 ms, and the actor sends the message itself.
 #pragma once
 
 #include <algorithm>

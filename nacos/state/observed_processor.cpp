@@ -84,7 +84,7 @@ void observed_processor::try_to_tell(std::string_view key, value_view value) con
   if (tell(*observer_, key, value)) return;
   std::string shown(key);
   std::replace(shown.begin(), shown.end(), '\0', ' ');  // what parts names
-  actors::log_error("group {}: the record of \"{}\" has an unknown form", group(), shown);
+  actors::log_error("group {}: the record of \"{}\" has an unknown format", group(), shown);
 }
 
 }  // namespace troupe::processors

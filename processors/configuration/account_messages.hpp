@@ -112,7 +112,7 @@ bool is_bcrypt(std::string_view text);
 
 std::string encode(const command& c);
 std::string encode(const write_reply& r);
-[[deprecated("account_observer is told of all users")]] std::string encode(const list_users& q);
+[[deprecated("use account_observer instead")]] std::string encode(const list_users& q);
 std::string encode(const users_reply& r);
 /// As it stands in the state. On disk.
 std::string encode_record(const user_record& r);

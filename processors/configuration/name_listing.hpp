@@ -1,5 +1,5 @@
-// name_listing: the queries of the configuration group for a page of names: those behind `after`,
-// at most `limit`. Knows nothing of what has the names, and of answers.
+// name_listing: the configuration group's queries for a page of at most `limit` names after
+// `after`. Independent of what is listed and of the replies.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,7 @@
-// untold_news: what a part of the configuration group has applied and its observer does not know
-// yet: an entry may still be lost until it is committed. Knows nothing of what is told.
+// untold_news: notifications that a component of the configuration group holds back from its
+// observer until the applied entries are committed. Independent of their content.
 //
-// Holds what is applied and not committed: at most one batch of the FSM caller, whose bytes are
-// bounded there.
+// Holds at most one batch of the FSM caller, which limits the batch's size.
 #pragma once
 
 #include <functional>
@@ -15,19 +14,19 @@ namespace troupe::processors {
 template <class Observer>
 class untold_news {
  public:
-  /// Null: nobody wants to know.
+  /// `observer` may be null.
   explicit untold_news(std::shared_ptr<Observer> observer) : observer_(std::move(observer)) {}
 
   void add(std::function<void(Observer&)> tell) { untold_.push_back(std::move(tell)); }
 
-  /// What was added is committed.
+  /// Delivers the pending notifications, which are now committed.
   void tell() {
     const auto news = std::exchange(untold_, {});
     if (!observer_) return;
     for (const auto& tell : news) tell(*observer_);
   }
 
-  /// The state was opened: `tell` says all that stands, and what was added no longer counts.
+  /// Call after opening the state. Drops pending notifications; `tell` reports the whole state.
   template <class Tell>
   void tell_all(const Tell& tell) {
     untold_.clear();

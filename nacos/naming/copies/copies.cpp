@@ -7,7 +7,7 @@ namespace troupe::naming {
 
 namespace {
 
-/// What a node slept through, stopped or suspended, is no silence of the others: it heard nobody.
+/// Time during which this process was stopped or suspended does not count against its peers.
 constexpr std::uint64_t gap_ms_max = 2'000;
 constexpr std::size_t at_once = 512;
 constexpr std::size_t visits_at_once = 2'000;
@@ -17,7 +17,7 @@ constexpr std::uint64_t over_kept_ms = 600'000;
 
 copies::copies(copies_options o, std::uint64_t wall_ms, std::uint64_t steady_ms)
     : options_(o), time_(wall_ms, steady_ms), steady_ms_(steady_ms) {
-  // So that whoever has got nothing is told that there is nothing, once.
+  // Makes the first request for an empty owner receive one full, empty sync.
   own_.begin_at(1);
 }
 
@@ -53,8 +53,8 @@ const owner_records::record* copies::visited(const instance_name& name, bool der
       r->is_withdrawn = true;
       changed_.insert(name);
     }
-    // What was registered anew since is of no use to who takes over.
-    if (r->outdone_ms != 0) continue;
+    // A superseded registration is of no use to the node that takes over.
+    if (r->superseded_ms != 0) continue;
     if (!latest || latest->registered_us < r->registered_us) latest = r;
   }
   return latest;
@@ -65,13 +65,13 @@ bool copies::is_without_owner(const instance_name& name) const {
     const auto& [owner, copy] = each;
     const auto* r = copy.records.find(name.service, name.address);
     const bool is_replaced =
-        owner.node == options_.self.node || heard_.owner_at(owner.node).value_or(owner) != owner;
+        owner.node == options_.self.node || peers_.owner_at(owner.node).value_or(owner) != owner;
     return r && r->instance && !copy.is_leaving && !is_replaced &&
-           now_ms_ - copy.confirmed_ms() < patience_ms();
+           now_ms_ - copy.confirmed_ms() < unresponsive_after_ms();
   });
 }
 
-// ---- what is shown ------------------------------------------------------------------------------
+// ---- visible instances ----
 
 std::vector<instance_name> copies::take_changed() {
   std::vector<instance_name> out;
@@ -98,7 +98,7 @@ std::vector<instance_name> copies::next_names(std::size_t most) {
     });
     if (looked_at == most) return out;
   }
-  // On to the next owner, or back to this node's own.
+  // Continue with the next owner, or wrap around to this node.
   const auto next = is_own ? copies_.begin() : copies_.upper_bound(named_.of);
   named_ = next == copies_.end() ? copy_position{} : copy_position{next->first, 0, false};
   return out;
@@ -120,11 +120,11 @@ std::vector<copies::candidate> copies::candidates(const instance_name& name) {
 }
 
 bool copies::is_back(const candidate& c) {
-  if (c.record->outdone_ms == 0 || !c.of) return true;
+  if (c.record->superseded_ms == 0 || !c.of) return true;
   const auto confirmed_ms = c.of->confirmed_ms();
-  // The client has left that node, and what it left there must not rise when it ends elsewhere.
-  const bool lives = !c.of->is_leaving && confirmed_ms > c.record->outdone_ms &&
-                     now_ms_ - confirmed_ms < heard_nodes::late_after_ms;
+  // The client has left that node. Its stale record must not reappear when it ends elsewhere.
+  const bool lives = !c.of->is_leaving && confirmed_ms > c.record->superseded_ms &&
+                     now_ms_ - confirmed_ms < peer_liveness::late_after_ms;
   if (!lives) hidden_[c.owner].insert(c.record->name());
   return lives;
 }
@@ -133,33 +133,33 @@ host_ptr copies::shown(const instance_name& name) {
   host_ptr best;
   for (const auto& c : candidates(name)) {
     auto& r = *c.record;
-    const bool was_outdone = r.outdone_ms != 0;
+    const bool was_superseded = r.superseded_ms != 0;
     if (best) {
-      if (!was_outdone) r.outdone_ms = now_ms_;
+      if (!was_superseded) r.superseded_ms = now_ms_;
     } else if (is_back(c)) {
       best = r.instance;
-      r.outdone_ms = 0;
+      r.superseded_ms = 0;
       r.is_hidden = false;
     } else {
       r.is_hidden = true;
     }
-    if (!c.of && !r.beats && was_outdone != (r.outdone_ms != 0)) contested_.insert(name);
+    if (!c.of && !r.beats && was_superseded != (r.superseded_ms != 0)) contested_.insert(name);
   }
   return best;
 }
 
-// ---- asking -------------------------------------------------------------------------------------
+// ---- sending requests ----
 
 std::vector<raft::node_id> copies::due() const {
   std::vector<raft::node_id> out;
-  for (const auto node : heard_.all()) {
-    const auto owner = heard_.owner_at(node);
+  for (const auto node : peers_.all()) {
+    const auto owner = peers_.owner_at(node);
     const auto visits = owner ? visits_.find(*owner) : visits_.end();
-    // Beats can wait for the next question.
+    // Heartbeats can wait for the next request.
     const bool is_urgent =
         visits != visits_.end() && std::any_of(visits->second.begin(), visits->second.end(),
                                                [](const auto& v) { return v.deregisters; });
-    if (heard_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
+    if (peers_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
   }
   return out;
 }
@@ -173,45 +173,46 @@ copy_question copies::ask(raft::node_id node) {
     q.has.push_back(copy == copies_.end() ? copy_position{owner, 0, false}
                                           : copy->second.position_for(node));
   };
-  const auto owner = heard_.owner_at(node);
+  const auto owner = peers_.owner_at(node);
   if (owner) has(*owner);
-  for (const auto& other : heard_.known_to(node, now_ms_)) {
+  for (const auto& other : peers_.known_to(node, now_ms_)) {
     const auto& who = other.who;
-    if (who == options_.self || heard_.hears(who, now_ms_, heard_nodes::late_after_ms)) continue;
+    if (who == options_.self || peers_.reaches(who, now_ms_, peer_liveness::late_after_ms))
+      continue;
     if (is_recalling(who)) continue;
-    // Any node may be the first to hear a silent owner again, and has to tell of it before it tells
-    // what follows from that: an instance that it has given up to that owner.
-    const bool waits_for_it = other.remembered != 0 && !lacks(other);
-    if (waits_for_it ? copies_.contains(who) : heard_.best_teller(who, now_ms_) == node) has(who);
+    // Any node may be the first to reach an unresponsive owner again. It must report that owner's
+    // changes before their consequence: an instance that it has given up to that owner.
+    const bool waits_for_it = other.remembered != 0 && !is_behind(other);
+    if (waits_for_it ? copies_.contains(who) : peers_.best_source(who, now_ms_) == node) has(who);
   }
   if (owner) {
     auto& waiting = visits_[*owner];
-    auto& told = told_visits_[node];
+    auto& sent = sent_visits_[node];
     while (!waiting.empty() && q.visits.size() < visits_at_once) {
       q.visits.push_back(std::move(waiting.extract(waiting.begin()).value()));
-      told.push_back(q.visits.back());
+      sent.push_back(q.visits.back());
     }
     if (waiting.empty()) visits_.erase(*owner);
   }
-  heard_.asked(node, now_ms_);
+  peers_.asked(node, now_ms_);
   return q;
 }
 
-bool copies::lacks(const heard_owner& of) const {
+bool copies::is_behind(const owner_status& of) const {
   if (of.who == options_.self || over_.contains(of.who)) return false;
   const auto copy = copies_.find(of.who);
   return copy == copies_.end() || !copy->second.is_whole() ||
          copy->second.revision() < of.remembered;
 }
 
-/// Every copy is named, however short its owner's silence: a node that restarts within seconds
-/// needs its own last run.
-std::vector<heard_owner> copies::known_owners(const instance_owner& asker) const {
+/// Lists every copy, however briefly its owner has been unresponsive: a node that restarts within
+/// seconds needs the instances of its previous run.
+std::vector<owner_status> copies::known_owners(const instance_owner& asker) const {
   const auto is_replaced = [&](const auto& who) { return who.node == asker.node && who != asker; };
-  auto out = heard_.heard(now_ms_);
+  auto out = peers_.heard(now_ms_);
   std::erase_if(out, [&](const auto& h) { return is_replaced(h.who); });
   for (const auto& [owner, copy] : copies_) {
-    if (heard_.hears(owner, now_ms_) && !is_replaced(owner)) continue;
+    if (peers_.reaches(owner, now_ms_) && !is_replaced(owner)) continue;
     if (!copy.is_whole() || copy.is_over) continue;
     out.push_back({owner, now_ms_ - copy.confirmed_ms(), copy.is_leaving, copy.revision()});
   }
@@ -219,58 +220,58 @@ std::vector<heard_owner> copies::known_owners(const instance_owner& asker) const
 }
 
 void copies::failed(raft::node_id node, bool has_no_copies) {
-  heard_.failed(node, has_no_copies, now_ms_);
-  const auto owner = heard_.owner_at(node);
-  const auto told = told_visits_.extract(node);
-  if (!owner || !told) return;
-  visits_[*owner].insert(told.mapped().begin(), told.mapped().end());
+  peers_.failed(node, has_no_copies, now_ms_);
+  const auto owner = peers_.owner_at(node);
+  const auto sent = sent_visits_.extract(node);
+  if (!owner || !sent) return;
+  visits_[*owner].insert(sent.mapped().begin(), sent.mapped().end());
 }
 
 void copies::take(raft::node_id node, const copy_answer& answer) {
-  time_.hear(answer.time_ms, steady_ms_);
-  heard_.answered(node, answer, now_ms_);
+  time_.observe(answer.time_ms, steady_ms_);
+  peers_.answered(node, answer, now_ms_);
   awake_since_ms_ = std::min(awake_since_ms_, now_ms_ - answer.awake_ms);
-  told_visits_.erase(node);
-  for (const auto& news : answer.news) take_news(answer.from.who, news);
+  sent_visits_.erase(node);
+  for (const auto& news : answer.news) apply_update(answer.from.who, news);
 }
 
-void copies::take_news(const instance_owner& teller, const owner_news& news) {
+void copies::apply_update(const instance_owner& source, const owner_news& news) {
   const auto& owner = news.of.who;
-  const bool is_second_hand = owner != teller;
+  const bool is_second_hand = owner != source;
   const bool is_remembered = news.of.remembered != 0;
   if (owner == options_.self || (is_remembered && over_.contains(owner))) return;
-  if (is_second_hand && heard_.hears(owner, now_ms_, heard_nodes::late_after_ms)) return;
+  if (is_second_hand && peers_.reaches(owner, now_ms_, peer_liveness::late_after_ms)) return;
   const auto heard_ms = now_ms_ - std::min(now_ms_, news.of.before_ms);
   auto& copy = copies_.try_emplace(owner, owner, heard_ms).first->second;
-  if (copy.is_over) return;  // it begins anew as soon as the old one is gone
+  if (copy.is_over) return;  // a new copy starts once the old one is removed
   copy.is_leaving = news.of.leaving;
   std::vector<instance_name> changed;
-  copy.take(teller.node, news, now_ms_, changed);
+  copy.take(source.node, news, now_ms_, changed);
   changed_.insert(changed.begin(), changed.end());
   if (copy.is_leaving) return;
-  // What was hidden while its node was silent may be shown now.
+  // Instances that were hidden while their owner was unresponsive may be visible now.
   if (auto hidden = hidden_.extract(owner)) changed_.merge(hidden.mapped());
 }
 
-// ---- being asked --------------------------------------------------------------------------------
+// ---- serving requests ----
 
 std::optional<copy_answer> copies::answer(const copy_question& question, bool now) {
-  time_.hear(question.time_ms, steady_ms_);
+  time_.observe(question.time_ms, steady_ms_);
   copy_answer a;
   a.from = {options_.self, 0, leaving_};
   a.time_ms = time_.at(steady_ms_);
   a.ready = ready_ && !leaving_;
   a.awake_ms = now_ms_ - awake_since_ms_;
   a.hears = known_owners(question.from);
-  telling_room room;
-  bool has_news = false;
+  batch_budget budget;
+  bool has_changes = false;
   const auto add = [&](const owner_records& records, std::uint64_t revision,
-                       const copy_position& has, const heard_owner& of) {
-    a.news.push_back(of.remembered != 0 ? tell_rest(records, revision, has, room)
-                                        : tell(records, revision, has, room));
+                       const copy_position& has, const owner_status& of) {
+    a.news.push_back(of.remembered != 0 ? collect_remaining(records, revision, has, budget)
+                                        : collect_changes(records, revision, has, budget));
     a.news.back().of = of;
-    has_news =
-        has_news || has.in_full || a.news.back().from_start || !a.news.back().changes.empty();
+    has_changes =
+        has_changes || has.in_full || a.news.back().from_start || !a.news.back().changes.empty();
   };
   const auto own = std::find_if(question.has.begin(), question.has.end(),
                                 [&](const auto& has) { return has.of == options_.self; });
@@ -281,25 +282,25 @@ std::optional<copy_answer> copies::answer(const copy_question& question, bool no
                                   [&](const auto& h) { return h.of == of.who; });
     const auto copy = copies_.find(of.who);
     if (has == question.has.end() || copy == copies_.end() || !copy->second.is_whole()) continue;
-    // Nodes that kept confirming to each other what they only remember would prolong its life.
+    // Nodes must not keep confirming a remembered owner to each other: it would never expire.
     if (of.remembered != 0 && has->revision >= of.remembered && !has->in_full) continue;
     add(copy->second.records, copy->second.revision(), *has, of);
   }
-  if (!has_news && !now) return std::nullopt;
+  if (!has_changes && !now) return std::nullopt;
   return a;
 }
 
-// ---- silence ------------------------------------------------------------------------------------
+// ---- expiry ----
 
 std::uint64_t copies::grace_of(const owner_copy& c) const {
-  // Who hears no more than half of all nodes is probably the one that is cut off. Afterwards the
-  // links come back one by one: the first must not cost the instances behind the others.
-  if (now_ms_ - heard_few_ms_ <= patience_ms()) return options_.grace_ms * 3;
+  // A node that reaches no majority is probably the partitioned one. When the partition heals,
+  // links recover one by one, and the first must not expire the instances behind the others.
+  if (now_ms_ - no_majority_ms_ <= unresponsive_after_ms()) return options_.grace_ms * 3;
   return c.is_leaving ? leaving_grace_ms() : options_.grace_ms;
 }
 
 bool copies::expire() {
-  if (!heard_.hears_most(now_ms_, patience_ms())) heard_few_ms_ = now_ms_;
+  if (!peers_.reaches_majority(now_ms_, unresponsive_after_ms())) no_majority_ms_ = now_ms_;
   own_.forget_removals(now_ms_);
   std::erase_if(over_, [&](const auto& o) { return now_ms_ - o.second > over_kept_ms; });
   for (auto at = copies_.begin(); at != copies_.end(); ++at) {

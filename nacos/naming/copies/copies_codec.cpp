@@ -11,7 +11,7 @@ namespace troupe::naming {
 
 namespace {
 
-namespace told = processors::naming;
+namespace state = processors::naming;
 using processors::payload_kind;
 using processors::payload_reader;
 using processors::payload_writer;
@@ -20,7 +20,7 @@ constexpr std::uint32_t copies_version = 1;
 constexpr std::uint64_t operation_news = 1;
 constexpr std::uint64_t operation_long_news = 2;
 
-/// A reader takes more than a writer writes: the next release may write more.
+/// The reader's limits exceed the writer's, because a later release may write more.
 constexpr std::size_t fields_max = 4U << 20U;
 constexpr std::size_t owners_max = 4'096;
 constexpr std::size_t records_max = 65'536;
@@ -36,13 +36,13 @@ void write(payload_writer& w, const instance_owner& o) {
 }
 
 void write(payload_writer& w, const instance_name& n) {
-  told::write(w, n.service.view());
+  state::write(w, n.service.view());
   w.text(n.address);
 }
 
-void write(payload_writer& w, const heard_owner& h, bool is_long) {
+void write(payload_writer& w, const owner_status& h, bool is_long) {
   write(w, h.who);
-  // The short form tells a remembered owner by its silence.
+  // The short form marks a remembered owner by an age of at least silent_after_ms.
   const auto at_least_ms = !is_long && h.remembered != 0 ? silent_after_ms : 0;
   w.integer(std::max(h.before_ms, at_least_ms)).boolean(h.leaving);
   if (is_long) w.integer(h.remembered);
@@ -51,7 +51,7 @@ void write(payload_writer& w, const heard_owner& h, bool is_long) {
 void write(payload_writer& w, const host& h) {
   w.array(10).text(h.ip).integer(h.port).text(h.cluster);
   w.boolean(h.healthy).boolean(h.enabled).number(h.weight).text(h.generated_id);
-  told::write(w, h.metadata);
+  state::write(w, h.metadata);
   w.integer(h.health_since_ms).text(h.health_reason);
 }
 
@@ -101,13 +101,13 @@ instance_owner read_owner(payload_reader& r) {
 
 instance_name read_instance_name(payload_reader& r) {
   instance_name n;
-  n.service = key_of(told::read_service(r));
-  n.address = r.text("address", told::ip_bytes_max + 8);
+  n.service = key_of(state::read_service(r));
+  n.address = r.text("address", state::ip_bytes_max + 8);
   return n;
 }
 
-heard_owner read_heard(payload_reader& r, bool is_long) {
-  heard_owner h;
+owner_status read_heard(payload_reader& r, bool is_long) {
+  owner_status h;
   h.who = read_owner(r);
   h.before_ms = r.integer("before");
   h.leaving = r.boolean("leaving");
@@ -118,14 +118,14 @@ heard_owner read_heard(payload_reader& r, bool is_long) {
 host_ptr read_host(payload_reader& r) {
   auto h = std::make_shared<host>();
   h->ephemeral = true;
-  h->ip = r.text("ip", told::ip_bytes_max);
+  h->ip = r.text("ip", state::ip_bytes_max);
   h->port = static_cast<std::uint16_t>(r.integer("port", UINT16_MAX));
-  h->cluster = r.text("cluster", told::cluster_bytes_max);
+  h->cluster = r.text("cluster", state::cluster_bytes_max);
   h->healthy = r.boolean("healthy");
   h->enabled = r.boolean("enabled");
-  h->weight = told::read_between(r, "weight", 0, told::weight_max);
-  h->generated_id = r.text("instance id", told::instance_id_bytes_max);
-  h->metadata = told::read_text_map(r, "metadata");
+  h->weight = state::read_between(r, "weight", 0, state::weight_max);
+  h->generated_id = r.text("instance id", state::instance_id_bytes_max);
+  h->metadata = state::read_text_map(r, "metadata");
   h->health_since_ms = r.integer("health since");
   h->health_reason = r.text("health reason");
   return h;
@@ -142,7 +142,7 @@ copied_instance read_copied(payload_reader& r) {
   if (fields == 10) {
     c.instance = read_host(r);
   } else if (fields != 0) {
-    r.fail("instance: has neither 10 fields nor none");
+    r.fail("instance: must have 0 or 10 fields");
   }
   return c;
 }
@@ -187,7 +187,7 @@ raft::expected<copy_question, codec::decode_error> decode_question(std::string_v
   r.expect(operation_news);
   copy_question q;
   q.from = read_owner(r);
-  q.time_ms = r.integer("time", told::proposer_ms_max);
+  q.time_ms = r.integer("time", state::proposer_ms_max);
   const auto owners = r.array("owners", owners_max);
   for (std::size_t i = 0; i < owners && r.ok(); ++i) {
     r.tuple("owner", 4);
@@ -223,9 +223,9 @@ raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view 
   if (!is_long && operation != operation_news) r.fail("operation: is unknown");
   copy_answer a;
   a.from = read_heard(r, is_long);
-  a.time_ms = r.integer("time", told::proposer_ms_max);
+  a.time_ms = r.integer("time", state::proposer_ms_max);
   a.ready = r.boolean("ready");
-  if (is_long) a.awake_ms = r.integer("awake", told::proposer_ms_max);
+  if (is_long) a.awake_ms = r.integer("awake", state::proposer_ms_max);
   const auto heard = r.array("hears", owners_max);
   for (std::size_t i = 0; i < heard && r.ok(); ++i) {
     r.tuple("owner", is_long ? 5 : 4);
@@ -248,8 +248,8 @@ raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view 
   payload_reader r(bytes, copies_version, payload_kind::record, std::max(fields_max, bytes.size()));
   r.expect(operation_news);
   saved_copies s;
-  s.wall_ms = r.integer("wall", told::proposer_ms_max);
-  s.time_ms = r.integer("time", told::proposer_ms_max);
+  s.wall_ms = r.integer("wall", state::proposer_ms_max);
+  s.time_ms = r.integer("time", state::proposer_ms_max);
   const auto news = r.array("news", bytes.size());
   for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r, true));
   return r.finish(std::move(s));

@@ -1,4 +1,4 @@
-// copies_codec: the bytes of what nodes ask each other about ephemeral instances. Knows nothing of
+// copies_codec: encodes the messages that sync ephemeral instances between nodes. Independent of
 // links. docs/wire-format.md#ephemeral-instances.
 #pragma once
 
@@ -11,14 +11,14 @@
 
 namespace troupe::naming {
 
-/// The part of a server that these questions are for.
+/// The name of the server component that handles these requests.
 inline constexpr std::string_view copies_part = "#ephemeral";
 
-/// In a question's `has`: the asker reads answers with `remembered` and `awake_ms`. Nodes that know
-/// neither take it for an owner that they have never heard of.
+/// In a request's `has`, this entry means that the sender can read responses with `remembered` and
+/// `awake_ms`. Older nodes treat it as an unknown owner.
 inline const copy_position reads_long_answers{{}, 2, false};
 
-/// The answer for a node that does not say so.
+/// The response for a node that did not send reads_long_answers.
 std::string encode_short(const copy_answer& a);
 std::string encode(const copy_question& q);
 std::string encode(const copy_answer& a);

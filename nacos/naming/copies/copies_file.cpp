@@ -14,12 +14,12 @@ namespace troupe::naming {
 
 namespace {
 
-/// Also the key of its checksum. On disk: do not change.
+/// Also the checksum key. Stored on disk: do not change.
 constexpr const char* copies_file_name = "ephemeral";
 
 constexpr std::uint64_t saving_pause_ms = 5'000;
 constexpr std::uint64_t saved_bytes_per_ms = 1'000;
-/// An old file does not count, so it is renewed even when nothing changes.
+/// An old file is ignored at startup, so it is rewritten even without changes.
 constexpr std::uint64_t renewal_ms = 60'000;
 
 raft::expected<saved_copies, std::string> read_saved(const std::string& path) try {
@@ -45,7 +45,7 @@ copies_file::copies_file(const std::string& directory, std::shared_ptr<shared_in
     : path_(directory + '/' + copies_file_name), of_(std::move(of)) {
   std::error_code ignored;
   if (!std::filesystem::exists(path_, ignored)) return;
-  changes_ = UINT64_MAX;  // those of another run
+  changes_ = UINT64_MAX;  // the file is from another run
   if (auto saved = read_saved(path_)) {
     of_->recall(std::move(*saved));
   } else {

@@ -1,5 +1,5 @@
-// copy_messages: what nodes ask each other about ephemeral instances, and what they answer. Knows
-// neither bytes nor links.
+// copy_messages: the requests and responses that sync ephemeral instances between nodes.
+// Independent of encoding and links.
 #pragma once
 
 #include <compare>
@@ -13,14 +13,14 @@
 
 namespace troupe::naming {
 
-/// A node that has not answered for so long is silent.
+/// A node that has not responded for this long is unresponsive.
 inline constexpr std::uint64_t silent_after_ms = 10'000;
 
-/// One run of one node. A node that was started again is another owner: what it had before lives
-/// out its time, and its empty hands replace nothing.
+/// One run of one node. A restarted node is a new owner, so its empty state replaces nothing and
+/// the instances of its previous run expire normally.
 struct instance_owner {
   raft::node_id node;
-  std::uint64_t run = 0;  ///< by chance, so that no data directory has to be trusted
+  std::uint64_t run = 0;  ///< random, so that it does not depend on the data directory
   friend auto operator<=>(const instance_owner&, const instance_owner&) = default;
 };
 
@@ -30,74 +30,73 @@ struct instance_name {
   friend auto operator<=>(const instance_name&, const instance_name&) = default;
 };
 
-/// What an owner says of one instance. Only the owner changes it, so nothing can be in conflict.
+/// One instance as its owner reports it. Only the owner changes it, so there are no conflicts.
 struct copied_instance {
   instance_name name;
-  host_ptr instance;           ///< null: taken away
-  std::uint64_t revision = 0;  ///< of the owner; each change has the next one
+  host_ptr instance;           ///< null: removed
+  std::uint64_t revision = 0;  ///< the owner increments it with each change
   std::uint64_t registered_us = 0;
   bool beats = false;
 };
 
-/// What somebody has of an owner: all changes up to `revision`.
+/// A node's position in an owner's changes: it has all of them up to `revision`.
 struct copy_position {
   instance_owner of;
   std::uint64_t revision = 0;
-  /// It is being told everything from the beginning, and what it was not told at the end is gone.
+  /// A full sync is in progress; instances that it does not include are removed at its end.
   bool in_full = false;
   friend bool operator==(const copy_position&, const copy_position&) = default;
 };
 
-/// A client was here for an instance of the node that is asked.
+/// A client contacted the sender about an instance that the receiver owns.
 struct visit {
   instance_name name;
-  bool deregisters = false;  ///< else it gave a sign of life
+  bool deregisters = false;  ///< otherwise it sent a heartbeat
   friend auto operator<=>(const visit&, const visit&) = default;
 };
 
 struct copy_question {
   instance_owner from;
   std::uint64_t time_ms = 0;  ///< cluster_time
-  /// Of the node that is asked, and of owners that the asker does not hear itself.
+  /// Positions for the receiver, and for owners that the sender cannot reach itself.
   std::vector<copy_position> has;
   std::vector<visit> visits;
 };
 
-struct heard_owner {
+struct owner_status {
   instance_owner who;
-  std::uint64_t before_ms = 0;  ///< so long ago
-  bool leaving = false;         ///< it stops: its clients are on their way to other nodes
-  /// The teller does not hear the owner, and has its instances up to this revision. 0: it hears it.
+  std::uint64_t before_ms = 0;  ///< time since the owner last responded
+  bool leaving = false;         ///< shutting down; its clients are moving to other nodes
+  /// The sender cannot reach the owner and has its changes up to this revision. 0: reachable.
   std::uint64_t remembered = 0;
 };
 
-/// What is new of one owner, in the order of revisions: a portion, or all of it.
+/// An owner's changes in revision order: one batch, or all of them.
 struct owner_news {
-  heard_owner of;
-  bool from_start = false;  ///< everything follows, also what the asker has
-  std::uint64_t after = 0;  ///< else it begins behind what the asker said to have
+  owner_status of;
+  bool from_start = false;  ///< starts a full sync
+  std::uint64_t after = 0;  ///< otherwise the changes follow this revision
   std::vector<copied_instance> changes;
-  std::uint64_t revision = 0;  ///< what the asker has afterwards
-  bool complete = false;       ///< there is no more
-  std::uint64_t count = 0;     ///< with complete: how many instances the owner has
+  std::uint64_t revision = 0;  ///< the requester's position afterwards
+  bool complete = false;       ///< this is the last batch
+  std::uint64_t count = 0;     ///< if complete: the owner's instance count
 };
 
 struct copy_answer {
-  heard_owner from;
+  owner_status from;
   std::uint64_t time_ms = 0;
-  bool ready = false;  ///< clients may come
-  /// Owners that it hears itself, and those that it has heard and remembers: others may take their
-  /// instances from it.
-  std::vector<heard_owner> hears;
+  bool ready = false;  ///< the sender accepts clients
+  /// Owners that the sender reaches or remembers. Other nodes may fetch their instances from it.
+  std::vector<owner_status> hears;
   std::vector<owner_news> news;
-  std::uint64_t awake_ms = 0;  ///< for so long at least one node has always been running
+  std::uint64_t awake_ms = 0;  ///< for this long, at least one node has always been running
 };
 
-/// What a node keeps on disk for the day when all nodes end at once: what it would tell a starting
-/// node about every owner, itself included.
+/// What a node saves in case all nodes stop at once: the updates that it would send a starting node
+/// for every owner, including itself.
 struct saved_copies {
-  std::uint64_t wall_ms = 0;  ///< when, by its own clock
-  std::uint64_t time_ms = 0;  ///< and by cluster_time
+  std::uint64_t wall_ms = 0;  ///< when it was saved, by the node's clock
+  std::uint64_t time_ms = 0;  ///< the same by cluster_time
   std::vector<owner_news> news;
 };
 

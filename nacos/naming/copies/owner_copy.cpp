@@ -5,17 +5,17 @@
 namespace troupe::naming {
 
 copy_position owner_copy::position_for(raft::node_id node) const {
-  // What another node has begun only that one can go on with.
-  if (in_full_ && teller_ != node) return {owner_, 0, false};
+  // Only the node that started a full sync can continue it.
+  if (in_full_ && source_ != node) return {owner_, 0, false};
   return {owner_, revision_, in_full_};
 }
 
-void owner_copy::take(raft::node_id teller, const owner_news& news, std::uint64_t now_ms,
+void owner_copy::take(raft::node_id source, const owner_news& news, std::uint64_t now_ms,
                       std::vector<instance_name>& changed) {
   if (news.from_start) {
-    begin_full(teller);
-  } else if ((in_full_ && teller_ != teller) || news.after > revision_) {
-    return;  // an answer to what was asked before a telling from the start
+    begin_full(source);
+  } else if ((in_full_ && source_ != source) || news.after > revision_) {
+    return;  // a response to a request from before the full sync
   }
   for (const auto& c : news.changes) {
     auto* known = records.find(c.name.service, c.name.address);
@@ -23,27 +23,27 @@ void owner_copy::take(raft::node_id teller, const owner_news& news, std::uint64_
       known = &records.put(c, now_ms);
       changed.push_back(c.name);
     }
-    known->told_in = tellings_;
+    known->last_full_sync = full_syncs_;
   }
   revision_ = std::max(revision_, news.revision);
   if (!news.complete) return;
   if (in_full_) finish_full(news, changed);
   was_whole_ = true;
-  judge(news, now_ms);
+  check_count(news, now_ms);
 }
 
-void owner_copy::begin_full(raft::node_id teller) {
+void owner_copy::begin_full(raft::node_id source) {
   in_full_ = true;
-  teller_ = teller;
+  source_ = source;
   revision_ = 0;
-  ++tellings_;
+  ++full_syncs_;
 }
 
 void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>& changed) {
   std::vector<const owner_records::record*> gone;
   records.each_after(0, [&](const auto& r) {
     if (r.revision > news.revision) return false;
-    if (r.told_in != tellings_) gone.push_back(&r);
+    if (r.last_full_sync != full_syncs_) gone.push_back(&r);
     return true;
   });
   for (const auto* r : gone) {
@@ -54,15 +54,15 @@ void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>&
   in_full_ = false;
 }
 
-void owner_copy::judge(const owner_news& news, std::uint64_t now_ms) {
-  // What others remember of a silent owner is what is left of it.
+void owner_copy::check_count(const owner_news& news, std::uint64_t now_ms) {
+  // Peers send only the remaining instances of an unresponsive owner, without a count.
   const bool is_rest = news.of.remembered != 0;
   if (is_rest || records.count() == news.count) {
     const auto heard_ms = now_ms - std::min(now_ms, news.of.before_ms);
     confirmed_ms_ = std::max(confirmed_ms_, heard_ms);
     return;
   }
-  if (has_asked_again_ && now_ms - asked_again_ms_ < full_telling_pause_ms) return;
+  if (has_asked_again_ && now_ms - asked_again_ms_ < full_sync_pause_ms) return;
   has_asked_again_ = true;
   asked_again_ms_ = now_ms;
   was_whole_ = false;

@@ -1,9 +1,9 @@
-// owner_copy: what this node holds of another owner's instances, how far it has been told, and when
-// somebody last confirmed it. Told the time; knows neither links nor what is shown.
+// owner_copy: this node's copy of another owner's instances, its position, and when it was last
+// confirmed. The caller supplies the time. Independent of links and of which instances are visible.
 //
-// It is told in the order of revisions, so one number says what it has got, and it may be told by
-// the owner or by any node that has got as much. Only a telling from the start is bound to whoever
-// began it.
+// Changes arrive in revision order, so one number is the position, and they may come from the owner
+// or from any node that is far enough. Only a full sync must be finished by the node that started
+// it.
 #pragma once
 
 #include <cstdint>
@@ -16,43 +16,43 @@ namespace troupe::naming {
 
 class owner_copy {
  public:
-  /// Counts that differ ask for everything, once in so long: whatever the reason is, it costs
-  /// little.
-  static constexpr std::uint64_t full_telling_pause_ms = 30'000;
+  /// A count mismatch triggers a full sync at most this often, which bounds its cost whatever the
+  /// cause.
+  static constexpr std::uint64_t full_sync_pause_ms = 30'000;
 
   explicit owner_copy(instance_owner whose, std::uint64_t now_ms)
       : owner_(whose), confirmed_ms_(now_ms) {}
 
   [[nodiscard]] instance_owner owner() const { return owner_; }
-  /// What to say to `node` when it is asked.
+  /// The position to send in a request to `node`.
   [[nodiscard]] copy_position position_for(raft::node_id node) const;
-  /// It holds everything that the owner had at some moment: others may take it from here.
+  /// True if it holds the owner's complete state at some revision, so peers may fetch it here.
   [[nodiscard]] bool is_whole() const { return was_whole_ && !in_full_; }
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
-  /// What `teller` says; adds the names of what is another now.
-  void take(raft::node_id teller, const owner_news& news, std::uint64_t now_ms,
+  /// Applies an update from `source` and adds the changed names to `changed`.
+  void take(raft::node_id source, const owner_news& news, std::uint64_t now_ms,
             std::vector<instance_name>& changed);
 
-  /// When its owner was last heard to have just what is held here.
+  /// When the owner was last known to have exactly these instances.
   [[nodiscard]] std::uint64_t confirmed_ms() const { return confirmed_ms_; }
 
   owner_records records;
   bool is_leaving = false;
-  bool is_over = false;  ///< it was silent for too long, and goes portion by portion
+  bool is_over = false;  ///< expired, and being removed in batches
 
  private:
-  void begin_full(raft::node_id teller);
+  void begin_full(raft::node_id source);
   void finish_full(const owner_news& news, std::vector<instance_name>& changed);
-  void judge(const owner_news& news, std::uint64_t now_ms);
+  void check_count(const owner_news& news, std::uint64_t now_ms);
 
   instance_owner owner_;
   std::uint64_t revision_ = 0;
   std::uint64_t confirmed_ms_;
   bool was_whole_ = false;
   bool in_full_ = false;
-  raft::node_id teller_;  ///< of the full telling
-  std::uint64_t tellings_ = 0;
+  raft::node_id source_;  ///< of the full sync
+  std::uint64_t full_syncs_ = 0;
   std::uint64_t asked_again_ms_ = 0;
   bool has_asked_again_ = false;
 };

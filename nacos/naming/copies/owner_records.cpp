@@ -29,7 +29,7 @@ owner_records::record& owner_records::put(const copied_instance& c, std::uint64_
   if (r.instance) --count_;
   if (c.instance) ++count_;
   if (!c.instance) removals_.push_back({c.revision, now_ms});
-  if (r.registered_us != c.registered_us) r.outdone_ms = 0;
+  if (r.registered_us != c.registered_us) r.superseded_ms = 0;
   r.instance = c.instance;
   r.revision = c.revision;
   r.registered_us = c.registered_us;

@@ -1,9 +1,9 @@
-// owner_records: the ephemeral instances of one owner, and in which order they changed: so whoever
-// says what he has got can be told what came since. The same at the owner and at those who hold
-// copies. Told the time; knows neither links nor who is alive.
+// owner_records: the ephemeral instances of one owner in the order of their changes, so that the
+// changes after any revision can be listed. Used by the owner and for copies. The caller supplies
+// the time. Independent of links and liveness.
 //
-// Bound: one record an address, and removals_max of those that are gone, for removals_kept_ms;
-// who lacks more than that is told everything.
+// Limits: one record per address, and removals_max removed ones for removals_kept_ms. A node that
+// is further behind gets a full sync.
 #pragma once
 
 #include <algorithm>
@@ -27,17 +27,17 @@ class owner_records {
   struct record {
     const service_key* service = nullptr;
     const std::string* address = nullptr;
-    host_ptr instance;  ///< null: taken away
+    host_ptr instance;  ///< null: removed
     std::uint64_t revision = 0;
     std::uint64_t registered_us = 0;
     bool beats = false;
-    /// Its client deregistered it elsewhere, and the owner has not said so yet.
+    /// Its client deregistered it at another node, and the owner has not confirmed that yet.
     bool is_withdrawn = false;
-    /// Since when a later registration has stood in its place; 0: none has.
-    std::uint64_t outdone_ms = 0;
-    /// That later registration has gone, and this one's node has not been heard since.
+    /// When a later registration superseded it; 0 if none has.
+    std::uint64_t superseded_ms = 0;
+    /// The later registration has ended, and this record's owner has not responded since.
     bool is_hidden = false;
-    std::uint64_t told_in = 0;  ///< the count of full tellings in which it came up last
+    std::uint64_t last_full_sync = 0;  ///< the last full sync that included it
 
     [[nodiscard]] instance_name name() const { return {*service, *address}; }
   };
@@ -46,7 +46,7 @@ class owner_records {
   owner_records(const owner_records&) = delete;
   owner_records& operator=(const owner_records&) = delete;
 
-  /// Null when nothing is known of it; else it may be one that is gone.
+  /// Null if unknown. The record may be that of a removed instance.
   [[nodiscard]] record* find(const service_key& service, std::string_view address);
   [[nodiscard]] const record* find(const service_key& service, std::string_view address) const;
 
@@ -54,26 +54,26 @@ class owner_records {
   record& put(const copied_instance& c, std::uint64_t now_ms);
   void drop(const record& r);
 
-  /// The records with a later revision than this, in their order, until `visit` says false.
+  /// Visits the records after this revision in order, until `visit` returns false.
   template <class Visit>
   void each_after(std::uint64_t revision, const Visit& visit) const {
     for (auto at = by_revision_.upper_bound(revision); at != by_revision_.end(); ++at) {
       if (!visit(*at->second)) return;
     }
   }
-  /// Also those that are gone; at most `most`.
+  /// At most `most` names, including those of removed instances.
   [[nodiscard]] std::vector<instance_name> first_names(std::size_t most) const;
 
-  /// Whoever has got less than this has missed removals that nobody remembers.
+  /// A node below this revision has missed removals that are no longer recorded.
   [[nodiscard]] std::uint64_t forgotten() const { return forgotten_; }
   void forget_removals(std::uint64_t now_ms);
-  /// Of removals up to this revision nothing was ever known here.
+  /// Declares that removals up to this revision are not recorded here.
   void begin_at(std::uint64_t revision) { forgotten_ = std::max(forgotten_, revision); }
 
   [[nodiscard]] std::uint64_t last_revision() const {
     return by_revision_.empty() ? forgotten_ : std::max(forgotten_, by_revision_.rbegin()->first);
   }
-  /// Of those that are not gone.
+  /// Excludes removed instances.
   [[nodiscard]] std::size_t count() const { return count_; }
   [[nodiscard]] bool is_empty() const { return by_revision_.empty(); }
 
@@ -85,7 +85,7 @@ class owner_records {
 
   std::map<service_key, std::map<std::string, record, std::less<>>> services_;
   std::map<std::uint64_t, record*> by_revision_;
-  std::deque<removal> removals_;  ///< some of them may stand again
+  std::deque<removal> removals_;  ///< some may have been registered again
   std::uint64_t forgotten_ = 0;
   std::size_t count_ = 0;
 };

@@ -10,16 +10,16 @@ namespace troupe::naming {
 
 namespace {
 
-/// A question waits so long for news: the answer is a sign of life, too.
-constexpr std::uint64_t news_wait_ms = 1'000;
+/// How long a request waits for changes. The response also serves as a heartbeat.
+constexpr std::uint64_t change_wait_ms = 1'000;
 
-/// All of 200,000 within three minutes, for a thousandth of a core.
+/// Reviews 200,000 instances in three minutes, using 0.1% of a core.
 constexpr std::size_t reviewed_at_once = 64;
 
 /// 40,000 saved instances a second.
 constexpr int start_steps_at_once = 4;
 
-/// Clocks that are set by the network agree within a second.
+/// Clocks synchronized over the network agree within a second.
 constexpr std::uint64_t lead_ms_max = 60'000;
 
 constexpr std::string_view ephemeral_mark = "#true";
@@ -43,11 +43,11 @@ std::unique_lock<std::mutex> shared_instances::at_this_moment() const {
   return lock;
 }
 
-// ---- what is shown ------------------------------------------------------------------------------
+// ---- visible instances ----
 
 void shared_instances::show(const instance_name& name) {
   if (auto h = copies_.shown(name)) {
-    // A persistent service in its place counts; see there.
+    // A persistent service with the same name takes precedence; see review().
     static_cast<void>(catalogue_->show_ephemeral(name.service, std::move(h)));
   } else {
     catalogue_->erase_ephemeral(name.service, name.address + std::string(ephemeral_mark));
@@ -61,7 +61,7 @@ void shared_instances::show_changed() {
   }
 }
 
-/// A persistent service may have been in the place of instances, and gone again.
+/// Restores instances that were masked by a persistent service that has since been removed.
 void shared_instances::review() {
   for (const auto& name : copies_.next_names(reviewed_at_once)) show(name);
 }
@@ -71,8 +71,8 @@ void shared_instances::warn_about_clocks() {
   if (behind < warned_ms_ + lead_ms_max) return;
   warned_ms_ = behind;
   actors::log_error(
-      "the clock of another node is {} s ahead of this one's: clients are told its time, as they "
-      "take no list that is older than the one they have; set the clocks",
+      "another node's clock is {} s ahead of this node's; its time is sent to clients because "
+      "they ignore instance lists with older timestamps; synchronize the clocks",
       behind / 1'000);
 }
 
@@ -155,14 +155,14 @@ void shared_instances::leave() {
   give(std::move(ready));
 }
 
-// ---- being asked --------------------------------------------------------------------------------
+// ---- serving requests ----
 
 shared_instances::ready_answers shared_instances::answers(bool all) {
   const auto now = options_.steady_ms();
   ready_answers out;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     auto& w = at->second;
-    auto a = copies_.answer(w.question, all || now - w.since_ms >= news_wait_ms);
+    auto a = copies_.answer(w.question, all || now - w.since_ms >= change_wait_ms);
     if (!a) {
       ++at;
       continue;
@@ -173,7 +173,7 @@ shared_instances::ready_answers shared_instances::answers(bool all) {
   return out;
 }
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): they end here, without the lock
+// NOLINTNEXTLINE(performance-unnecessary-value-param): destroyed here, outside the lock
 void shared_instances::give(ready_answers all) {
   for (const auto& [done, a] : all) done(response{raft::bytes(encode(a)), {}, {}});
 }
@@ -189,7 +189,7 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
       to(a ? result(response{raft::bytes(encode_short(*a)), {}, {}}) : r);
     };
   }
-  // Without the lock: whoever is told uses this.
+  // Outside the lock, because the callback calls back into this object.
   if (visited_) {
     for (const auto& v : q->visits) visited_(v);
   }
@@ -210,7 +210,7 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
   give(std::move(ready));
 }
 
-// ---- asking -------------------------------------------------------------------------------------
+// ---- sending requests ----
 
 void shared_instances::ask_due(std::unique_lock<std::mutex> lock) {
   std::vector<std::pair<raft::node_id, copy_question>> questions;
@@ -230,13 +230,14 @@ void shared_instances::answered(raft::node_id node, const result& r) {
   auto lock = at_this_moment();
   if (!a) {
     const auto& why = a.error().what;
-    if (!why.empty()) actors::log_error("node {} says of instances: {}", to_string(node), why);
+    if (!why.empty())
+      actors::log_error("ephemeral instance sync with node {} failed: {}", to_string(node), why);
     const bool has_none = !r && r.error().code == error_code::unknown_group;
     return copies_.failed(node, has_none);
   }
   copies_.take(node, *a);
   show_changed();
-  // Others may wait for what this one said.
+  // Waiting requests may need the changes from this response.
   auto ready = answers(false);
   ask_due(std::move(lock));
   give(std::move(ready));
@@ -245,7 +246,7 @@ void shared_instances::answered(raft::node_id node, const result& r) {
 void shared_instances::tick() {
   const auto others = options_.others();
   auto lock = at_this_moment();
-  copies_.meet(others);
+  copies_.set_peers(others);
   copies_.expire();
   show_changed();
   review();
@@ -277,7 +278,7 @@ std::optional<saved_copies> shared_instances::saved() const {
   }
 }
 
-// ---- figures ------------------------------------------------------------------------------------
+// ---- metrics ----
 
 std::vector<raft::node_id> shared_instances::ready_nodes() const {
   const auto lock = at_this_moment();

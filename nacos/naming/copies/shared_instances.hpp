@@ -1,9 +1,9 @@
-// shared_instances: shows the ephemeral instances of all nodes in this node's catalogue, and tells
-// the other nodes of its own. What is decided is in copies.hpp; this gives it a clock, a lock and
-// the way to the others. Knows nothing of connections between nodes, nor of clients.
+// shared_instances: publishes the ephemeral instances of all nodes in this node's catalogue and
+// serves its own to the peers. The logic is in copies.hpp; this class adds a clock, a lock and a
+// transport. Independent of links and clients.
 //
-// From any thread; waits for nothing but its lock, which nobody holds for longer than it takes to
-// read one answer. Bounds: one question of each other node waits for news; a later one ends that.
+// Thread-safe. Waits only for its lock, which is held at most for the time to process one response.
+// Limit: one waiting request per peer; a newer one completes the older.
 #pragma once
 
 #include <atomic>
@@ -24,12 +24,12 @@ namespace troupe::naming {
 
 struct shared_instances_options {
   copies_options copies;
-  /// Time of day, and time that only rises, in milliseconds.
+  /// Wall-clock and monotonic time, in milliseconds.
   std::function<std::uint64_t()> wall_ms;
   std::function<std::uint64_t()> steady_ms;
   /// All other nodes of the cluster.
   std::function<std::vector<raft::node_id>()> others;
-  /// Asks the same part of another node.
+  /// Sends a request to the same component on another node.
   std::function<void(raft::node_id, raft::bytes question, completion done)> ask;
 };
 
@@ -38,34 +38,34 @@ class shared_instances final : public ephemeral_display,
  public:
   shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o);
 
-  // ---- for who ends clients in order
-  /// This node stops: from now on what an ended connection had registered stays on the other nodes
-  /// for two thirds of the grace, unless its client deregisters it or registers elsewhere. Call it
-  /// before the clients are sent away.
+  // ---- graceful shutdown
+  /// This node is shutting down. From now on, peers keep the instances of closed connections for
+  /// two thirds of the grace period, unless the client deregisters or registers elsewhere. Call
+  /// this before redirecting the clients.
   void leave();
-  /// The other nodes that answer and take clients: none to send clients to when it is empty.
+  /// The responsive peers that accept clients. If it is empty, clients cannot be redirected.
   [[nodiscard]] std::vector<raft::node_id> ready_nodes() const;
 
-  // ---- for who brings questions and time
-  /// Another node asks.
+  // ---- requests and time
+  /// Handles a request from a peer.
   void answer(const raft::bytes& question, completion done);
-  /// To be called every 50 ms or so.
+  /// Call this about every 50 ms.
   void tick();
-  /// Clients of this node's instances were at other nodes. Set before anything is answered.
-  void on_visit(std::function<void(const visit&)> told) { visited_ = std::move(told); }
+  /// Called when clients contacted a peer about this node's instances. Set it before answer().
+  void on_visit(std::function<void(const visit&)> callback) { visited_ = std::move(callback); }
 
-  // ---- for who keeps them on disk
-  /// What the last run saved. Before the first tick.
+  // ---- persistence
+  /// Loads what the previous run saved. Call this before the first tick.
   void recall(saved_copies saved);
-  /// Nothing while it is starting: what was saved before is better. Takes the lock portion by
-  /// portion, a millisecond for 1,000 instances in all.
+  /// Returns nothing during startup, when the existing file is more complete. Takes the lock once
+  /// per batch, for about 1 ms per 1,000 instances in total.
   [[nodiscard]] std::optional<saved_copies> saved() const;
-  /// Rises whenever saved() would have other instances.
+  /// Increases whenever the instances in saved() change.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 
-  /// On which the nodes agree, ms since 1970. Without the lock.
+  /// The time that the nodes share, in ms since the epoch. Does not take the lock.
   [[nodiscard]] std::uint64_t time_ms() const;
-  /// By how much another clock is ahead of this node's.
+  /// How far the fastest clock is ahead of this node's.
   [[nodiscard]] std::uint64_t behind_ms() const { return copies_.time().lead_ms(); }
   [[nodiscard]] std::vector<copies::owner_figures> figures() const;
 
@@ -86,7 +86,7 @@ class shared_instances final : public ephemeral_display,
     std::uint64_t since_ms = 0;
     completion done;
   };
-  /// Answers that are ready, to be given without the lock.
+  /// Responses to send after the lock is released.
   using ready_answers = std::vector<std::pair<completion, copy_answer>>;
 
   [[nodiscard]] std::unique_lock<std::mutex> at_this_moment() const;
@@ -108,9 +108,9 @@ class shared_instances final : public ephemeral_display,
   std::atomic<std::uint64_t> changes_{0};
 
   mutable std::mutex mutex_;  ///< taken before the catalogue's
-  mutable copies copies_;     ///< mutable: time passes
+  mutable copies copies_;     ///< mutable because reads advance its time
   std::map<raft::node_id, waiting> waiting_;
-  std::uint64_t warned_ms_ = 0;  ///< of such a lead
+  std::uint64_t warned_ms_ = 0;  ///< the clock difference that was last logged
 };
 
 }  // namespace troupe::naming

@@ -62,7 +62,7 @@ class http_probe final : public connection_probe {
 
   void fail(const error_code& failed) {
     if (failed == beast::http::error::end_of_stream) {
-      return finish({probe_verdict::soft_failure, {}, "closed without an answer"});
+      return finish({probe_verdict::soft_failure, {}, "closed without a response"});
     }
     finish(outcome_of(failed, none_within("answer", limits().answer)));
   }

@@ -181,7 +181,7 @@ std::optional<health_flip> probe_book::count(probed& p, const probe_outcome& out
   f.port = p.shown->port;
   f.cluster = p.shown->cluster;
   f.healthy = *wanted;
-  f.reason = p.target->first.label() + ": " + (*wanted ? "answers again" : outcome.why);
+  f.reason = p.target->first.label() + ": " + (*wanted ? "responding again" : outcome.why);
   return f;
 }
 

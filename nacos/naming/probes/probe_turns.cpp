@@ -30,7 +30,7 @@ std::optional<probe_turns::turn> probe_turns::next() {
 
 void probe_turns::done(const std::string& host) {
   const auto found = hosts_.find(host);
-  RAFT_CHECK(found != hosts_.end() && found->second.open > 0, "done() answers one next()");
+  RAFT_CHECK(found != hosts_.end() && found->second.open > 0, "done() without a matching next()");
   auto& at = found->second;
   --at.open;
   --open_;

@@ -36,7 +36,7 @@ class socket_prober::route {
         mysql_.post([target, address = std::move(address), done, limits = options_.mysql] {
           done(probe_mysql(target, address, limits));
         });
-    if (!taken) done({probe_verdict::inconclusive, {}, "too many databases are being probed"});
+    if (!taken) done({probe_verdict::inconclusive, {}, "too many database probes are in progress"});
   }
 
   asio::io_context& io_;

@@ -22,7 +22,7 @@ std::string gzip(std::string_view plain) {
   z_stream z{};
   const auto begun = deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, window_bits_of_gzip,
                                   memory_level_default, Z_DEFAULT_STRATEGY);
-  RAFT_CHECK(begun == Z_OK, "zlib refuses its own defaults only without memory");
+  RAFT_CHECK(begun == Z_OK, "zlib initialization failed: out of memory");
   std::string out(deflateBound(&z, plain.size()), '\0');
   // zlib does not write to it, but its interface is older than const.
   z.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(plain.data()));
@@ -32,7 +32,7 @@ std::string gzip(std::string_view plain) {
   const auto ended = deflate(&z, Z_FINISH);
   out.resize(z.total_out);
   deflateEnd(&z);
-  RAFT_CHECK(ended == Z_STREAM_END, "deflateBound() is enough for all of it");
+  RAFT_CHECK(ended == Z_STREAM_END, "deflate output exceeded deflateBound()");
   return out;
 }
 

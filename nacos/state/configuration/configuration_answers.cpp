@@ -10,12 +10,12 @@ namespace troupe::processors::config {
 namespace {
 
 raft::unexpected<std::string> malformed() {
-  return raft::unexpected<std::string>("a stored record has an unknown form");
+  return raft::unexpected<std::string>("a stored record has an unknown format");
 }
 
 raft::unexpected<std::string> too_many_bytes() {
-  return raft::unexpected("the page has more than " + std::to_string(page_bytes_max) +
-                          " bytes: ask for a smaller one");
+  return raft::unexpected("the page exceeds " + std::to_string(page_bytes_max) +
+                          " bytes; request a smaller page");
 }
 
 /// Whether the n-th of all that match, counted from 0, is on the page.
@@ -147,7 +147,7 @@ answered answer(const list& q, const persistence::state_view& view) {
             [&](std::string_view, std::string_view stored) { return found.add(stored); });
   if (found.is_full()) {
     return raft::unexpected<std::string>(
-        "the namespace has too many configurations to list them at once: search page by page");
+        "the namespace has too many configurations to list at once; use a paged search");
   }
   return found.encoded();
 }

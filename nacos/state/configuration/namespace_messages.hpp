@@ -73,7 +73,7 @@ struct list_reply {
 
 std::string encode(const command& c);
 std::string encode(const write_reply& r);
-[[deprecated("namespace_observer is told of all namespaces")]] std::string encode(const list& q);
+[[deprecated("use namespace_observer instead")]] std::string encode(const list& q);
 std::string encode(const list_reply& r);
 /// As it stands in the state. On disk.
 std::string encode_record(const record& r);

@@ -1,6 +1,6 @@
-// release_audience: for whom a release of a configuration is: everybody, some addresses (a beta),
-// or those who send a tag. One rule for whoever reads, waits or is told. Knows nothing of where
-// releases are kept. nacos-interfaces#releases.
+// release_audience: which clients a release of a configuration targets: all, a list of addresses
+// (beta), or those that send a tag. Reads, long polls and pushes share this rule. Independent of
+// where releases are stored. nacos-interfaces#releases.
 #pragma once
 
 #include <cstdint>
@@ -14,20 +14,20 @@ enum class audience_kind : std::uint8_t { everybody = 0, beta = 1, tag = 2 };
 
 struct audience {
   audience_kind kind = audience_kind::everybody;
-  /// Of a beta: addresses with commas between them. Of a tag: the tag.
+  /// For a beta release, comma-separated addresses; for a tag release, the tag.
   std::string_view who;
   friend bool operator==(const audience&, const audience&) = default;
 };
 
 struct config_reader {
   std::string_view address;
-  std::string_view tag;  ///< that he sends with everything; empty: none
+  std::string_view tag;  ///< sent with every request; empty: none
 };
 
 bool reaches(const audience& to, const config_reader& who);
 
-/// What the releases of one configuration differ by, in the order in which they count: there is one
-/// beta, and one for each tag. Empty for everybody's.
+/// The name that distinguishes the releases of one configuration, sorted by precedence. There is
+/// one beta release and one per tag. Empty for the release to all clients.
 std::string name_of(const audience& to);
 
 }  // namespace troupe::processors::config

@@ -1,5 +1,5 @@
-// lock_messages: what one may ask of the locks, and what is answered. Structs own no texts: those
-// point into what the caller holds, or into the bytes that were decoded.
+// lock_messages: the commands and replies of the lock processor. Strings are views into the
+// caller's data or into the decoded bytes.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ constexpr std::size_t name_bytes_max = 512;
 constexpr std::size_t holder_bytes_max = 256;
 constexpr std::uint64_t held_ms_max = 1'800'000;
 
-/// Who holds a lock: a client that connects anew comes from the same address.
+/// A lock holder. A client that reconnects is recognized by its address.
 struct holder {
   std::string_view connection;
   std::string_view address;
@@ -28,7 +28,7 @@ struct holder {
 struct acquire {
   std::string_view name;
   holder by;
-  std::uint64_t held_ms = 0;  ///< 1 to held_ms_max: then it is free again
+  std::uint64_t held_ms = 0;  ///< 1 to held_ms_max; then the lock expires
   processors::stamp stamp;
   friend bool operator==(const acquire&, const acquire&) = default;
 };
@@ -43,9 +43,9 @@ struct release {
 using command = std::variant<acquire, release>;
 
 struct reply {
-  bool done = false;  ///< false: somebody else holds it; of a release also: nobody does
-  /// Rises with each time that any lock is taken: whoever guards something by a lock can refuse
-  /// those who come with a smaller one. 0 unless it was taken.
+  bool done = false;  ///< false: held by another client, or released while not held
+  /// A fencing token that increases with every acquisition of any lock, so a guarded resource can
+  /// reject smaller ones. 0 unless the lock was acquired.
   std::uint64_t fence = 0;
   friend bool operator==(const reply&, const reply&) = default;
 };

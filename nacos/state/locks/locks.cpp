@@ -12,14 +12,14 @@ namespace {
 
 // On disk: do not change. Every number has 8 bytes, big-endian.
 //   'c'              → locks held, last fence
-//   'l' name         → until when in ms since the epoch, connection, NUL, address
-//   'u' until, name  → nothing: who is free again first stands first
+//   'l' name         → expiry in ms since the epoch, connection, NUL, address
+//   'u' until, name  → empty; an index of the locks by expiry
 constexpr std::string_view counters_key = "c";
 constexpr char lock_space = 'l';
 constexpr char until_space = 'u';
 constexpr char text_end = '\0';
 
-/// So many that are over go with each command: no more are left than are taken.
+/// Each command removes up to this many expired locks, so cleanup outpaces acquisition.
 constexpr std::size_t forgotten_at_once = 4;
 
 struct lock_counters {
@@ -77,14 +77,14 @@ void free_lock(persistence::state_batch& batch, lock_counters& c, std::uint64_t 
 }
 
 void forget_some(persistence::state_batch& batch, lock_counters& c, std::uint64_t now_ms) {
-  std::vector<std::pair<std::uint64_t, std::string>> over;
+  std::vector<std::pair<std::uint64_t, std::string>> expired;
   batch.scan(std::string(1, until_space), {}, [&](std::string_view key, std::string_view) {
     const auto until_ms = read_fixed(key.substr(1));
-    if (until_ms > now_ms || over.size() == forgotten_at_once) return false;
-    over.emplace_back(until_ms, key.substr(1 + fixed_bytes));
+    if (until_ms > now_ms || expired.size() == forgotten_at_once) return false;
+    expired.emplace_back(until_ms, key.substr(1 + fixed_bytes));
     return true;
   });
-  for (const auto& [until_ms, name] : over) free_lock(batch, c, until_ms, name);
+  for (const auto& [until_ms, name] : expired) free_lock(batch, c, until_ms, name);
 }
 
 }  // namespace
@@ -93,9 +93,9 @@ locks::reply lock_table::perform(const locks::acquire& c, persistence::state_bat
   const auto now_ms = c.stamp.proposer_ms;
   auto counters = read_lock_counters(batch);
   forget_some(batch, counters, now_ms);
-  const auto standing = read_lock(batch, c.name);
-  const bool is_free = !standing || standing->until_ms <= now_ms;
-  if (standing && is_free) free_lock(batch, counters, standing->until_ms, c.name);
+  const auto current = read_lock(batch, c.name);
+  const bool is_free = !current || current->until_ms <= now_ms;
+  if (current && is_free) free_lock(batch, counters, current->until_ms, c.name);
   if (!is_free || counters.held >= locks_max_) {
     write_lock_counters(batch, counters);
     return {};
@@ -113,15 +113,15 @@ locks::reply lock_table::perform(const locks::acquire& c, persistence::state_bat
 }
 
 locks::reply lock_table::perform(const locks::release& c, persistence::state_batch& batch) const {
-  const auto standing = read_lock(batch, c.name);
-  if (!standing) return {};
-  const bool is_over = standing->until_ms <= c.stamp.proposer_ms;
-  // Whoever was too slow must not free what somebody else has taken since.
-  if (!is_over && !standing->is_of(c.by)) return {};
+  const auto current = read_lock(batch, c.name);
+  if (!current) return {};
+  const bool is_expired = current->until_ms <= c.stamp.proposer_ms;
+  // A client whose lock expired must not release it after another client has acquired it.
+  if (!is_expired && !current->is_of(c.by)) return {};
   auto counters = read_lock_counters(batch);
-  free_lock(batch, counters, standing->until_ms, c.name);
+  free_lock(batch, counters, current->until_ms, c.name);
   write_lock_counters(batch, counters);
-  return {!is_over, 0};
+  return {!is_expired, 0};
 }
 
 troupe::reply lock_table::apply(const command& entry, persistence::state_batch& batch) {
@@ -140,7 +140,7 @@ troupe::reply lock_table::apply(const command& entry, persistence::state_batch& 
 }
 
 troupe::reply lock_table::query(std::string_view, const persistence::state_view&) const {
-  return troupe::reply::refused("locks: there is nothing to ask");
+  return troupe::reply::refused("locks: queries are not supported");
 }
 
 }  // namespace troupe::processors

@@ -1,8 +1,8 @@
-// locks: names that one client holds at a time, each for as long as he said.
-// nacos-interfaces#locks. Knows nothing of who waits for a lock, and of connections.
+// locks: named locks that one client at a time holds for a duration of its choice. Independent of
+// waiting clients and connections. nacos-interfaces#locks.
 //
-// Time is what the proposers stamp: it is read when somebody asks, and a lock whose time is over
-// counts as free. Bound: locks_max held at a time.
+// Time comes from the proposers' stamps, and expiry is checked when a command is applied: an
+// expired lock counts as free. Limit: locks_max held at a time.
 #pragma once
 
 #include "groups/never_blocks.hpp"
@@ -21,7 +21,7 @@ class lock_table : public processor, public never_blocks {
 
   [[nodiscard]] std::string group() const override { return std::string(group_name); }
   troupe::reply apply(const command& entry, persistence::state_batch& batch) override;
-  /// There is nothing to ask: what was true of a lock may be over when the answer arrives.
+  /// Rejects all queries: a lock may expire before the reply arrives.
   [[nodiscard]] troupe::reply query(std::string_view request,
                                     const persistence::state_view& view) const override;
 

@@ -162,10 +162,9 @@ using query = std::variant<list_instances, get_instance, list_services>;
 std::string encode(const command& c);
 std::string encode(const write_reply& r);
 std::string encode(const list_instances& q);
-[[deprecated("list_instances has it, too")]] std::string encode(const get_instance& q);
+[[deprecated("use list_instances instead")]] std::string encode(const get_instance& q);
 std::string encode(const instances_reply& r);
-[[deprecated("naming_observer is told of all services")]] std::string encode(
-    const list_services& q);
+[[deprecated("use naming_observer instead")]] std::string encode(const list_services& q);
 std::string encode(const services_reply& r);
 /// The instance as it stands in the state. On disk.
 std::string encode_record(const instance& i);

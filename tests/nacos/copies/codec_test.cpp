@@ -58,7 +58,7 @@ copy_answer answer() {
 
 }  // namespace
 
-TEST_CASE("a question about instances has the bytes that are written down") {
+TEST_CASE("a sync request has the documented bytes") {
   CHECK(hex(encode(question())) ==
         "98"
         "01"
@@ -82,7 +82,7 @@ TEST_CASE("a question about instances has the bytes that are written down") {
         "c3");
 }
 
-TEST_CASE("questions and answers about instances are read as they were written") {
+TEST_CASE("sync requests and responses survive a round trip") {
   const auto q = decode_question(encode(question()));
   REQUIRE(q);
   CHECK(q->from == question().from);
@@ -96,7 +96,7 @@ TEST_CASE("questions and answers about instances are read as they were written")
   CHECK_FALSE(a->news[0].changes[1].instance);
 }
 
-TEST_CASE("questions and answers about instances are refused when they are cut or go on") {
+TEST_CASE("sync messages are rejected when truncated or followed by extra bytes") {
   const auto bytes = encode(answer());
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     CHECK_FALSE(decode_answer(bytes.substr(0, size)));
@@ -105,7 +105,7 @@ TEST_CASE("questions and answers about instances are refused when they are cut o
   CHECK_FALSE(decode_question(bytes));
 }
 
-TEST_CASE("a short answer tells a remembered owner by its silence") {
+TEST_CASE("the short response form marks a remembered owner by its age") {
   copy_answer a;
   a.from = {{node_id{2}, 9}};
   a.hears = {{{node_id{3}, 5}, 40, false, 812}};
@@ -113,7 +113,7 @@ TEST_CASE("a short answer tells a remembered owner by its silence") {
   CHECK(decode_answer(encode_short(a)).value().hears.at(0).remembered != 0);
 }
 
-TEST_CASE("saved instances have the bytes that are written down") {
+TEST_CASE("saved instances have the documented bytes") {
   owner_news news;
   news.of = {{node_id{2}, 9}, 0, false, 5};
   news.from_start = news.complete = true;

@@ -1,6 +1,6 @@
-// troupe_simulate_copies: what nodes show of each other's ephemeral instances, from seeds: nodes
-// die, freeze and come back, links break in one direction or both, clocks differ, clients come, go
-// and move. Prints how to replay a seed that fails. --seeds A..B; --trace tells its events.
+// troupe_simulate_copies: a seeded simulation of ephemeral instance sync. Nodes crash, freeze and
+// restart, links fail in one or both directions, clocks differ, and clients arrive, leave and move.
+// Prints the replay command for a failing seed. Options: --seeds A..B; --trace prints the events.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -18,48 +18,48 @@ using troupe::simulation::chance;
 
 constexpr std::uint64_t grace_ms = 30 * second;
 constexpr std::uint64_t tick_ms = 200;
-/// No trouble and no client's move lasts longer where lists must never get shorter.
-constexpr std::uint32_t short_trouble_ms = 12'000;
-/// There the next trouble comes when the last one is over everywhere.
+/// The longest fault or client move in gentle runs, where lists must never shrink.
+constexpr std::uint32_t short_fault_ms = 12'000;
+/// In gentle runs, the next fault waits until all nodes have recovered from the last.
 constexpr std::uint64_t pause_ms = 8 * second;
-/// A question that was lost has to time out first.
+/// A lost request has to time out first.
 constexpr std::uint64_t relinking_ms = 6 * second;
 
 struct client {
   std::string ip;
   bool beats = false;
   bool lives = false;
-  std::size_t home = 0;        ///< where its connection is, if it has one
+  std::size_t home = 0;        ///< the node it is connected to, if any
   std::uint64_t home_run = 0;  ///< of that node
   bool is_connected = false;
-  std::uint64_t acts_ms = 0;  ///< registers anew, or beats
+  std::uint64_t acts_ms = 0;  ///< when it next registers or sends a heartbeat
   std::uint32_t version = 0;
-  std::string connection{};  ///< the name of its last one
+  std::string connection{};  ///< the name of its latest connection
 };
 
-/// One seed: everything is drawn from it.
+/// One simulation, fully determined by its seed.
 class run {
  public:
   run(std::uint64_t seed, bool traces)
-      : chance_(seed),
+      : random_(seed),
         traces_(traces),
-        is_gentle_(chance_.one_in(2)),
-        nodes_(2 + chance_.below(4)),
+        is_gentle_(random_.one_in(2)),
+        nodes_(2 + random_.below(4)),
         world_(nodes_, grace_ms, tick_ms),
         runs_(nodes_, 1),
-        troubled_until_(nodes_, 0) {
-    world_.set_delay(chance_.one_in(3) ? 1 + chance_.below(200) : 1);
-    const auto clients = 1 + chance_.below(12);
+        faulty_until_(nodes_, 0) {
+    world_.set_delay(random_.one_in(3) ? 1 + random_.below(200) : 1);
+    const auto clients = 1 + random_.below(12);
     for (std::uint32_t i = 0; i < clients; ++i) {
-      clients_.push_back({"10.0.0." + std::to_string(100 + i), chance_.one_in(3)});
+      clients_.push_back({"10.0.0." + std::to_string(100 + i), random_.one_in(3)});
     }
   }
 
-  /// What is wrong; empty when nothing is.
-  std::string judge() {
+  /// Returns the violation, or an empty string.
+  std::string check() {
     const auto end = world_.now_ms() + 60 * second;
     while (world_.now_ms() < end) {
-      if (chance_.one_in(4)) strike();
+      if (random_.one_in(4)) inject_fault();
       live();
       step();
       if (!wrong_.empty()) return wrong_;
@@ -69,7 +69,7 @@ class run {
   }
 
  private:
-  void tell(const std::string& what) {
+  void trace(const std::string& what) {
     if (traces_) std::printf("%8.1f s  %s\n", seconds(), what.c_str());
   }
   [[nodiscard]] double seconds() const {
@@ -77,20 +77,20 @@ class run {
   }
 
   void step() {
-    world_.run_for(100 + chance_.below(900));
+    world_.run_for(100 + random_.below(900));
     heal();
     if (const auto n = steps_++ % nodes_; takes_clients(n)) world_.save(n);
     if (is_gentle_) look_for_gaps();
-    if (traces_) tell_lists();
+    if (traces_) trace_lists();
   }
-  void tell_lists() {
+  void trace_lists() {
     for (std::size_t n = 0; n < nodes_; ++n) {
       const auto shown = world_.is_up(n) ? world_.list(n) : "";
-      if (std::exchange(told_[n], shown) != shown) tell(std::to_string(n) + ": " + shown);
+      if (std::exchange(traced_[n], shown) != shown) trace(std::to_string(n) + ": " + shown);
     }
   }
-  /// A node that has shown a client goes on until the client ends; after a restart, too, if every
-  /// node showed it.
+  /// A node that has listed a client must list it until the client ends. This also holds across a
+  /// restart if every node listed the client.
   void look_for_gaps() {
     for (std::size_t n = 0; n < nodes_; ++n) {
       if (!world_.is_ready(n)) continue;
@@ -105,7 +105,7 @@ class run {
         if (!c.lives) {
           seen.ips.erase(c.ip);
         } else if (shown.contains(c.ip)) {
-          // A node that has heard the end of a connection may give up what nobody has yet.
+          // After a connection closes, a node may drop an instance that no peer has yet.
           if (c.is_connected) seen.ips.insert(c.ip);
         } else if (seen.ips.contains(c.ip) && wrong_.empty()) {
           char when[32];
@@ -116,54 +116,54 @@ class run {
     }
   }
 
-  // ---- troubles
-  void strike() {
-    const auto n = chance_.below(nodes_);
+  // ---- faults
+  void inject_fault() {
+    const auto n = random_.below(nodes_);
     const auto until =
-        world_.now_ms() + (is_gentle_ ? chance_.below(short_trouble_ms) : chance_.below(100'000));
-    // Whoever is gentle leaves enough nodes in peace.
-    if (troubled_until_[n] != 0 || (is_gentle_ && is_troubled())) return;
+        world_.now_ms() + (is_gentle_ ? random_.below(short_fault_ms) : random_.below(100'000));
+    // Gentle runs have one fault at a time.
+    if (faulty_until_[n] != 0 || (is_gentle_ && has_fault())) return;
     if (is_gentle_ && world_.now_ms() < calm_since_ms_ + pause_ms) return;
-    troubled_until_[n] = until;
-    switch (chance_.below(5)) {
+    faulty_until_[n] = until;
+    switch (random_.below(5)) {
       case 0:
-        tell("kill " + std::to_string(n));
+        trace("kill " + std::to_string(n));
         world_.kill(n);
         break;
       case 1:
-        tell("freeze " + std::to_string(n));
+        trace("freeze " + std::to_string(n));
         world_.freeze(n);
         break;
       case 2:
-        tell("cut off " + std::to_string(n));
+        trace("isolate " + std::to_string(n));
         world_.cut_off(n);
         links_whole_ms_ = until + relinking_ms;
         break;
       case 3: {
-        const auto other = (n + 1 + chance_.below(nodes_ - 1)) % nodes_;
-        tell("cut " + std::to_string(n) + " > " + std::to_string(other));
+        const auto other = (n + 1 + random_.below(nodes_ - 1)) % nodes_;
+        trace("cut " + std::to_string(n) + " > " + std::to_string(other));
         world_.cut(n, other);
         links_whole_ms_ = until + relinking_ms;
         break;
       }
       default:
-        tell("stop " + std::to_string(n));
+        trace("stop " + std::to_string(n));
         world_.stop_in_order(n);
     }
   }
-  [[nodiscard]] bool is_troubled() const {
-    return std::any_of(troubled_until_.begin(), troubled_until_.end(),
+  [[nodiscard]] bool has_fault() const {
+    return std::any_of(faulty_until_.begin(), faulty_until_.end(),
                        [](auto until) { return until != 0; });
   }
   void heal() {
     for (std::size_t n = 0; n < nodes_; ++n) {
-      if (troubled_until_[n] == 0 || troubled_until_[n] > world_.now_ms()) continue;
+      if (faulty_until_[n] == 0 || faulty_until_[n] > world_.now_ms()) continue;
       end_trouble(n);
     }
   }
   void end_trouble(std::size_t n) {
-    tell("end of the trouble of " + std::to_string(n));
-    troubled_until_[n] = 0;
+    trace("heal " + std::to_string(n));
+    faulty_until_[n] = 0;
     calm_since_ms_ = world_.now_ms();
     if (world_.is_frozen(n)) world_.go_on(n);
     for (std::size_t other = 0; other < nodes_; ++other) {
@@ -173,7 +173,7 @@ class run {
     if (world_.is_up(n) && !world_.shared(n).is_leaving()) return;
     if (world_.is_up(n)) world_.kill(n);
     ++runs_[n];
-    world_.set_clock(n, chance_.one_in(3) ? static_cast<std::int64_t>(chance_.below(100)) : 0);
+    world_.set_clock(n, random_.one_in(3) ? static_cast<std::int64_t>(random_.below(100)) : 0);
     world_.start(n);
   }
 
@@ -181,9 +181,9 @@ class run {
   [[nodiscard]] bool takes_clients(std::size_t n) const {
     return world_.is_up(n) && !world_.is_frozen(n);
   }
-  /// Any node that takes clients; nodes_ when there is none.
+  /// A random node that accepts clients, or nodes_ if there is none.
   std::size_t any_node() {
-    const auto first = chance_.below(nodes_);
+    const auto first = random_.below(nodes_);
     for (std::size_t i = 0; i < nodes_; ++i) {
       const auto n = (first + i) % nodes_;
       if (takes_clients(n) && !world_.shared(n).is_leaving()) return n;
@@ -193,9 +193,9 @@ class run {
   void live() {
     for (auto& c : clients_) {
       if (!c.lives) {
-        // Who comes back would be missed by nodes that hear late that it had gone.
-        if (chance_.one_in(20) && !(is_gentle_ && c.version > 0)) begin(c);
-      } else if (chance_.one_in(60)) {
+        // A returning client would look missing on nodes that learn late that it had left.
+        if (random_.one_in(20) && !(is_gentle_ && c.version > 0)) begin(c);
+      } else if (random_.one_in(60)) {
         end(c);
       } else if (c.beats) {
         beat(c);
@@ -209,30 +209,30 @@ class run {
     c.is_connected = false;
     c.acts_ms = world_.now_ms();
     ++c.version;
-    tell("client " + c.ip + " begins");
+    trace("client " + c.ip + " starts");
   }
   void end(client& c) {
     c.lives = false;
     for (auto& seen : seen_) seen.ips.erase(c.ip);
-    tell("client " + c.ip + " ends");
+    trace("client " + c.ip + " ends");
     if (c.beats) {
-      if (chance_.one_in(2)) return;  // without a word
+      if (random_.one_in(2)) return;  // without deregistering
       const auto n = any_node();
       if (n != nodes_) world_.own(n).withdraw(orders, c.ip, 80);
     } else if (c.is_connected) {
       leave_home(c);
     }
   }
-  /// As the end of a TCP connection, which a node learns when it can.
+  /// Like closing a TCP connection: the node notices as soon as it can.
   void leave_home(client& c) {
     c.is_connected = false;
     if (!world_.is_up(c.home) || c.home_run != runs_[c.home]) return;
     // The node may notice before the client has registered elsewhere.
     for (auto& seen : seen_) seen.ips.erase(c.ip);
-    if (!world_.is_frozen(c.home) && chance_.one_in(2)) {
+    if (!world_.is_frozen(c.home) && random_.one_in(2)) {
       world_.disconnect(c.home, c.connection);
     } else {
-      lost_.push_back({c.home, c.home_run, c.connection, world_.now_ms() + chance_.below(25'000)});
+      lost_.push_back({c.home, c.home_run, c.connection, world_.now_ms() + random_.below(25'000)});
     }
   }
   void notice_lost() {
@@ -251,11 +251,11 @@ class run {
   void stay_connected(client& c) {
     notice_lost();
     const bool has_home = c.is_connected && c.home_run == runs_[c.home] && takes_clients(c.home);
-    if (has_home && (is_gentle_ || !chance_.one_in(100))) return;
+    if (has_home && (is_gentle_ || !random_.one_in(100))) return;
     if (c.is_connected) {
       leave_home(c);
-      c.acts_ms = world_.now_ms() + chance_.below(short_trouble_ms);
-      tell("client " + c.ip + " has lost node " + std::to_string(c.home));
+      c.acts_ms = world_.now_ms() + random_.below(short_fault_ms);
+      trace("client " + c.ip + " has lost node " + std::to_string(c.home));
       return;
     }
     if (world_.now_ms() < c.acts_ms) return;
@@ -267,10 +267,10 @@ class run {
     c.is_connected = true;
     naming::host h = host_of(c);
     world_.own(n).publish(c.connection, orders, {h});
-    tell("client " + c.ip + " registers at " + std::to_string(n));
+    trace("client " + c.ip + " registers at " + std::to_string(n));
   }
-  /// A beat says nothing of metadata: who restarts with other ones while its node is cut off may be
-  /// taken over with the old ones.
+  /// A heartbeat carries no metadata, so a client that restarts with new metadata while its node is
+  /// partitioned may be taken over with the old metadata.
   static std::string says(const client& c) { return c.beats ? "beats" : std::to_string(c.version); }
   static naming::host host_of(const client& c) {
     naming::host h;
@@ -290,18 +290,18 @@ class run {
     if (!is_first && world_.own(n).beat(orders, c.ip, 80).outcome == naming::beat_outcome::alive) {
       return;
     }
-    tell("client " + c.ip + " registers at " + std::to_string(n) + ", beating");
+    trace("client " + c.ip + " registers at " + std::to_string(n) + ", with heartbeats");
     world_.own(n).enroll(orders, host_of(c));
   }
 
-  // ---- the end
+  // ---- final check
   void calm_down() {
-    tell("calm");
+    trace("calm");
     for (std::size_t n = 0; n < nodes_; ++n) {
-      if (troubled_until_[n] != 0) end_trouble(n);
+      if (faulty_until_[n] != 0) end_trouble(n);
     }
     world_.mend_all();
-    // Whatever nobody hears any more, and whoever has stopped beating.
+    // Long enough for unreachable owners and clients without heartbeats to expire.
     const auto end = world_.now_ms() + 3 * grace_ms + 40 * second;
     while (world_.now_ms() < end || !is_settled()) {
       for (auto& c : clients_) {
@@ -314,7 +314,7 @@ class run {
       }
       notice_lost();
       world_.run_for(second);
-      if (traces_) tell_lists();
+      if (traces_) trace_lists();
     }
     world_.run_for(3 * second);
   }
@@ -331,7 +331,7 @@ class run {
       const auto shown = world_.list(n);
       if (shown != wanted) {
         std::string why = "node " + std::to_string(n);
-        return why.append(" shows '").append(shown).append("' in place of '").append(wanted) + "'";
+        return why.append(" shows '").append(shown).append("' instead of '").append(wanted) + "'";
       }
     }
     return {};
@@ -348,20 +348,20 @@ class run {
     std::uint64_t at_ms = 0;
   };
 
-  chance chance_;
+  chance random_;
   const bool traces_;
   const bool is_gentle_;
   const std::size_t nodes_;
   world world_;
   std::vector<std::uint64_t> runs_;
-  std::vector<std::uint64_t> troubled_until_;
+  std::vector<std::uint64_t> faulty_until_;
   std::uint64_t calm_since_ms_ = 0;
   std::uint64_t links_whole_ms_ = 0;
   std::size_t steps_ = 0;
   std::vector<client> clients_;
   std::vector<lost_connection> lost_;
   std::vector<shown_here> seen_ = std::vector<shown_here>(nodes_);
-  std::vector<std::string> told_ = std::vector<std::string>(nodes_);
+  std::vector<std::string> traced_ = std::vector<std::string>(nodes_);
   std::string wrong_;
 };
 
@@ -394,7 +394,7 @@ int main(int argc, char** argv) {
   std::uint64_t failed = 0;
   constexpr std::uint64_t explained_max = 10;
   for (auto seed = first; seed <= last; ++seed) {
-    const auto wrong = run(seed, traces).judge();
+    const auto wrong = run(seed, traces).check();
     if (wrong.empty()) continue;
     if (++failed > explained_max) continue;
     std::printf("seed %llu: %s\n  %s --seeds %llu --trace\n", static_cast<unsigned long long>(seed),

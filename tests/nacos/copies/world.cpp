@@ -89,7 +89,7 @@ void world::start(std::size_t n) {
   o.shared->on_visit([own = o.own.get()](const naming::visit& v) {
     own->visited_elsewhere(v.name.service, v.name.address, v.deregisters);
   });
-  // Not all in the same moment.
+  // Stagger the nodes' ticks.
   at(now_ms_ + n * 7, [this, n, run = o.run] { tick(n, run); });
 }
 
@@ -199,7 +199,7 @@ void world::disconnect(std::size_t n, const std::string& ip) {
   }
 }
 
-// ---- what is shown ------------------------------------------------------------------------------
+// ---- listed instances ----
 
 std::string world::list(std::size_t n) const {
   std::string out;

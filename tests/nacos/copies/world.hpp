@@ -1,6 +1,6 @@
-// world: nodes that share their ephemeral instances, the links between them and their clients, in
-// virtual time on one thread. The sharing, the beats and the catalogue are the real ones; what
-// nodes say to each other goes through the real bytes. Knows nothing of what ought to happen.
+// world: simulates nodes that sync ephemeral instances, their links and their clients, in virtual
+// time on one thread. It runs the real sync, heartbeat, catalogue and encoding code. Contains no
+// assertions about the outcome.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ inline const naming::service_key orders{"public", "DEFAULT_GROUP", "orders"};
 
 class world {
  public:
-  /// Nodes look what is due every `tick_ms`.
+  /// Nodes run their timers every `tick_ms`.
   explicit world(std::size_t nodes, std::uint64_t grace_ms = 60 * second,
                  std::uint64_t tick_ms = 50);
   ~world();
@@ -32,25 +32,25 @@ class world {
   // ---- time
   [[nodiscard]] std::uint64_t now_ms() const { return now_ms_; }
   void run_for(std::uint64_t ms);
-  /// Until `done`, for `most_ms` at most; false when it did not come true.
+  /// Runs until `done` holds. Returns false if that takes longer than `most_ms`.
   bool run_until(const std::function<bool()>& done, std::uint64_t most_ms);
   /// Ten times a second.
   void on_step(std::function<void()> look) { look_ = std::move(look); }
 
-  // ---- nodes: numbers from 0
+  // ---- nodes, numbered from 0
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   void start(std::size_t n);
   void kill(std::size_t n);
-  /// Its next starts find what it knows now.
+  /// Saves the node's instances for its later starts.
   void save(std::size_t n);
   void stop_in_order(std::size_t n);
-  /// As by SIGSTOP; or of the whole machine.
+  /// Like SIGSTOP or a suspended machine.
   void freeze(std::size_t n);
   void go_on(std::size_t n);
-  /// The wall clock of a node, from its next start on.
+  /// Offsets the node's wall clock from its next start on.
   void set_clock(std::size_t n, std::int64_t ahead_ms) { nodes_.at(n).ahead_ms = ahead_ms; }
   [[nodiscard]] bool is_up(std::size_t n) const { return nodes_.at(n).shared != nullptr; }
-  /// It answers clients.
+  /// True if the node serves clients.
   [[nodiscard]] bool is_ready(std::size_t n) const {
     return is_up(n) && nodes_.at(n).shown->is_loaded();
   }
@@ -58,28 +58,28 @@ class world {
   [[nodiscard]] naming::shared_instances& shared(std::size_t n) { return *nodes_.at(n).shared; }
   [[nodiscard]] naming::ephemeral_instances& own(std::size_t n) { return *nodes_.at(n).own; }
 
-  // ---- links: what is sent from one node to the other
+  // ---- links, one per direction
   void cut(std::size_t from, std::size_t to) { cut_.insert({from, to}); }
   void cut_off(std::size_t n);
   void mend(std::size_t from, std::size_t to) { cut_.erase({from, to}); }
   void mend_all() { cut_.clear(); }
   void set_delay(std::uint64_t ms) { delay_ms_ = ms; }
-  /// What all questions and answers had together.
+  /// The total size of all requests and responses.
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_; }
 
   // ---- clients
-  /// With a connection to node `n`, which has its name.
+  /// Registers an instance over a connection to node `n` that is named after the address.
   void connect(std::size_t n, const std::string& ip, const std::string& says = "");
   void deregister(std::size_t n, const std::string& ip);
-  /// Its connection to that node ends.
+  /// Closes the client's connection to that node.
   void disconnect(std::size_t n, const std::string& ip);
 
-  /// "10.0.0.1 10.0.0.2=says 10.0.0.3!": what node `n` shows; ! is for unhealthy.
+  /// The list of node `n`, as "10.0.0.1 10.0.0.2=says 10.0.0.3!"; ! marks unhealthy.
   [[nodiscard]] std::string list(std::size_t n) const;
   [[nodiscard]] std::set<std::string> ips(std::size_t n) const;
-  /// All nodes that are up show this list.
+  /// True if all running nodes have this list.
   [[nodiscard]] bool all_show(const std::string& wanted) const;
-  /// How often a subscriber of node `n` would have been told.
+  /// How often a subscriber of node `n` would have been notified.
   [[nodiscard]] std::uint64_t changes(std::size_t n) const { return *nodes_.at(n).changes; }
 
  private:
@@ -92,13 +92,13 @@ class world {
     std::shared_ptr<naming::shared_instances> shared;
     std::unique_ptr<naming::ephemeral_instances> own;
     std::shared_ptr<std::uint64_t> changes = std::make_shared<std::uint64_t>(0);
-    std::vector<std::function<void()>> missed;  ///< while it was frozen
+    std::vector<std::function<void()>> missed;  ///< queued while it was frozen
   };
 
   void at(std::uint64_t when_ms, std::function<void()> happens) {
     events_.emplace(when_ms, std::move(happens));
   }
-  /// On that run of the node, as soon as it can.
+  /// Runs `happens` on that run of the node as soon as it is not frozen.
   void on(std::size_t n, std::uint64_t run, const std::function<void(node&)>& happens);
   void tick(std::size_t n, std::uint64_t run);
   void ask(std::size_t from, std::size_t to, const troupe::raft::bytes& question,

@@ -34,7 +34,7 @@ struct lasting_rig {
 
 }  // namespace
 
-TEST_CASE("a lasting actor that ended is started again and hears what follows") {
+TEST_CASE("a lasting actor that exits is restarted and receives later messages") {
   lasting_rig r;
   r.actor->start();
   test_system::end(r.spawned[0]);
@@ -45,7 +45,7 @@ TEST_CASE("a lasting actor that ended is started again and hears what follows") 
   CHECK(r.told == 1);
 }
 
-TEST_CASE("a lasting actor that was stopped stays away") {
+TEST_CASE("a lasting actor that was stopped is not restarted") {
   lasting_rig r;
   r.actor->start();
   r.actor->stop();

@@ -154,7 +154,7 @@ TEST_CASE(
   const auto back = r.finish(who, probe_verdict::success);
   REQUIRE(back.size() == 1);
   CHECK(back[0].healthy);
-  CHECK(back[0].reason == "TCP 10.0.0.1:80: answers again");
+  CHECK(back[0].reason == "TCP 10.0.0.1:80: responding again");
 }
 
 TEST_CASE("who went is probed no more, and what his last probe says counts for nobody") {

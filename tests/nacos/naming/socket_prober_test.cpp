@@ -171,7 +171,7 @@ TEST_CASE("silence, nonsense and a closed connection are soft failures by HTTP")
     loopback_server s(answering(""));
     const auto o = r.probe(target_at(s.port(), "HTTP"));
     CHECK(o.verdict == probe_verdict::soft_failure);
-    CHECK(o.why == "closed without an answer");
+    CHECK(o.why == "closed without a response");
   }
   {
     loopback_server s(answering("HTTP/1.1 200 OK\r\nX: " + std::string(100'000, 'x') + "\r\n\r\n"));

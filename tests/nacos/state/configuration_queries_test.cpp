@@ -102,7 +102,7 @@ TEST_CASE("a page of too many bytes is refused and says what to do", "[configura
   write(g, publication({"", "g", "2"}, large));
   const auto r = g.ask(cfg::encode(cfg::search{}));
   CHECK_FALSE(r.success);
-  CHECK(r.error.find("ask for a smaller one") != std::string::npos);
+  CHECK(r.error.find("request a smaller page") != std::string::npos);
   cfg::search q;
   q.page = {2, 1};
   CHECK(found(g, q) == "2: 2");

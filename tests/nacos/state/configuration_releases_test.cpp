@@ -1,5 +1,4 @@
-// Releases of configurations for some, and publications that leave their type unsaid.
-// nacos-interfaces#releases.
+// Gray releases of configurations, and publications without a type. nacos-interfaces#releases.
 #include "tests/nacos/state/configuration_fixture.hpp"
 #include "tests/processors/applied_group.hpp"
 
@@ -22,7 +21,7 @@ cfg::release_remove withdrawal(const cfg::audience& of) {
   return {app, of, {"10.0.0.2", "bob"}, {1'000, next_request(), raft::node_id{1}}};
 }
 
-/// "type content" of what is released under this name; empty: nothing.
+/// Returns "type content" of the release for this audience, or an empty string.
 std::string release_of(const configuration_group& g, const cfg::audience& to) {
   const auto r = g.ask(cfg::encode(cfg::get_release{app, cfg::name_of(to)}));
   REQUIRE(r.success);
@@ -39,7 +38,8 @@ std::string type_of(const configuration_group& g) {
 
 }  // namespace
 
-TEST_CASE("a beta is for addresses, a tag for those who send it", "[configuration]") {
+TEST_CASE("a beta release targets addresses, a tag release clients that send the tag",
+          "[configuration]") {
   CHECK(cfg::reaches(beta, {"10.0.0.1", {}}));
   CHECK(cfg::reaches(beta, {"10.0.0.2", "red"}));
   CHECK_FALSE(cfg::reaches(beta, {"10.0.0.11", {}}));
@@ -51,7 +51,7 @@ TEST_CASE("a beta is for addresses, a tag for those who send it", "[configuratio
   CHECK(cfg::reaches({}, {}));
 }
 
-TEST_CASE("what is released to some leaves everybody's as it is", "[configuration]") {
+TEST_CASE("a gray release leaves the main release unchanged", "[configuration]") {
   configuration_group g;
   write(g, released("1"));
   CHECK(write(g, released("2", beta)) == cfg::write_reply{true, 0, {}});
@@ -67,7 +67,7 @@ TEST_CASE("what is released to some leaves everybody's as it is", "[configuratio
   CHECK(release_of(g, blue) == "text 3");
 }
 
-TEST_CASE("a configuration that is removed is gone for all", "[configuration]") {
+TEST_CASE("removing a configuration removes its gray releases", "[configuration]") {
   configuration_group g;
   write(g, released("1"));
   write(g, released("2", beta));
@@ -82,7 +82,7 @@ TEST_CASE("a configuration that is removed is gone for all", "[configuration]") 
                                  "withdrew |g|app from beta", "erased |g|app", "committed"});
 }
 
-TEST_CASE("whoever loads the state hears of releases, too", "[configuration]") {
+TEST_CASE("loading the state reports gray releases to the observer", "[configuration]") {
   configuration_group g;
   write(g, released("1"));
   write(g, released("2", blue));
@@ -92,7 +92,7 @@ TEST_CASE("whoever loads the state hears of releases, too", "[configuration]") {
         std::vector<std::string>{"begin", "put |g|app", "released |g|app to tag_blue", "loaded"});
 }
 
-TEST_CASE("a publication that names no type leaves the one that stands", "[configuration]") {
+TEST_CASE("a publication without a type keeps the current type", "[configuration]") {
   configuration_group g;
   auto first = released("1");
   first.what.type = "";
@@ -111,7 +111,7 @@ TEST_CASE("a publication that names no type leaves the one that stands", "[confi
   CHECK(release_of(g, beta) == "json 4");
 }
 
-TEST_CASE("an expected digest guards what stands, and keeps nobody from the first publication",
+TEST_CASE("an expected digest guards existing content but does not block the first publication",
           "[configuration]") {
   configuration_group g;
   for (const auto& to : {cfg::audience{}, beta}) {
@@ -129,7 +129,7 @@ TEST_CASE("an expected digest guards what stands, and keeps nobody from the firs
   }
 }
 
-TEST_CASE("one configuration has ten releases for some at most", "[configuration]") {
+TEST_CASE("a configuration has at most ten gray releases", "[configuration]") {
   configuration_group g;
   for (int i = 0; i < 10; ++i) {
     const auto tag = std::to_string(i);
@@ -139,7 +139,7 @@ TEST_CASE("one configuration has ten releases for some at most", "[configuration
   CHECK(write(g, released("2", {cfg::audience_kind::tag, "3"})).done);
 }
 
-TEST_CASE("configurations are found by their ids, in whatever namespace", "[configuration]") {
+TEST_CASE("configurations are found by their ids, in any namespace", "[configuration]") {
   configuration_group g;
   write(g, publication({"", "g", "a"}, "1"));
   write(g, publication({"dev", "g", "b"}, "1"));
@@ -151,7 +151,7 @@ TEST_CASE("configurations are found by their ids, in whatever namespace", "[conf
   CHECK(found->items[1].key.data_id == "a");
 }
 
-TEST_CASE("a change is followed by the next of the same configuration", "[configuration]") {
+TEST_CASE("the next history row is the next change of the same configuration", "[configuration]") {
   configuration_group g;
   write(g, publication(app, "1"));
   write(g, publication({"", "g", "other"}, "1"));
@@ -168,7 +168,7 @@ TEST_CASE("a change is followed by the next of the same configuration", "[config
   CHECK(after(4) == 0);
 }
 
-TEST_CASE("in the log: releases of configurations, do not change") {
+TEST_CASE("the log bytes of gray release commands do not change") {
   cfg::release c;
   c.what.key = {"t", "g", "d"};
   c.what.content = "a";

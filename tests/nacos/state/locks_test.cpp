@@ -1,4 +1,4 @@
-// Locks: who gets them, when they are free again, and who may free them.
+// Locks: acquisition, expiry and release.
 #include "nacos/state/locks/locks.hpp"
 
 #include <catch2/catch.hpp>
@@ -40,7 +40,7 @@ struct rig {
 
 }  // namespace
 
-TEST_CASE("a lock has one holder, until he frees it") {
+TEST_CASE("a lock has one holder until it is released") {
   rig r;
   CHECK(r.take("l", alice).done);
   CHECK_FALSE(r.take("l", bob).done);
@@ -51,7 +51,7 @@ TEST_CASE("a lock has one holder, until he frees it") {
   CHECK(r.take("l", bob).done);
 }
 
-TEST_CASE("a lock whose time is over is free") {
+TEST_CASE("an expired lock is free") {
   rig r;
   r.take("l", alice, 500);
   r.now_ms += 499;
@@ -61,7 +61,7 @@ TEST_CASE("a lock whose time is over is free") {
   CHECK(r.take("l", bob).done);
 }
 
-TEST_CASE("who was too slow frees nothing that another one holds, and has a smaller fence") {
+TEST_CASE("an expired holder cannot release the new holder's lock and has a smaller fence") {
   rig r;
   const auto first = r.take("l", alice, 500);
   r.now_ms += 500;
@@ -71,13 +71,13 @@ TEST_CASE("who was too slow frees nothing that another one holds, and has a smal
   CHECK_FALSE(r.take("l", alice).done);
 }
 
-TEST_CASE("a client that connected anew frees what it holds") {
+TEST_CASE("a client that reconnects can release its lock") {
   rig r;
   r.take("l", alice);
   CHECK(r.free("l", {"a-2", "10.0.0.1"}));
 }
 
-TEST_CASE("a request that arrives twice takes a lock once, and is told so again") {
+TEST_CASE("a duplicate request acquires a lock once and gets the same reply") {
   rig r;
   const locks::acquire c{"l", alice, 1'000, r.next()};
   const auto taken = r.send(c);
@@ -85,7 +85,7 @@ TEST_CASE("a request that arrives twice takes a lock once, and is told so again"
   CHECK(r.send(c) == taken);
 }
 
-TEST_CASE("so many locks are held and not one more, and those that are over leave nothing") {
+TEST_CASE("the number of held locks is limited, and expired locks leave no records") {
   rig r(3);
   for (const auto* name : {"a", "b", "c"}) CHECK(r.take(name, alice).done);
   CHECK_FALSE(r.take("d", alice).done);
@@ -99,7 +99,7 @@ TEST_CASE("so many locks are held and not one more, and those that are over leav
   CHECK(left == "c");
 }
 
-TEST_CASE("what is in the log of locks never changes") {
+TEST_CASE("the log bytes of lock commands do not change") {
   const stamp s{1, 2, raft::node_id{3}};
   const locks::holder by{"c", "1"};
   CHECK(hex(locks::encode(locks::acquire{"a", by, 5, s})) == "98010101a161a163a1310593010203");

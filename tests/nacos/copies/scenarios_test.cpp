@@ -1,15 +1,15 @@
-// What happens to clusters and clients, and what the lists of ephemeral instances show meanwhile.
+// Failure scenarios for clusters and clients, and the ephemeral instances listed during them.
 #include <catch2/catch.hpp>
 
 #include "tests/nacos/copies/world.hpp"
 
-namespace copies_stories_test {
+namespace copies_scenarios_test {
 
 using namespace copies_world;
 
 namespace {
 
-/// No node that answers clients ever shows less than `wanted`.
+/// Requires every node that serves clients to list at least `wanted` at all times.
 void expect_always(world& w, const std::set<std::string>& wanted) {
   w.on_step([&w, wanted] {
     for (std::size_t n = 0; n < w.size(); ++n) {
@@ -24,7 +24,7 @@ void expect_always(world& w, const std::set<std::string>& wanted) {
   });
 }
 
-/// Three nodes with a client each, which all of them show and have saved.
+/// Three nodes with one client each; all nodes list and have saved all three.
 void settle_three(world& w) {
   for (std::size_t n = 0; n < 3; ++n) w.connect(n, "10.0.0." + std::to_string(n + 1));
   w.run_for(100 * second);
@@ -46,7 +46,7 @@ std::string ip_of(int i) {
 
 }  // namespace
 
-TEST_CASE("a registration is shown on every node within a second, and so is its end") {
+TEST_CASE("a registration and its removal reach every node within a second") {
   world w(3);
   w.run_for(2 * second);
   w.connect(0, "10.0.0.1", "one");
@@ -58,7 +58,8 @@ TEST_CASE("a registration is shown on every node within a second, and so is its 
 }
 
 TEST_CASE(
-    "a node that dies takes nothing along whose client moves, and after the grace what died") {
+    "after a node crash, clients that move stay listed and the others expire after the grace "
+    "period") {
   world w(3);
   constexpr int clients = 1'000;
   std::set<std::string> moving;
@@ -75,7 +76,7 @@ TEST_CASE(
   CHECK(w.ips(1).size() == clients);
   for (const auto& ip : moving) w.connect(1 + ip.size() % 2, ip);
   w.run_for(2 * second);
-  // Registered anew with the same words: nobody has to hear of it.
+  // An identical re-registration notifies no subscriber.
   CHECK(w.changes(1) == pushed);
   CHECK(w.run_until([&] { return w.ips(1) == moving && w.ips(2) == moving; }, 35 * second));
 }
@@ -98,7 +99,7 @@ TEST_CASE("a node that restarts within two seconds does not shorten the others' 
   CHECK(w.all_show("10.0.0.1 10.0.0.2"));
 }
 
-TEST_CASE("what a client left on a dead node does not rise again when it stops elsewhere") {
+TEST_CASE("a stale instance on a dead node does not reappear when its client stops elsewhere") {
   world w(3);
   w.connect(0, "10.0.0.1");
   REQUIRE(w.run_until([&] { return w.all_show("10.0.0.1"); }, 3 * second));
@@ -113,7 +114,7 @@ TEST_CASE("what a client left on a dead node does not rise again when it stops e
   w.run_for(70 * second);
 }
 
-TEST_CASE("a client that moves from one dying node to the next is never gone") {
+TEST_CASE("a client that moves from one failing node to the next stays listed") {
   world w(3);
   w.connect(0, "10.0.0.1");
   REQUIRE(w.run_until([&] { return w.all_show("10.0.0.1"); }, 3 * second));
@@ -128,7 +129,7 @@ TEST_CASE("a client that moves from one dying node to the next is never gone") {
   w.run_for(120 * second);
 }
 
-TEST_CASE("two nodes that do not hear each other in one direction share their lists by a third") {
+TEST_CASE("two nodes with a one-way link failure sync through a third node") {
   world w(3);
   w.run_for(2 * second);
   w.connect(0, "10.0.0.1");
@@ -145,7 +146,7 @@ TEST_CASE("two nodes that do not hear each other in one direction share their li
   CHECK(w.run_until([&] { return w.all_show("10.0.0.1 10.0.0.2"); }, 3 * second));
 }
 
-TEST_CASE("a link that breaks again and again changes no list and costs no more than a calm one") {
+TEST_CASE("a flapping link changes no list and causes no more traffic than a stable one") {
   const auto bytes = [](bool breaks) {
     world w(2, 60 * second, 200);
     for (int i = 0; i < 500; ++i) w.connect(0, ip_of(i));
@@ -165,7 +166,7 @@ TEST_CASE("a link that breaks again and again changes no list and costs no more 
   CHECK(bytes(true) < 2 * bytes(false));
 }
 
-TEST_CASE("a node that is cut off keeps the others' instances three times as long") {
+TEST_CASE("a partitioned node keeps the others' instances three times as long") {
   world w(3);
   w.connect(0, "10.0.0.1");
   w.connect(1, "10.0.0.2");
@@ -183,7 +184,7 @@ TEST_CASE("a node that is cut off keeps the others' instances three times as lon
   CHECK(w.run_until([&] { return w.all_show("10.0.0.1 10.0.0.2"); }, 5 * second));
 }
 
-TEST_CASE("the time of lists rises when a client comes to a node whose clock is behind") {
+TEST_CASE("list timestamps increase when a client moves to a node whose clock is behind") {
   world w(3);
   w.kill(0);
   w.set_clock(0, 300'000);
@@ -199,7 +200,7 @@ TEST_CASE("the time of lists rises when a client comes to a node whose clock is 
   CHECK(w.shared(2).time_ms() + 100 > w.shared(0).time_ms());
 }
 
-TEST_CASE("a node that stands still loses neither its clients nor the copies of the others") {
+TEST_CASE("a suspended node loses neither its clients nor its copies of other nodes' instances") {
   world w(3);
   w.connect(0, "10.0.0.1");
   w.connect(1, "10.0.0.2");
@@ -211,7 +212,7 @@ TEST_CASE("a node that stands still loses neither its clients nor the copies of 
   w.run_for(100 * second);
 }
 
-TEST_CASE("what changes thousands of times while a link is down is told once") {
+TEST_CASE("an instance that changes thousands of times while a link is down is sent once") {
   world w(2);
   w.run_for(2 * second);
   w.cut_off(0);
@@ -226,7 +227,7 @@ TEST_CASE("what changes thousands of times while a link is down is told once") {
   CHECK(w.bytes_sent() - before < 10'000);
 }
 
-TEST_CASE("what a leaving node's clients had stays for two thirds of the grace") {
+TEST_CASE("the instances of a stopping node are kept for two thirds of the grace period") {
   world w(3);
   for (const auto* ip : {"10.0.0.1", "10.0.0.2", "10.0.0.3"}) w.connect(0, ip);
   REQUIRE(w.run_until([&] { return w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"); }, 3 * second));
@@ -237,7 +238,7 @@ TEST_CASE("what a leaving node's clients had stays for two thirds of the grace")
   w.disconnect(0, "10.0.0.3");
   w.run_for(10 * second);
   CHECK(w.all_show("10.0.0.2 10.0.0.3"));
-  // Registered elsewhere, and gone from there: it must not rise again.
+  // Registered and then removed at another node: it must not reappear.
   w.connect(1, "10.0.0.2");
   w.run_for(second);
   w.disconnect(1, "10.0.0.2");
@@ -247,7 +248,7 @@ TEST_CASE("what a leaving node's clients had stays for two thirds of the grace")
   CHECK(w.all_show(""));
 }
 
-TEST_CASE("clients that beat at other nodes than the one they registered at stay") {
+TEST_CASE("heartbeats sent to any node keep an instance alive") {
   world w(3);
   w.run_for(2 * second);
   naming::host h;
@@ -263,7 +264,7 @@ TEST_CASE("clients that beat at other nodes than the one they registered at stay
     REQUIRE(w.all_show("10.0.0.1"));
   };
   for (int i = 0; i < 12; ++i) beat(1 + i % 2);
-  // Its node dies: another one takes care of it.
+  // Its node crashes, and another one takes it over.
   w.kill(0);
   for (int i = 0; i < 24; ++i) beat(1 + i % 2);
   w.on_step(nullptr);
@@ -280,7 +281,7 @@ TEST_CASE("clients that beat at other nodes than the one they registered at stay
   }
 }
 
-TEST_CASE("an address that two nodes publish is shown once, as it was registered last") {
+TEST_CASE("an address that two nodes publish is listed once, with the latest registration") {
   world w(3);
   w.connect(0, "10.0.0.1", "old");
   w.run_for(2 * second);
@@ -292,7 +293,7 @@ TEST_CASE("an address that two nodes publish is shown once, as it was registered
   CHECK(w.all_show("10.0.0.1=new"));
 }
 
-TEST_CASE("a publication that is withdrawn uncovers an older one that still stands") {
+TEST_CASE("withdrawing a registration reveals an older one that is still active") {
   world w(3);
   w.connect(0, "10.0.0.1", "old");
   w.run_for(2 * second);
@@ -303,7 +304,7 @@ TEST_CASE("a publication that is withdrawn uncovers an older one that still stan
   CHECK(w.run_until([&] { return w.all_show("10.0.0.1=old"); }, 3 * second));
 }
 
-TEST_CASE("nodes that restart one right after the other show what their last runs had") {
+TEST_CASE("nodes that restart in quick succession list the instances of their previous runs") {
   world w(3);
   w.connect(0, "10.0.0.1");
   w.connect(1, "10.0.0.2");
@@ -319,7 +320,7 @@ TEST_CASE("nodes that restart one right after the other show what their last run
   }
   w.run_for(began_ms + 55 * second - w.now_ms());
   w.on_step(nullptr);
-  // Handing a copy on does not renew its grace.
+  // Forwarding a copy does not renew its grace period.
   w.run_for(6 * second + down_ms);
   CHECK(w.all_show(""));
 }
@@ -337,7 +338,7 @@ TEST_CASE("a restarted node does not bring back an instance that has moved and e
   CHECK(w.all_show("10.0.0.2 10.0.0.3"));
 }
 
-TEST_CASE("a node that was cut off loses nothing while its links come back one by one") {
+TEST_CASE("a partitioned node loses nothing while its links recover one by one") {
   world w(3);
   settle_three(w);
   w.cut_off(0);
@@ -348,8 +349,7 @@ TEST_CASE("a node that was cut off loses nothing while its links come back one b
   w.run_for(30 * second);
 }
 
-TEST_CASE(
-    "after a power failure of all nodes no list is shorter, and the dead go after the grace") {
+TEST_CASE("after a power failure of all nodes no list shrinks, and dead clients expire later") {
   world w(GENERATE(1, 3));
   std::set<std::string> all;
   for (int i = 0; i < 1'800; ++i) w.connect(i % w.size(), *all.insert(ip_of(i)).first);
@@ -372,7 +372,7 @@ TEST_CASE(
   CHECK(w.all_show("10.0.0.1"));
 }
 
-TEST_CASE("after a power failure the newest file counts on all nodes") {
+TEST_CASE("after a power failure the newest file wins on all nodes") {
   world w(3);
   settle_three(w);
   w.deregister(0, "10.0.0.1");
@@ -385,7 +385,7 @@ TEST_CASE("after a power failure the newest file counts on all nodes") {
   CHECK(w.all_show("10.0.0.2 10.0.0.3 10.0.0.4"));
 }
 
-TEST_CASE("restart after restart does not keep a dead instance") {
+TEST_CASE("repeated restarts do not keep a dead instance") {
   world w(1);
   w.connect(0, "10.0.0.1");
   for (int i = 0; i < 4; ++i) {
@@ -397,7 +397,7 @@ TEST_CASE("restart after restart does not keep a dead instance") {
   }
 }
 
-TEST_CASE("instances that were saved ten minutes ago do not count") {
+TEST_CASE("instances that were saved ten minutes ago are ignored") {
   world w(3);
   settle_three(w);
   kill_all(w);
@@ -407,7 +407,7 @@ TEST_CASE("instances that were saved ten minutes ago do not count") {
   CHECK(w.all_show(""));
 }
 
-TEST_CASE("a node that comes back after five minutes shows nothing that went meanwhile") {
+TEST_CASE("a node that returns after five minutes lists no instance that was removed meanwhile") {
   world w(3);
   settle_three(w);
   w.kill(0);
@@ -419,7 +419,7 @@ TEST_CASE("a node that comes back after five minutes shows nothing that went mea
   w.run_for(20 * second);
 }
 
-TEST_CASE("the time of lists goes back neither when a clock jumps nor over a power failure") {
+TEST_CASE("list timestamps do not decrease after a clock jump or a power failure") {
   world w(3);
   w.kill(0);
   w.set_clock(0, 300'000);
@@ -434,7 +434,7 @@ TEST_CASE("the time of lists goes back neither when a clock jumps nor over a pow
   CHECK(w.shared(1).time_ms() > seen);
 }
 
-TEST_CASE("a connection is doubted when another one registers its address or gives it up") {
+TEST_CASE("a connection is suspected when another one registers or deregisters its address") {
   world w(3);
   settle_three(w);
   const std::set<std::string> old{"10.0.0.1"};
@@ -450,7 +450,7 @@ TEST_CASE("a connection is doubted when another one registers its address or giv
   CHECK(w.own(1).take_doubted().empty());
 }
 
-TEST_CASE("a node that stood still hears the others before it drops the clients that have left") {
+TEST_CASE("a resumed node syncs with its peers before it drops clients that have left") {
   world w(3);
   settle_three(w);
   w.connect(0, "10.0.0.4");
@@ -467,7 +467,7 @@ TEST_CASE("a node that stood still hears the others before it drops the clients 
   CHECK(w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"));
 }
 
-TEST_CASE("the first beat takes an instance over from a node that stops or has restarted") {
+TEST_CASE("the first heartbeat takes an instance over from a node that stops or has restarted") {
   world w(3);
   naming::host h;
   h.ip = "10.0.0.1";
@@ -486,7 +486,7 @@ TEST_CASE("the first beat takes an instance over from a node that stops or has r
   CHECK(w.own(1).size() == 1);
 }
 
-TEST_CASE("what a client that was sent away has left goes when it registers at another node") {
+TEST_CASE("a redirected client's old instance is removed when it registers at another node") {
   world w(3);
   settle_three(w);
   w.on_step([&] { w.own(0).take_doubted(); });
@@ -497,7 +497,7 @@ TEST_CASE("what a client that was sent away has left goes when it registers at a
   CHECK(w.all_show("10.0.0.1 10.0.0.2 10.0.0.3"));
 }
 
-TEST_CASE("an instance that was taken over in a partition is missed nowhere when that ends") {
+TEST_CASE("an instance taken over during a partition stays listed everywhere when it heals") {
   world w(3);
   naming::host h;
   h.ip = "10.0.0.1";
@@ -517,4 +517,4 @@ TEST_CASE("an instance that was taken over in a partition is missed nowhere when
   CHECK(w.own(1).size() == 0);
 }
 
-}  // namespace copies_stories_test
+}  // namespace copies_scenarios_test

@@ -1,4 +1,4 @@
-#include "nacos/naming/copies/telling.hpp"
+#include "nacos/naming/copies/update_batch.hpp"
 
 #include <algorithm>
 
@@ -16,8 +16,9 @@ std::size_t bytes_of(const owner_records::record& r) {
 }
 
 template <class Wanted>
-owner_news tell_those(const owner_records& records, std::uint64_t revision,
-                      const copy_position& has, telling_room& room, const Wanted& is_wanted) {
+owner_news collect_matching(const owner_records& records, std::uint64_t revision,
+                            const copy_position& has, batch_budget& budget,
+                            const Wanted& is_wanted) {
   owner_news news;
   news.of.who = has.of;
   news.from_start = !has.in_full && (has.revision < records.forgotten() || has.revision > revision);
@@ -26,12 +27,12 @@ owner_news tell_those(const owner_records& records, std::uint64_t revision,
   news.complete = true;
   records.each_after(news.after, [&](const owner_records::record& r) {
     if (!is_wanted(r)) return true;
-    if (room.instances == 0 || room.bytes == 0) {
+    if (budget.instances == 0 || budget.bytes == 0) {
       news.complete = false;
       return false;
     }
-    --room.instances;
-    room.bytes -= std::min(room.bytes, bytes_of(r));
+    --budget.instances;
+    budget.bytes -= std::min(budget.bytes, bytes_of(r));
     news.changes.push_back({r.name(), r.instance, r.revision, r.registered_us, r.beats});
     news.revision = r.revision;
     return true;
@@ -42,17 +43,17 @@ owner_news tell_those(const owner_records& records, std::uint64_t revision,
 
 }  // namespace
 
-owner_news tell(const owner_records& records, std::uint64_t revision, const copy_position& has,
-                telling_room& room) {
-  auto news = tell_those(records, revision, has, room, [](const auto&) { return true; });
+owner_news collect_changes(const owner_records& records, std::uint64_t revision,
+                           const copy_position& has, batch_budget& budget) {
+  auto news = collect_matching(records, revision, has, budget, [](const auto&) { return true; });
   if (news.complete) news.count = records.count();
   return news;
 }
 
-owner_news tell_rest(const owner_records& records, std::uint64_t revision, const copy_position& has,
-                     telling_room& room) {
-  return tell_those(records, revision, has, room,
-                    [](const auto& r) { return !r.is_hidden && !r.is_withdrawn; });
+owner_news collect_remaining(const owner_records& records, std::uint64_t revision,
+                             const copy_position& has, batch_budget& budget) {
+  return collect_matching(records, revision, has, budget,
+                          [](const auto& r) { return !r.is_hidden && !r.is_withdrawn; });
 }
 
 }  // namespace troupe::naming

@@ -1,4 +1,4 @@
-#include "nacos/naming/copies/heard_nodes.hpp"
+#include "nacos/naming/copies/peer_liveness.hpp"
 
 #include <algorithm>
 
@@ -6,43 +6,44 @@ namespace troupe::naming {
 
 namespace {
 
-/// Changes that come close together are told together.
+/// Changes that occur close together are fetched together.
 constexpr std::uint64_t pause_ms = 20;
 constexpr std::uint64_t pause_after_failure_ms = 500;
-/// It may be about to start, or be replaced by a newer program.
+/// The peer may be starting, or may be upgraded.
 constexpr std::uint64_t pause_after_refusal_ms = 1'000;
-/// One waits there for news, one more says what cannot wait.
+/// One request waits for changes; a second one carries urgent visits.
 constexpr std::uint32_t unanswered_max = 2;
 
 }  // namespace
 
-void heard_nodes::meet(const std::vector<raft::node_id>& others) {
+void peer_liveness::set_peers(const std::vector<raft::node_id>& others) {
   std::erase_if(others_, [&](const auto& o) {
     return std::find(others.begin(), others.end(), o.first) == others.end();
   });
   for (const auto node : others) others_.try_emplace(node);
 }
 
-std::vector<raft::node_id> heard_nodes::all() const {
+std::vector<raft::node_id> peer_liveness::all() const {
   std::vector<raft::node_id> out;
   out.reserve(others_.size());
   for (const auto& [node, o] : others_) out.push_back(node);
   return out;
 }
 
-bool heard_nodes::is_due(raft::node_id node, std::uint64_t now_ms, bool is_urgent) const {
+bool peer_liveness::is_due(raft::node_id node, std::uint64_t now_ms, bool is_urgent) const {
   const auto found = others_.find(node);
   if (found == others_.end() || now_ms < found->second.next_ms) return false;
   return found->second.unanswered < (is_urgent ? unanswered_max : 1);
 }
 
-void heard_nodes::asked(raft::node_id node, std::uint64_t now_ms) {
+void peer_liveness::asked(raft::node_id node, std::uint64_t now_ms) {
   auto& o = others_[node];
   ++o.unanswered;
   o.next_ms = now_ms + pause_ms;
 }
 
-void heard_nodes::answered(raft::node_id node, const copy_answer& said, std::uint64_t now_ms) {
+void peer_liveness::answered(raft::node_id node, const copy_answer& response,
+                             std::uint64_t now_ms) {
   const auto found = others_.find(node);
   if (found == others_.end()) return;
   auto& o = found->second;
@@ -51,13 +52,13 @@ void heard_nodes::answered(raft::node_id node, const copy_answer& said, std::uin
   o.has_answered = true;
   o.has_failed = false;
   o.has_copies = true;
-  o.said = {said.from, said.time_ms, said.ready, said.hears, {}};
-  const bool has_more = std::any_of(said.news.begin(), said.news.end(),
+  o.response = {response.from, response.time_ms, response.ready, response.hears, {}};
+  const bool has_more = std::any_of(response.news.begin(), response.news.end(),
                                     [](const auto& news) { return !news.complete; });
   if (has_more) o.next_ms = now_ms;
 }
 
-void heard_nodes::failed(raft::node_id node, bool has_no_copies, std::uint64_t now_ms) {
+void peer_liveness::failed(raft::node_id node, bool has_no_copies, std::uint64_t now_ms) {
   const auto found = others_.find(node);
   if (found == others_.end()) return;
   auto& o = found->second;
@@ -70,60 +71,61 @@ void heard_nodes::failed(raft::node_id node, bool has_no_copies, std::uint64_t n
   o.has_copies = false;
 }
 
-std::optional<instance_owner> heard_nodes::owner_at(raft::node_id node) const {
+std::optional<instance_owner> peer_liveness::owner_at(raft::node_id node) const {
   const auto found = others_.find(node);
   if (found == others_.end() || !found->second.has_copies) return std::nullopt;
-  return found->second.said.from.who;
+  return found->second.response.from.who;
 }
 
-bool heard_nodes::hears(const instance_owner& who, std::uint64_t now_ms,
-                        std::uint64_t within_ms) const {
+bool peer_liveness::reaches(const instance_owner& who, std::uint64_t now_ms,
+                            std::uint64_t within_ms) const {
   const auto found = others_.find(who.node);
-  return found != others_.end() && found->second.has_copies && found->second.said.from.who == who &&
-         is_heard(found->second, now_ms, within_ms);
+  return found != others_.end() && found->second.has_copies &&
+         found->second.response.from.who == who && is_heard(found->second, now_ms, within_ms);
 }
 
-bool heard_nodes::hears_most(std::uint64_t now_ms, std::uint64_t within_ms) const {
+bool peer_liveness::reaches_majority(std::uint64_t now_ms, std::uint64_t within_ms) const {
   const auto heard = 1 + std::count_if(others_.begin(), others_.end(), [&](const auto& o) {
                        return is_heard(o.second, now_ms, within_ms);
                      });
   return static_cast<std::size_t>(heard) * 2 > others_.size() + 1;
 }
 
-std::vector<heard_owner> heard_nodes::heard(std::uint64_t now_ms) const {
-  std::vector<heard_owner> out;
+std::vector<owner_status> peer_liveness::heard(std::uint64_t now_ms) const {
+  std::vector<owner_status> out;
   for (const auto& [node, o] : others_) {
     if (!o.has_copies || !is_heard(o, now_ms, silent_after_ms)) continue;
-    out.push_back({o.said.from.who, now_ms - o.answered_ms, o.said.from.leaving});
+    out.push_back({o.response.from.who, now_ms - o.answered_ms, o.response.from.leaving});
   }
   return out;
 }
 
-std::vector<raft::node_id> heard_nodes::ready(std::uint64_t now_ms) const {
+std::vector<raft::node_id> peer_liveness::ready(std::uint64_t now_ms) const {
   std::vector<raft::node_id> out;
   for (const auto& [node, o] : others_) {
-    const bool takes_clients = o.has_copies && o.said.ready && !o.said.from.leaving;
+    const bool takes_clients = o.has_copies && o.response.ready && !o.response.from.leaving;
     if (takes_clients && is_heard(o, now_ms, late_after_ms)) out.push_back(node);
   }
   return out;
 }
 
-bool heard_nodes::has_nothing_to_say(raft::node_id node) const {
+bool peer_liveness::is_unavailable(raft::node_id node) const {
   const auto found = others_.find(node);
   if (found == others_.end()) return true;
-  // The first question fails while the link comes up; the one under way may not.
+  // The first request fails while the link comes up; the one in flight may succeed.
   return found->second.has_failed && found->second.unanswered == 0;
 }
 
-std::span<const heard_owner> heard_nodes::known_to(raft::node_id node, std::uint64_t now_ms) const {
+std::span<const owner_status> peer_liveness::known_to(raft::node_id node,
+                                                      std::uint64_t now_ms) const {
   const auto found = others_.find(node);
   if (found == others_.end()) return {};
   const auto& o = found->second;
   if (!o.has_copies || !is_heard(o, now_ms, late_after_ms)) return {};
-  return o.said.hears;
+  return o.response.hears;
 }
 
-raft::node_id heard_nodes::best_teller(const instance_owner& who, std::uint64_t now_ms) const {
+raft::node_id peer_liveness::best_source(const instance_owner& who, std::uint64_t now_ms) const {
   raft::node_id best;
   std::uint64_t most = 0;
   for (const auto& [node, o] : others_) {
