@@ -1,9 +1,8 @@
 #include "codec/tape.hpp"
 
 #include <array>
-#include <msgpack.hpp>
 
-#include "codec/msgpack_head.hpp"
+#include "codec/msgpack_walk.hpp"
 
 namespace troupe::codec {
 namespace {
@@ -13,76 +12,24 @@ const char* name_of(token_kind kind) {
   return names[static_cast<std::size_t>(kind)];
 }
 
-// Called by msgpack::parse for each object that it meets; returning false stops the parser.
-class tape_writer : public msgpack::null_visitor {
- public:
-  tape_writer(std::vector<token>& tokens, std::size_t tokens_max)
-      : tokens_(tokens), tokens_max_(tokens_max) {}
-
-  bool visit_nil() { return put_number(token_kind::nil, 0); }
-  bool visit_boolean(bool v) { return put_number(token_kind::boolean, v ? 1 : 0); }
-  bool visit_positive_integer(std::uint64_t v) { return put_number(token_kind::number, v); }
-  bool visit_str(const char* v, std::uint32_t size) { return put_run(token_kind::text, v, size); }
-  bool visit_bin(const char* v, std::uint32_t size) { return put_run(token_kind::binary, v, size); }
-
-  bool visit_negative_integer(std::int64_t) { return refuse("a negative number"); }
-  bool visit_float32(float) { return refuse("a float"); }
-  bool visit_float64(double) { return refuse("a float"); }
-  bool visit_ext(const char*, std::uint32_t) { return refuse("an extension"); }
-  bool start_map(std::uint32_t) { return refuse("a map"); }
-
-  bool start_array(std::uint32_t elements) {
-    if (++depth_ > nesting_max) {
-      return refuse("nesting deeper than " + std::to_string(nesting_max));
-    }
-    return add(token_kind::array, elements) != nullptr;
+std::string describe(walk_error error, head_kind last, std::size_t tokens_max) {
+  switch (error) {
+    case walk_error::truncated:
+      return "truncated";
+    case walk_error::signed_number:
+      return "a negative number is not allowed";
+    case walk_error::extension:
+      return "an extension is not allowed";
+    case walk_error::rejected:
+      return last == head_kind::map ? "a map is not allowed" : "a float is not allowed";
+    case walk_error::too_deep:
+      return "nesting deeper than " + std::to_string(nesting_max) + " is not allowed";
+    case walk_error::too_many_values:
+      return "more than " + std::to_string(tokens_max) + " values in one object is not allowed";
+    default:
+      return "an invalid type byte is not allowed";
   }
-  bool end_array() {
-    --depth_;
-    return true;
-  }
-
-  void parse_error(std::size_t, std::size_t) { refuse("an invalid type byte"); }
-  void insufficient_bytes(std::size_t, std::size_t) { refused_ = "truncated"; }
-
-  /// Empty while nothing was refused.
-  [[nodiscard]] const std::string& refused() const { return refused_; }
-
- private:
-  token* add(token_kind kind, std::uint32_t size) {
-    if (tokens_.size() == tokens_max_) {
-      refuse("more than " + std::to_string(tokens_max_) + " values in one object");
-      return nullptr;
-    }
-    token& added = tokens_.emplace_back();
-    added.kind = kind;
-    added.size = size;
-    return &added;
-  }
-  bool put_number(token_kind kind, std::uint64_t number) {
-    token* added = add(kind, 0);
-    if (added != nullptr) {
-      added->number = number;
-    }
-    return added != nullptr;
-  }
-  bool put_run(token_kind kind, const char* data, std::uint32_t size) {
-    token* added = add(kind, size);
-    if (added != nullptr) {
-      added->data = data;
-    }
-    return added != nullptr;
-  }
-  bool refuse(const std::string& what) {
-    refused_ = what + " is not allowed";
-    return false;
-  }
-
-  std::vector<token>& tokens_;
-  std::size_t tokens_max_;
-  std::uint32_t depth_ = 0;
-  std::string refused_;
-};
+}
 
 token token_of(const msgpack_head& head) {
   token t;
@@ -113,53 +60,22 @@ token token_of(const msgpack_head& head) {
 
 }  // namespace
 
-/// False when something is to be refused: msgpack-c then finds out what, and where.
-bool tape::parse_sound(std::string_view bytes, std::size_t& offset, std::size_t tokens_max) {
-  tokens_.clear();
-  head_reader in(bytes.substr(offset));
-  // Elements that each level still lacks; the outermost level is the object itself.
-  std::array<std::uint64_t, nesting_max + 1> missing = {1};
-  std::size_t depth = 0;
-  for (;;) {
-    while (missing[depth] == 0) {
-      if (depth == 0) {
-        offset = bytes.size() - in.left();
-        return true;
-      }
-      --depth;
-    }
-    --missing[depth];
-    const auto head = in.next();
-    if (head.kind == head_kind::none || head.kind == head_kind::real ||
-        head.kind == head_kind::map || tokens_.size() == tokens_max) {
-      return false;
-    }
-    if (head.kind == head_kind::array) {
-      if (++depth > nesting_max) {
-        return false;
-      }
-      missing[depth] = head.number;
-    }
-    tokens_.push_back(token_of(head));
-  }
-}
-
 raft::expected<void, decode_error> tape::parse(std::string_view bytes, std::size_t& offset,
                                                std::size_t tokens_max) {
-  if (parse_sound(bytes, offset, tokens_max)) {
-    return {};
-  }
   tokens_.clear();
-  tape_writer writer(tokens_, tokens_max);
-  try {
-    if (msgpack::parse(bytes.data(), bytes.size(), offset, writer)) {
-      return {};
-    }
-  } catch (const msgpack::unpack_error& e) {
-    // The parser itself throws, where sizes have 32 bits, for an extension of the largest size.
-    return raft::unexpected(decode_error{std::string("msgpack: ") + e.what()});
+  auto last = head_kind::none;
+  const auto walked =
+      walk_object<nesting_max>(bytes.substr(offset), tokens_max, [&](const msgpack_head& head) {
+        last = head.kind;
+        if (head.kind == head_kind::real || head.kind == head_kind::map) return false;
+        if (tokens_.size() < tokens_max) tokens_.push_back(token_of(head));
+        return true;
+      });
+  if (walked.error != walk_error::none) {
+    return raft::unexpected(decode_error{"msgpack: " + describe(walked.error, last, tokens_max)});
   }
-  return raft::unexpected(decode_error{"msgpack: " + writer.refused()});
+  offset += walked.offset;
+  return {};
 }
 
 raft::expected<void, decode_error> tape::parse_whole(std::string_view record,

@@ -20,17 +20,19 @@ struct stamp {
 };
 
 // In the log: an array of three, never change.
+void fields(auto& f, is<stamp> auto& m) {
+  f.tuple("stamp", 3);
+  f("proposer_ms", m.proposer_ms, as::at_most{stamp_ms_max});
+  f("request id", m.request_id);
+  f("node id", m.node);
+}
+
 inline void write_stamp(payload_writer& w, const stamp& s) {
-  w.array(3).integer(s.proposer_ms).integer(s.request_id).integer(s.node.value());
+  w("stamp", s);
 }
 
 inline stamp read_stamp(payload_reader& r) {
-  r.tuple("stamp", 3);
-  stamp s;
-  s.proposer_ms = r.integer("proposer_ms", stamp_ms_max);
-  s.request_id = r.integer("request id");
-  s.node = raft::node_id{r.integer("node id")};
-  return s;
+  return r.read<stamp>();
 }
 
 }  // namespace troupe::processors

@@ -10,7 +10,6 @@ namespace troupe::processors::auth {
 
 namespace {
 
-constexpr std::uint32_t format_version = configuration_format;
 /// Users of a page and every binding that there may be.
 constexpr std::size_t reply_fields_max = 8 * list_limit_max + 2 * bindings_max;
 
@@ -20,63 +19,54 @@ enum class operation : std::uint8_t { write = 1, users = 2, user = 3 };
 template <class T>
 using decoded = raft::expected<T, codec::decode_error>;
 
-std::uint64_t number_of(operation o) {
-  return static_cast<std::uint64_t>(o);
-}
+constexpr payload_format format{configuration_format};
+constexpr auto write_reply_type = format.reply<write_reply>(operation::write);
+constexpr auto users_reply_type = format.reply<users_reply>(operation::users, reply_fields_max);
+constexpr auto user_record_type = format.record<user_record>(operation::user);
 
-std::string_view read_hash(payload_reader& r) {
-  const auto hash = r.text("password hash", hash_bytes_max);
-  if (!is_bcrypt(hash)) r.fail("password hash: is not as bcrypt writes one");
-  return hash;
-}
-
-user_command read_user_command(payload_reader& r, std::string_view verb) {
-  user_command c{verb, r.name("user", user_bytes_max), {}};
-  if (verb != verb_user_remove) c.hash = read_hash(r);
-  return c;
-}
-
-role_command read_role_command(payload_reader& r, std::string_view verb) {
-  role_command c{verb, r.name("role", role_bytes_max), {}};
-  c.user = r.name("user", user_bytes_max, verb == verb_role_remove);
-  return c;
-}
-
-permission_command read_permission_command(payload_reader& r, std::string_view verb) {
-  permission_command c{verb, {}};
-  c.permission.role = r.name("role", role_bytes_max);
-  c.permission.resource = r.name("resource", resource_bytes_max);
-  c.permission.action = r.text("action");
-  if (c.permission.action != "r" && c.permission.action != "w" && c.permission.action != "rw") {
-    r.fail("action: is not r, w or rw");
-  }
-  return c;
-}
-
-void write(payload_writer& w, const user_command& c) {
-  w.text(c.user);
-  if (c.verb != verb_user_remove) w.text(c.hash);
-}
-
-void write(payload_writer& w, const role_command& c) {
-  w.text(c.role).text(c.user);
-}
-
-void write(payload_writer& w, const permission_command& c) {
-  w.text(c.permission.role).text(c.permission.resource).text(c.permission.action);
-}
-
-std::uint32_t fields_of(const user_command& c) {
-  return c.verb == verb_user_remove ? 1 : 2;
-}
-std::uint32_t fields_of(const role_command&) {
-  return 2;
-}
-std::uint32_t fields_of(const permission_command&) {
-  return 3;
+void hash_field(auto& f, auto& hash) {
+  f("password hash", hash, as::text{hash_bytes_max});
+  f.require(is_bcrypt(hash), "password hash: is not as bcrypt writes one");
 }
 
 }  // namespace
+
+void fields(auto& f, is<user_command> auto& m) {
+  f("user", m.user, as::name{user_bytes_max});
+  if (m.verb != verb_user_remove) hash_field(f, m.hash);
+}
+
+void fields(auto& f, is<role_command> auto& m) {
+  f("role", m.role, as::name{role_bytes_max});
+  f("user", m.user, as::name{user_bytes_max, m.verb == verb_role_remove});
+}
+
+void fields(auto& f, is<permission_command> auto& m) {
+  auto& [role, resource, action] = m.permission;
+  f("role", role, as::name{role_bytes_max});
+  f("resource", resource, as::name{resource_bytes_max});
+  f("action", action);
+  f.require(action == "r" || action == "w" || action == "rw", "action: is not r, w or rw");
+}
+
+void fields(auto& f, is<write_reply> auto& m) {
+  f("changed", m.changed);
+}
+
+void fields(auto& f, is<user_item> auto& m) {
+  f("user", m.user, as::name{user_bytes_max});
+  f("roles", m.roles, as::list{bindings_max, "role", as::name{role_bytes_max}});
+}
+
+void fields(auto& f, is<users_reply> auto& m) {
+  f("users", m.users, as::list{list_limit_max, "user", as::tuple{2}});
+  f("more", m.more);
+}
+
+void fields(auto& f, is<user_record> auto& m) {
+  hash_field(f, m.hash);
+  f("revision", m.revision);
+}
 
 bool is_bcrypt(std::string_view text) {
   // crypt(5): "$2", a letter, "$", two digits, "$", 22 characters of salt, 31 of hash.
@@ -90,20 +80,11 @@ bool is_bcrypt(std::string_view text) {
 }
 
 std::string encode(const command& c) {
-  return std::visit(
-      [](const auto& which) {
-        payload_writer w(format_version, payload_kind::command, fields_of(which) + 1);
-        w.text(which.verb);
-        write(w, which);
-        return std::move(w).take();
-      },
-      c);
+  return std::visit([]<class M>(const M& m) { return format.command<M>(m.verb).encode(m); }, c);
 }
 
 std::string encode(const write_reply& r) {
-  payload_writer w(format_version, payload_kind::reply, 2);
-  w.integer(number_of(operation::write)).boolean(r.changed);
-  return std::move(w).take();
+  return write_reply_type.encode(r);
 }
 
 std::string encode(const list_users& q) {
@@ -111,45 +92,34 @@ std::string encode(const list_users& q) {
 }
 
 std::string encode(const users_reply& r) {
-  payload_writer w(format_version, payload_kind::reply, 3);
-  w.integer(number_of(operation::users)).array(static_cast<std::uint32_t>(r.users.size()));
-  for (const auto& u : r.users) {
-    w.array(2).text(u.user).array(static_cast<std::uint32_t>(u.roles.size()));
-    for (const auto role : u.roles) w.text(role);
-  }
-  w.boolean(r.more);
-  return std::move(w).take();
+  return users_reply_type.encode(r);
 }
 
 std::string encode_record(const user_record& r) {
-  payload_writer w(format_version, payload_kind::record, 3);
-  w.integer(number_of(operation::user)).text(r.hash).integer(r.revision.value());
-  return std::move(w).take();
+  return user_record_type.encode(r);
 }
 
 decoded<command> decode_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
+  payload_reader r(bytes, format.version, payload_kind::command);
   const auto verb = r.text("verb");
   const auto is_one_of = [verb](std::initializer_list<std::string_view> verbs) {
     return std::find(verbs.begin(), verbs.end(), verb) != verbs.end();
   };
   if (is_one_of({verb_user_add, verb_user_update, verb_user_remove, verb_user_admin})) {
-    return r.finish(command(read_user_command(r, verb)));
+    return r.finish<command>(r.read(user_command{verb, {}, {}}));
   }
   if (is_one_of({verb_role_add, verb_role_remove})) {
-    return r.finish(command(read_role_command(r, verb)));
+    return r.finish<command>(r.read(role_command{verb, {}, {}}));
   }
   if (is_one_of({verb_permission_add, verb_permission_remove})) {
-    return r.finish(command(read_permission_command(r, verb)));
+    return r.finish<command>(r.read(permission_command{verb, {}}));
   }
-  r.fail("verb: " + std::string(verb) + " is unknown");
+  fail_unknown(r, verb);
   return raft::unexpected(r.error());
 }
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply);
-  r.expect(number_of(operation::write));
-  return r.finish(write_reply{r.boolean("changed")});
+  return write_reply_type.decode(bytes);
 }
 
 decoded<list_users> decode_query(std::string_view bytes) {
@@ -157,30 +127,11 @@ decoded<list_users> decode_query(std::string_view bytes) {
 }
 
 decoded<users_reply> decode_users_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply, reply_fields_max);
-  r.expect(number_of(operation::users));
-  users_reply out;
-  const auto users = r.array("users", list_limit_max);
-  for (std::size_t i = 0; i < users && r.ok(); ++i) {
-    r.tuple("user", 2);
-    user_item item{r.name("user", user_bytes_max), {}};
-    const auto roles = r.array("roles", bindings_max);
-    for (std::size_t n = 0; n < roles && r.ok(); ++n) {
-      item.roles.push_back(r.name("role", role_bytes_max));
-    }
-    out.users.push_back(std::move(item));
-  }
-  out.more = r.boolean("more");
-  return r.finish(std::move(out));
+  return users_reply_type.decode(bytes);
 }
 
 decoded<user_record> decode_record(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::record);
-  r.expect(number_of(operation::user));
-  user_record out;
-  out.hash = read_hash(r);
-  out.revision = raft::log_index{r.integer("revision")};
-  return r.finish(out);
+  return user_record_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::auth

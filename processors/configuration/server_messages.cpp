@@ -7,51 +7,46 @@ namespace troupe::processors::servers {
 
 namespace {
 
-constexpr std::uint32_t format_version = configuration_format;
-
 template <class T>
 using decoded = raft::expected<T, codec::decode_error>;
 
-std::string_view read_address(payload_reader& r) {
-  const auto address = r.text("address", address_bytes_max);
-  if (address.find(':') == std::string_view::npos) r.fail("address: is not host:port");
-  return address;
+constexpr payload_format format{configuration_format};
+constexpr auto announcement_type = format.command<announcement>(verb_announce);
+constexpr auto record_type = format.record<record>();
+
+void server_fields(auto& f, auto& m) {
+  f("address", m.address, as::text{address_bytes_max});
+  f.require(m.address.find(':') != std::string_view::npos, "address: is not host:port");
+  f("version", m.version, as::text{version_bytes_max});
 }
 
 }  // namespace
 
+void fields(auto& f, is<announcement> auto& m) {
+  f("node id", m.node);
+  f.require(!m.node.is_none(), "node id: is none");
+  server_fields(f, m);
+}
+
+void fields(auto& f, is<record> auto& m) {
+  server_fields(f, m);
+  f("announced", m.announced);
+}
+
 std::string encode(const announcement& c) {
-  payload_writer w(format_version, payload_kind::command, 4);
-  w.text(verb_announce).integer(c.node.value()).text(c.address).text(c.version);
-  return std::move(w).take();
+  return announcement_type.encode(c);
 }
 
 std::string encode_record(const record& r) {
-  payload_writer w(format_version, payload_kind::record, 3);
-  w.text(r.address).text(r.version).integer(r.announced.value());
-  return std::move(w).take();
+  return record_type.encode(r);
 }
 
 decoded<announcement> decode_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  if (const auto verb = r.text("verb"); verb != verb_announce) {
-    r.fail("verb: " + std::string(verb) + " is unknown");
-  }
-  announcement c;
-  c.node = raft::node_id{r.integer("node id")};
-  if (c.node.is_none()) r.fail("node id: is none");
-  c.address = read_address(r);
-  c.version = r.text("version", version_bytes_max);
-  return r.finish(c);
+  return decode_any<announcement>(bytes, announcement_type);
 }
 
 decoded<record> decode_record(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::record);
-  record out;
-  out.address = read_address(r);
-  out.version = r.text("version", version_bytes_max);
-  out.announced = raft::log_index{r.integer("announced")};
-  return r.finish(out);
+  return record_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::servers

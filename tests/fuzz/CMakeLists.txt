@@ -15,7 +15,6 @@ set(fuzz_target_sources
   ${root}/persistence/sealed_record.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
-  ${root}/nacos/state/configuration/configuration_forms.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp
   ${root}/nacos/state/configuration/release_audience.cpp

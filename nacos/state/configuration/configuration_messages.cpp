@@ -12,228 +12,146 @@ constexpr std::string_view release_record = "RELEASE";
 /// Of the answers to changes.
 constexpr std::string_view write_verb = "WRITE";
 
-/// An array of none or one.
-void write_optional(payload_writer& w, const std::optional<std::string_view>& text) {
-  w.array(text ? 1 : 0);
-  if (text) w.text(*text);
-}
-
-void write_optional(payload_writer& w, const std::optional<std::vector<std::string_view>>& texts) {
-  w.array(texts ? 1 : 0);
-  if (texts) write(w, *texts);
-}
-
-std::optional<std::string_view> read_optional(payload_reader& r, std::string_view field,
-                                              std::size_t bytes_max) {
-  if (r.array(field, 1) == 0) return std::nullopt;
-  return r.text(field, bytes_max);
-}
-
-publish read_publish(payload_reader& r) {
-  publish c;
-  c.key = read_key(r);
-  c.content = r.binary("content", content_bytes_max);
-  if (r.ok() && c.content.empty()) r.fail("content: is empty");
-  c.md5 = r.text("md5", md5_bytes);
-  c.type = r.text("type", type_bytes_max);
-  c.encrypted_key = r.text("encrypted data key", encrypted_key_bytes_max);
-  c.app_name = read_optional(r, "app name", short_text_bytes_max);
-  c.description = read_optional(r, "description", short_text_bytes_max);
-  c.use = read_optional(r, "use", short_text_bytes_max);
-  c.effect = read_optional(r, "effect", short_text_bytes_max);
-  c.schema = read_optional(r, "schema", schema_bytes_max);
-  if (r.array("tags", 1) == 1) c.tags = read_texts(r, "tags", tags_max, tag_bytes_max);
-  c.expected_md5 = read_optional(r, "expected md5", md5_bytes);
-  c.source = read_source(r);
-  c.stamp = read_stamp(r);
-  return c;
-}
-
-release read_released(payload_reader& r) {
-  release c;
-  c.what = read_publish(r);
-  c.to = read_audience(r);
-  return c;
-}
-
-release_remove read_release_remove(payload_reader& r) {
-  release_remove c;
-  c.key = read_key(r);
-  c.to = read_audience(r);
-  c.source = read_source(r);
-  c.stamp = read_stamp(r);
-  return c;
-}
-
-remove read_remove(payload_reader& r) {
-  remove c;
-  c.key = read_key(r);
-  c.source = read_source(r);
-  c.stamp = read_stamp(r);
-  return c;
-}
-
-remove_ids read_remove_ids(payload_reader& r) {
-  remove_ids c;
-  const auto count = r.array("ids", ids_max);
-  for (std::size_t i = 0; i < count && r.ok(); ++i) c.ids.push_back(r.integer("id"));
-  c.source = read_source(r);
-  c.stamp = read_stamp(r);
-  return c;
-}
-
-history_trim read_history_trim(payload_reader& r) {
-  history_trim c;
-  c.from_ms = r.integer("from_ms", stamp_ms_max);
-  c.before_ms = r.integer("before_ms", stamp_ms_max);
-  return c;
-}
-
-constexpr std::uint32_t publish_fields = 14;
-
-void write_publish(payload_writer& w, const publish& c) {
-  write(w, c.key);
-  w.binary(c.content).text(c.md5).text(c.type).text(c.encrypted_key);
-  write_optional(w, c.app_name);
-  write_optional(w, c.description);
-  write_optional(w, c.use);
-  write_optional(w, c.effect);
-  write_optional(w, c.schema);
-  write_optional(w, c.tags);
-  write_optional(w, c.expected_md5);
-  write(w, c.source);
-  write_stamp(w, c.stamp);
-}
+constexpr auto publish_type = config_payloads.command<publish>(verb_publish);
+constexpr auto remove_type = config_payloads.command<remove>(verb_remove);
+constexpr auto remove_ids_type = config_payloads.command<remove_ids>(verb_remove_ids);
+constexpr auto history_trim_type = config_payloads.command<history_trim>(verb_history_trim);
+constexpr auto release_type = config_payloads.command<release>(verb_release);
+constexpr auto release_remove_type = config_payloads.command<release_remove>(verb_release_remove);
+constexpr auto write_reply_type = config_payloads.reply<write_reply>(write_verb);
+constexpr auto trim_reply_type = config_payloads.reply<trim_reply>(verb_history_trim);
+constexpr auto item_type = config_payloads.record<item>(item_record);
+constexpr auto kept_release_type = config_payloads.record<kept_release>(release_record);
+constexpr auto history_row_type = config_payloads.record<history_row>(history_record);
 
 }  // namespace
 
+void fields(auto& f, is<publish> auto& m) {
+  f("key", m.key);
+  f("content", m.content, as::binary{content_bytes_max});
+  f.require(!m.content.empty(), "content: is empty");
+  f("md5", m.md5, as::text{md5_bytes});
+  f("type", m.type, as::text{type_bytes_max});
+  f("encrypted data key", m.encrypted_key, as::text{encrypted_key_bytes_max});
+  f("app name", m.app_name, as::optional{as::text{short_text_bytes_max}});
+  f("description", m.description, as::optional{as::text{short_text_bytes_max}});
+  f("use", m.use, as::optional{as::text{short_text_bytes_max}});
+  f("effect", m.effect, as::optional{as::text{short_text_bytes_max}});
+  f("schema", m.schema, as::optional{as::text{schema_bytes_max}});
+  f("tags", m.tags, as::optional{as::list{tags_max, "tags", as::text{tag_bytes_max}}});
+  f("expected md5", m.expected_md5, as::optional{as::text{md5_bytes}});
+  f("source", m.source);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<release> auto& m) {
+  f("publication", m.what);
+  f("audience", m.to);
+}
+
+void fields(auto& f, is<release_remove> auto& m) {
+  f("key", m.key);
+  f("audience", m.to);
+  f("source", m.source);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<remove> auto& m) {
+  f("key", m.key);
+  f("source", m.source);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<remove_ids> auto& m) {
+  f("ids", m.ids, as::list{ids_max, "id"});
+  f("source", m.source);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<history_trim> auto& m) {
+  f("from_ms", m.from_ms, as::at_most{stamp_ms_max});
+  f("before_ms", m.before_ms, as::at_most{stamp_ms_max});
+}
+
+void fields(auto& f, is<write_reply> auto& m) {
+  f("done", m.done);
+  f("existed", m.existed);
+  f("md5", m.md5, as::text{md5_bytes});
+}
+
+void fields(auto& f, is<trim_reply> auto& m) {
+  f("erased", m.erased);
+  f("more", m.more);
+  f("reached_ms", m.reached_ms);
+}
+
 std::string encode(const publish& c) {
-  auto w = begin(payload_kind::command, verb_publish, publish_fields);
-  write_publish(w, c);
-  return std::move(w).take();
+  return publish_type.encode(c);
 }
 
 std::string encode(const release& c) {
-  auto w = begin(payload_kind::command, verb_release, publish_fields + 1);
-  write_publish(w, c.what);
-  write(w, c.to);
-  return std::move(w).take();
+  return release_type.encode(c);
 }
 
 std::string encode(const release_remove& c) {
-  auto w = begin(payload_kind::command, verb_release_remove, 4);
-  write(w, c.key);
-  write(w, c.to);
-  write(w, c.source);
-  write_stamp(w, c.stamp);
-  return std::move(w).take();
+  return release_remove_type.encode(c);
 }
 
 std::string encode(const remove& c) {
-  auto w = begin(payload_kind::command, verb_remove, 3);
-  write(w, c.key);
-  write(w, c.source);
-  write_stamp(w, c.stamp);
-  return std::move(w).take();
+  return remove_type.encode(c);
 }
 
 std::string encode(const remove_ids& c) {
-  auto w = begin(payload_kind::command, verb_remove_ids, 3);
-  w.array(static_cast<std::uint32_t>(c.ids.size()));
-  for (const auto id : c.ids) w.integer(id);
-  write(w, c.source);
-  write_stamp(w, c.stamp);
-  return std::move(w).take();
+  return remove_ids_type.encode(c);
 }
 
 std::string encode(const history_trim& c) {
-  auto w = begin(payload_kind::command, verb_history_trim, 2);
-  w.integer(c.from_ms).integer(c.before_ms);
-  return std::move(w).take();
+  return history_trim_type.encode(c);
 }
 
 std::string encode(const write_reply& r) {
-  auto w = begin(payload_kind::reply, write_verb, 3);
-  w.boolean(r.done).integer(r.existed).text(r.md5);
-  return std::move(w).take();
+  return write_reply_type.encode(r);
 }
 
 std::string encode(const trim_reply& r) {
-  auto w = begin(payload_kind::reply, verb_history_trim, 3);
-  w.integer(r.erased).boolean(r.more).integer(r.reached_ms);
-  return std::move(w).take();
+  return trim_reply_type.encode(r);
 }
 
 std::string encode_record(const item& i) {
-  auto w = begin(payload_kind::record, item_record, 1);
-  write(w, i);
-  return std::move(w).take();
+  return item_type.encode(i);
 }
 
 std::string encode_record(const kept_release& kept) {
-  auto w = begin(payload_kind::record, release_record, 1);
-  write(w, kept);
-  return std::move(w).take();
+  return kept_release_type.encode(kept);
 }
 
 std::string encode_record(const history_row& row) {
-  auto w = begin(payload_kind::record, history_record, 1);
-  write(w, row);
-  return std::move(w).take();
+  return history_row_type.encode(row);
 }
 
 decoded<change> decode_change(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::command);
-  const auto verb = r.text("verb");
-  if (verb == verb_publish) return finished<change>(r, read_publish(r));
-  if (verb == verb_remove) return finished<change>(r, read_remove(r));
-  if (verb == verb_remove_ids) return finished<change>(r, read_remove_ids(r));
-  if (verb == verb_history_trim) return finished<change>(r, read_history_trim(r));
-  if (verb == verb_release) return finished<change>(r, read_released(r));
-  if (verb == verb_release_remove) return finished<change>(r, read_release_remove(r));
-  r.fail("verb: " + std::string(verb) + " is unknown");
-  return raft::unexpected(r.error());
+  return decode_any<change>(bytes, publish_type, remove_type, remove_ids_type, history_trim_type,
+                            release_type, release_remove_type);
 }
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::reply);
-  expect(r, write_verb);
-  write_reply reply;
-  reply.done = r.boolean("done");
-  reply.existed = r.integer("existed");
-  reply.md5 = r.text("md5", md5_bytes);
-  return finished(r, reply);
+  return write_reply_type.decode(bytes);
 }
 
 decoded<trim_reply> decode_trim_reply(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::reply);
-  expect(r, verb_history_trim);
-  trim_reply reply;
-  reply.erased = r.integer("erased");
-  reply.more = r.boolean("more");
-  reply.reached_ms = r.integer("reached_ms");
-  return finished(r, reply);
+  return trim_reply_type.decode(bytes);
 }
 
 decoded<item> decode_item(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::record);
-  expect(r, item_record);
-  auto i = read_item(r);
-  return finished(r, std::move(i));
+  return item_type.decode(bytes);
 }
 
 decoded<kept_release> decode_release(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::record);
-  expect(r, release_record);
-  auto kept = read_release(r);
-  return finished(r, std::move(kept));
+  return kept_release_type.decode(bytes);
 }
 
 decoded<history_row> decode_history_row(std::string_view bytes) {
-  payload_reader r(bytes, configuration_format, payload_kind::record);
-  expect(r, history_record);
-  auto row = read_history_row(r);
-  return finished(r, std::move(row));
+  return history_row_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::config

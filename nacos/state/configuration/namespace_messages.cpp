@@ -8,7 +8,6 @@ namespace troupe::processors::spaces {
 
 namespace {
 
-constexpr std::uint32_t format_version = configuration_format;
 constexpr std::size_t reply_fields_max = 8 * list_limit_max;
 
 /// Of replies and records: on the wire and on disk, never renumber.
@@ -17,33 +16,43 @@ enum class operation : std::uint8_t { write = 1, list = 2, record = 3 };
 template <class T>
 using decoded = raft::expected<T, codec::decode_error>;
 
-std::uint64_t number_of(operation o) {
-  return static_cast<std::uint64_t>(o);
-}
-
-std::string_view read_id(payload_reader& r) {
-  return r.name("namespace id", id_bytes_max);
-}
-
-record read_record(payload_reader& r) {
-  record out;
-  out.show_name = r.text("show name", show_name_bytes_max);
-  out.description = r.text("description", description_bytes_max);
-  return out;
-}
+constexpr payload_format format{configuration_format};
+constexpr auto write_reply_type = format.reply<write_reply>(operation::write);
+constexpr auto list_reply_type = format.reply<list_reply>(operation::list, reply_fields_max);
+constexpr auto record_type = format.record<record>(operation::record);
 
 }  // namespace
 
+void fields(auto& f, is<record> auto& m) {
+  f("show name", m.show_name, as::text{show_name_bytes_max});
+  f("description", m.description, as::text{description_bytes_max});
+}
+
+void fields(auto& f, is<command> auto& m) {
+  f("namespace id", m.id, as::name{id_bytes_max});
+  f("record", m.record);
+}
+
+void fields(auto& f, is<write_reply> auto& m) {
+  f("changed", m.changed);
+}
+
+void fields(auto& f, is<item> auto& m) {
+  f("namespace id", m.id, as::name{id_bytes_max});
+  f("record", m.record);
+}
+
+void fields(auto& f, is<list_reply> auto& m) {
+  f("namespaces", m.items, as::list{list_limit_max, "namespace", as::tuple{3}});
+  f("more", m.more);
+}
+
 std::string encode(const command& c) {
-  payload_writer w(format_version, payload_kind::command, 4);
-  w.text(c.verb).text(c.id).text(c.record.show_name).text(c.record.description);
-  return std::move(w).take();
+  return format.command<command>(c.verb).encode(c);
 }
 
 std::string encode(const write_reply& r) {
-  payload_writer w(format_version, payload_kind::reply, 2);
-  w.integer(number_of(operation::write)).boolean(r.changed);
-  return std::move(w).take();
+  return write_reply_type.encode(r);
 }
 
 std::string encode(const list& q) {
@@ -51,37 +60,22 @@ std::string encode(const list& q) {
 }
 
 std::string encode(const list_reply& r) {
-  payload_writer w(format_version, payload_kind::reply, 3);
-  w.integer(number_of(operation::list)).array(static_cast<std::uint32_t>(r.items.size()));
-  for (const auto& i : r.items) {
-    w.array(3).text(i.id).text(i.record.show_name).text(i.record.description);
-  }
-  w.boolean(r.more);
-  return std::move(w).take();
+  return list_reply_type.encode(r);
 }
 
 std::string encode_record(const record& r) {
-  payload_writer w(format_version, payload_kind::record, 3);
-  w.integer(number_of(operation::record)).text(r.show_name).text(r.description);
-  return std::move(w).take();
+  return record_type.encode(r);
 }
 
 decoded<command> decode_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  command c;
-  c.verb = r.text("verb");
-  if (c.verb != verb_add && c.verb != verb_update && c.verb != verb_remove) {
-    r.fail("verb: " + std::string(c.verb) + " is unknown");
-  }
-  c.id = read_id(r);
-  c.record = read_record(r);
-  return r.finish(c);
+  payload_reader r(bytes, format.version, payload_kind::command);
+  const auto verb = r.text("verb");
+  if (verb != verb_add && verb != verb_update && verb != verb_remove) fail_unknown(r, verb);
+  return r.finish(r.read(command{verb, {}, {}}));
 }
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply);
-  r.expect(number_of(operation::write));
-  return r.finish(write_reply{r.boolean("changed")});
+  return write_reply_type.decode(bytes);
 }
 
 decoded<list> decode_query(std::string_view bytes) {
@@ -89,23 +83,11 @@ decoded<list> decode_query(std::string_view bytes) {
 }
 
 decoded<list_reply> decode_list_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply, reply_fields_max);
-  r.expect(number_of(operation::list));
-  list_reply out;
-  const auto items = r.array("namespaces", list_limit_max);
-  for (std::size_t i = 0; i < items && r.ok(); ++i) {
-    r.tuple("namespace", 3);
-    const auto id = read_id(r);
-    out.items.push_back({id, read_record(r)});
-  }
-  out.more = r.boolean("more");
-  return r.finish(std::move(out));
+  return list_reply_type.decode(bytes);
 }
 
 decoded<record> decode_record(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::record);
-  r.expect(number_of(operation::record));
-  return r.finish(read_record(r));
+  return record_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::spaces

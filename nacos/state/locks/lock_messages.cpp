@@ -11,71 +11,63 @@ constexpr std::uint32_t format_version = 1;
 /// In the log: never renumber.
 enum class operation : std::uint8_t { acquire = 1, release = 2 };
 
-std::uint64_t number_of(operation o) {
-  return static_cast<std::uint64_t>(o);
-}
+constexpr payload_format format{format_version};
+constexpr auto acquire_type = format.command<acquire>(operation::acquire);
+constexpr auto release_type = format.command<release>(operation::release);
+constexpr auto reply_type = format.reply<reply>(operation::acquire);
 
-payload_writer begin(payload_kind kind, operation o, std::uint32_t fields) {
-  payload_writer w(format_version, kind, fields + 1);
-  w.integer(number_of(o));
-  return w;
-}
-
-holder read_holder(payload_reader& r) {
-  holder h;
-  h.connection = r.text("connection", holder_bytes_max);
-  h.address = r.text("address", holder_bytes_max);
-  return h;
+/// The fields that both commands start with.
+void lock_fields(auto& f, auto& m) {
+  f("name", m.name, as::name{name_bytes_max});
+  f("connection", m.by.connection, as::text{holder_bytes_max});
+  f("address", m.by.address, as::text{holder_bytes_max});
 }
 
 }  // namespace
 
+void fields(auto& f, is<acquire> auto& m) {
+  lock_fields(f, m);
+  f("held_ms", m.held_ms, as::at_most{held_ms_max});
+  f.require(m.held_ms != 0, "held_ms: is 0");
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<release> auto& m) {
+  lock_fields(f, m);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<reply> auto& m) {
+  f("done", m.done);
+  f("fence", m.fence);
+}
+
 std::string encode(const acquire& c) {
-  auto w = begin(payload_kind::command, operation::acquire, 5);
-  w.text(c.name).text(c.by.connection).text(c.by.address).integer(c.held_ms);
-  write_stamp(w, c.stamp);
-  return std::move(w).take();
+  return acquire_type.encode(c);
 }
 
 std::string encode(const release& c) {
-  auto w = begin(payload_kind::command, operation::release, 4);
-  w.text(c.name).text(c.by.connection).text(c.by.address);
-  write_stamp(w, c.stamp);
-  return std::move(w).take();
+  return release_type.encode(c);
 }
 
 std::string encode(const reply& r) {
-  auto w = begin(payload_kind::reply, operation::acquire, 2);
-  w.boolean(r.done).integer(r.fence);
-  return std::move(w).take();
+  return reply_type.encode(r);
 }
 
 raft::expected<command, codec::decode_error> decode_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  const auto which = r.integer("operation");
-  const auto name = r.name("name", name_bytes_max);
-  const auto by = read_holder(r);
-  if (which == number_of(operation::acquire)) {
-    acquire c{name, by, 0, {}};
-    c.held_ms = r.integer("held_ms", held_ms_max);
-    if (c.held_ms == 0) r.fail("held_ms: is 0");
-    c.stamp = read_stamp(r);
-    return r.finish<command>(c);
-  }
-  if (which != number_of(operation::release)) {
-    r.fail("operation: " + std::to_string(which) + " is unknown");
-  }
-  const release c{name, by, read_stamp(r)};
-  return r.finish<command>(c);
+  auto r = acquire_type.open(bytes);
+  const auto found = acquire_type.read_tag(r);
+  if (found == acquire_type.tag) return r.finish<command>(r.read<acquire>());
+  if (found == release_type.tag) return r.finish<command>(r.read<release>());
+  // As in earlier versions, an invalid name or holder is reported before an unknown operation.
+  release ignored;
+  lock_fields(r, ignored);
+  fail_unknown(r, found);
+  return raft::unexpected(r.error());
 }
 
 raft::expected<reply, codec::decode_error> decode_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply);
-  r.expect(number_of(operation::acquire));
-  reply answer;
-  answer.done = r.boolean("done");
-  answer.fence = r.integer("fence");
-  return r.finish(answer);
+  return reply_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::locks

@@ -1,8 +1,36 @@
 #include "nacos/state/naming/naming_fields.hpp"
 
-#include <cmath>
-
 namespace troupe::processors::naming {
+
+namespace {
+
+void read_pairs(codec::field_reader& r, std::string_view field, std::size_t count,
+                std::string_view key_field, std::string_view value_field, const auto& add) {
+  std::size_t total = 0;
+  for (std::size_t p = 0; p < count && r.ok(); ++p) {
+    const auto key = r.text(key_field);
+    const auto value = r.text(value_field);
+    total += key.size() + value.size();
+    add(key, value);
+  }
+  if (total > metadata_bytes_max) {
+    r.fail(field, "has more than " + std::to_string(metadata_bytes_max) + " bytes");
+  }
+}
+
+}  // namespace
+
+void as_metadata::read(codec::field_reader& r, std::string_view field, text_map& pairs) {
+  read_pairs(r, field, r.map(field, metadata_pairs_max), field, field,
+             [&](auto key, auto value) { pairs.insert_or_assign(std::string(key), value); });
+}
+
+void as_metadata::read(codec::field_reader& r, std::string_view field, metadata& pairs) {
+  const auto count = r.map(field, metadata_pairs_max);
+  pairs.reserve(count);
+  read_pairs(r, field, count, "metadata key", "metadata value",
+             [&](auto key, auto value) { pairs.emplace_back(key, value); });
+}
 
 payload_writer begin(payload_kind kind, std::uint64_t operation, std::uint32_t fields) {
   payload_writer w(format_version, kind, fields + 1);
@@ -30,65 +58,37 @@ std::string_view read_name(payload_reader& r, std::string_view field, std::size_
 }
 
 double read_between(payload_reader& r, std::string_view field, double least, double most) {
-  const auto value = r.number(field);
-  if (std::isnan(value) || value < least || value > most) {
-    r.fail(std::string(field) + ": is not between " + std::to_string(std::lround(least)) + " and " +
-           std::to_string(std::lround(most)));
-    return least;
-  }
+  double value = 0;
+  r(field, value, as::between{least, most});
   return value;
 }
 
 void write(payload_writer& w, const service& s) {
-  w.text(s.namespace_id).text(s.service_group).text(s.name);
+  w("service", s);
 }
 
 service read_service(payload_reader& r) {
-  service s;
-  s.namespace_id = read_name(r, "namespace", namespace_bytes_max);
-  s.service_group = read_name(r, "service group", service_group_bytes_max);
-  s.name = read_name(r, "service name", service_name_bytes_max);
-  return s;
+  return r.read<service>();
 }
 
 void write(payload_writer& w, const std::vector<service>& services) {
-  w.array(static_cast<std::uint32_t>(services.size()));
-  for (const auto& s : services) {
-    w.array(3);
-    write(w, s);
-  }
+  w("services", services, as::list{SIZE_MAX, "service", as::tuple{3}});
 }
 
 std::vector<service> read_services(payload_reader& r, std::size_t services_max) {
-  const auto count = r.array("services", services_max);
-  std::vector<service> out;
-  out.reserve(count);
-  for (std::size_t i = 0; i < count && r.ok(); ++i) {
-    r.tuple("service", 3);
-    out.push_back(read_service(r));
-  }
-  return out;
+  std::vector<service> services;
+  r("services", services, as::list{services_max, "service", as::tuple{3}});
+  return services;
 }
 
 void write(payload_writer& w, const text_map& map) {
-  w.map(static_cast<std::uint32_t>(map.size()));
-  for (const auto& [key, value] : map) w.text(key).text(value);
+  as_metadata::write(w, map);
 }
 
 text_map read_text_map(payload_reader& r, std::string_view field) {
-  const auto pairs = r.map(field, metadata_pairs_max);
-  text_map out;
-  std::size_t total = 0;
-  for (std::size_t p = 0; p < pairs && r.ok(); ++p) {
-    const auto key = r.text(field);
-    const auto value = r.text(field);
-    total += key.size() + value.size();
-    out.insert_or_assign(std::string(key), value);
-  }
-  if (total > metadata_bytes_max) {
-    r.fail(std::string(field) + ": has more than " + std::to_string(metadata_bytes_max) + " bytes");
-  }
-  return out;
+  text_map map;
+  as_metadata::read(r, field, map);
+  return map;
 }
 
 }  // namespace troupe::processors::naming

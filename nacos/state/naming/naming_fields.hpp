@@ -24,6 +24,39 @@ constexpr std::uint64_t operation_write = 1;
 template <class T>
 using decoded = raft::expected<T, codec::decode_error>;
 
+constexpr payload_format naming_payloads{format_version, verb_bytes_max};
+
+/// The rule for a text_map or `metadata`: at most metadata_pairs_max pairs and metadata_bytes_max
+/// bytes. Errors in a text_map's pairs use the name of the field.
+struct as_metadata {
+  static void write(codec::field_writer& w, const auto& pairs) {
+    w.map(pairs.size());
+    for (const auto& [key, value] : pairs) {
+      w.text(key);
+      w.text(value);
+    }
+  }
+  static void read(codec::field_reader& r, std::string_view field, text_map& pairs);
+  static void read(codec::field_reader& r, std::string_view field, metadata& pairs);
+};
+
+/// Three strings, not an array of them.
+void fields(auto& f, is<service> auto& m) {
+  f("namespace", m.namespace_id, as::name{namespace_bytes_max});
+  f("service group", m.service_group, as::name{service_group_bytes_max});
+  f("service name", m.name, as::name{service_name_bytes_max});
+}
+
+/// The fields of a command about services that nobody has needed since `cutoff_ms`.
+void expiry_fields(auto& f, auto& m, std::size_t services_max) {
+  f.tuple("request", 2);
+  f("cutoff_ms", m.cutoff_ms, as::at_most{proposer_ms_max});
+  f("services", m.services, as::list{services_max, "service", as::tuple{3}});
+  f("stamp", m.stamp);
+}
+
+// ---- for hand-written encoders and decoders ----
+
 /// `value`, unless something was wrong or is left over.
 template <class T>
 decoded<T> finished(payload_reader& r, T value) {
@@ -64,9 +97,7 @@ using processors::read_stamp;
 template <class Expiry>
 std::string encode_expiry(std::string_view verb, const Expiry& c) {
   auto w = begin_command(verb);
-  w.array(2).integer(c.cutoff_ms);
-  write(w, c.services);
-  write(w, c.stamp);
+  expiry_fields(w, c, SIZE_MAX);
   return std::move(w).take();
 }
 
@@ -75,11 +106,8 @@ decoded<Expiry> decode_expiry(std::string_view bytes, std::string_view verb,
                               std::size_t services_max) {
   payload_reader r(bytes, format_version, payload_kind::command);
   expect_verb(r, verb);
-  r.tuple("request", 2);
   Expiry c;
-  c.cutoff_ms = r.integer("cutoff_ms", proposer_ms_max);
-  c.services = read_services(r, services_max);
-  c.stamp = read_stamp(r);
+  expiry_fields(r, c, services_max);
   return finished(r, std::move(c));
 }
 

@@ -6,71 +6,58 @@ namespace troupe::processors::naming {
 
 namespace {
 
-constexpr std::uint32_t health_change_fields = 8;
-
-void write(payload_writer& w, const health_change& c) {
-  w.array(health_change_fields);
-  naming::write(w, c.service);
-  w.text(c.ip).integer(c.port).text(c.cluster).boolean(c.healthy).text(c.reason);
-}
-
-health_change read_health_change(payload_reader& r) {
-  r.tuple("change", health_change_fields);
-  health_change c;
-  c.service = read_service(r);
-  c.ip = read_name(r, "ip", ip_bytes_max);
-  c.port = static_cast<std::uint16_t>(r.integer("port", UINT16_MAX));
-  c.cluster = read_name(r, "cluster", cluster_bytes_max);
-  c.healthy = r.boolean("healthy");
-  c.reason = r.text("health_reason", health_reason_bytes_max);
-  return c;
-}
+constexpr auto service_command_type = naming_payloads.command<service_command>();
+constexpr auto expire_services_type = naming_payloads.command<expire_services>(verb_service_expire);
+constexpr auto change_health_type = naming_payloads.command<change_health>(verb_health);
 
 }  // namespace
 
+void fields(auto& f, is<service_command> auto& m) {
+  f("verb", m.verb, as::text{verb_bytes_max});
+  f("request", m.service, as::tuple{3});
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<expire_services> auto& m) {
+  expiry_fields(f, m, expired_services_max);
+}
+
+void fields(auto& f, is<health_change> auto& m) {
+  f("service", m.service);
+  f("ip", m.ip, as::name{ip_bytes_max});
+  f("port", m.port);
+  f("cluster", m.cluster, as::name{cluster_bytes_max});
+  f("healthy", m.healthy);
+  f("health_reason", m.reason, as::text{health_reason_bytes_max});
+}
+
+void fields(auto& f, is<change_health> auto& m) {
+  f("changes", m.changes, as::list{health_changes_max, "change", as::tuple{8}});
+  f("stamp", m.stamp);
+}
+
 std::string encode(const service_command& c) {
-  auto w = begin_command(c.verb);
-  w.array(3);
-  write(w, c.service);
-  write(w, c.stamp);
-  return std::move(w).take();
+  return service_command_type.encode(c);
 }
 
 std::string encode(const expire_services& c) {
-  return encode_expiry(verb_service_expire, c);
+  return expire_services_type.encode(c);
 }
 
 std::string encode(const change_health& c) {
-  auto w = begin_command(verb_health);
-  w.array(static_cast<std::uint32_t>(c.changes.size()));
-  for (const auto& change : c.changes) write(w, change);
-  write(w, c.stamp);
-  return std::move(w).take();
+  return change_health_type.encode(c);
 }
 
 decoded<service_command> decode_service_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  service_command c;
-  c.verb = r.text("verb", verb_bytes_max);
-  r.tuple("request", 3);
-  c.service = read_service(r);
-  c.stamp = read_stamp(r);
-  return finished(r, c);
+  return service_command_type.decode(bytes);
 }
 
 decoded<expire_services> decode_expire_services(std::string_view bytes) {
-  return decode_expiry<expire_services>(bytes, verb_service_expire, expired_services_max);
+  return expire_services_type.decode(bytes);
 }
 
 decoded<change_health> decode_change_health(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  expect_verb(r, verb_health);
-  change_health c;
-  const auto count = r.array("changes", health_changes_max);
-  c.changes.reserve(count);
-  for (std::size_t i = 0; i < count && r.ok(); ++i) c.changes.push_back(read_health_change(r));
-  c.stamp = read_stamp(r);
-  return finished(r, std::move(c));
+  return change_health_type.decode(bytes);
 }
 
 std::string service_exists_text(const service& s) {

@@ -12,166 +12,137 @@ namespace {
 /// On the wire and on disk: never renumber.
 constexpr std::uint64_t operation_settings = 2;
 
-constexpr std::uint32_t settings_fields = 6;
-constexpr std::uint32_t cluster_fields = 4;
-constexpr std::uint32_t checker_fields = 7;
 /// clusters_per_service_max of them, each with as much metadata as it may have.
 constexpr std::size_t record_fields_max = std::size_t{1} << 19U;
 
 /// nacos-interfaces#checkers
 constexpr std::array<std::string_view, 4> checker_types{"TCP", "HTTP", "MYSQL", "NONE"};
 
-void write(payload_writer& w, const health_checker& c) {
-  w.array(checker_fields).text(c.type).text(c.path).text(c.headers).integer(c.expected_code);
-  w.text(c.user).text(c.password).text(c.command);
-}
+constexpr auto settings_command_type =
+    naming_payloads.command<settings_command>({}, record_fields_max);
+constexpr auto expire_settings_type = naming_payloads.command<expire_settings>(verb_expire);
+constexpr auto get_settings_type = naming_payloads.query<get_settings>(operation_settings);
+constexpr auto settings_reply_type =
+    naming_payloads.reply<settings_reply>(operation_settings, record_fields_max);
+constexpr auto settings_record_type =
+    naming_payloads.record<settings_record>(operation_settings, record_fields_max);
 
-health_checker read_checker(payload_reader& r) {
-  r.tuple("health checker", checker_fields);
-  health_checker c;
-  c.type = r.text("health checker type");
-  if (std::find(checker_types.begin(), checker_types.end(), c.type) == checker_types.end()) {
-    r.fail("health checker type: is none of TCP, HTTP, MYSQL and NONE");
+/// The rule for cluster settings by cluster name. Of two entries with one name, the last counts.
+struct as_clusters {
+  static void write(codec::field_writer& w, const auto& clusters) {
+    w.map(clusters.size());
+    for (const auto& [name, cluster] : clusters) {
+      w.text(name);
+      w("cluster settings", cluster);
+    }
   }
-  c.path = r.text("health checker path", checker_path_bytes_max);
-  c.headers = r.text("health checker headers", checker_headers_bytes_max);
-  c.expected_code =
-      static_cast<std::uint32_t>(r.integer("health checker expected code", checker_code_max));
-  c.user = r.text("health checker user", checker_user_bytes_max);
-  c.password = r.text("health checker password", checker_password_bytes_max);
-  c.command = r.text("health checker command", checker_command_bytes_max);
-  return c;
-}
-
-void write(payload_writer& w, const cluster_settings& c) {
-  w.array(cluster_fields).integer(c.check_port).boolean(c.use_instance_port);
-  write(w, c.checker);
-  naming::write(w, c.metadata);
-}
-
-cluster_settings read_cluster(payload_reader& r) {
-  r.tuple("cluster settings", cluster_fields);
-  cluster_settings c;
-  c.check_port = static_cast<std::uint16_t>(r.integer("check port", UINT16_MAX));
-  c.use_instance_port = r.boolean("use instance port");
-  c.checker = read_checker(r);
-  c.metadata = read_text_map(r, "cluster metadata");
-  return c;
-}
-
-void write(payload_writer& w, const service_settings& s) {
-  w.array(settings_fields).boolean(s.ephemeral).number(s.protect_threshold);
-  w.text(s.selector_type).text(s.selector_expression);
-  naming::write(w, s.metadata);
-  w.map(static_cast<std::uint32_t>(s.clusters.size()));
-  for (const auto& [name, cluster] : s.clusters) {
-    w.text(name);
-    write(w, cluster);
+  static void read(codec::field_reader& r, std::string_view field, auto& clusters) {
+    const auto count = r.map(field, clusters_per_service_max);
+    for (std::size_t i = 0; i < count && r.ok(); ++i) {
+      const std::string name(r.name("cluster", cluster_bytes_max));
+      r("cluster settings", clusters[name] = {});
+    }
   }
-}
-
-service_settings read_settings(payload_reader& r) {
-  r.tuple("settings", settings_fields);
-  service_settings s;
-  s.ephemeral = r.boolean("ephemeral");
-  s.protect_threshold = read_between(r, "protect threshold", 0, 1);
-  s.selector_type = read_name(r, "selector type", selector_type_bytes_max);
-  s.selector_expression = r.text("selector expression", selector_expression_bytes_max);
-  s.metadata = read_text_map(r, "metadata");
-  const auto clusters = r.map("clusters", clusters_per_service_max);
-  for (std::size_t i = 0; i < clusters && r.ok(); ++i) {
-    const std::string name(read_name(r, "cluster", cluster_bytes_max));
-    s.clusters.insert_or_assign(name, read_cluster(r));
-  }
-  return s;
-}
-
-void write(payload_writer& w, const settings_record& r) {
-  w.integer(r.written_ms);
-  write(w, r.settings);
-}
-
-settings_record read_stored_settings(payload_reader& r) {
-  settings_record out;
-  out.written_ms = r.integer("written_ms", proposer_ms_max);
-  out.settings = read_settings(r);
-  return out;
-}
+};
 
 }  // namespace
 
+void fields(auto& f, is<health_checker> auto& m) {
+  f.tuple("health checker", 7);
+  f("health checker type", m.type);
+  f.require(std::find(checker_types.begin(), checker_types.end(), m.type) != checker_types.end(),
+            "health checker type: is none of TCP, HTTP, MYSQL and NONE");
+  f("health checker path", m.path, as::text{checker_path_bytes_max});
+  f("health checker headers", m.headers, as::text{checker_headers_bytes_max});
+  f("health checker expected code", m.expected_code, as::at_most{checker_code_max});
+  f("health checker user", m.user, as::text{checker_user_bytes_max});
+  f("health checker password", m.password, as::text{checker_password_bytes_max});
+  f("health checker command", m.command, as::text{checker_command_bytes_max});
+}
+
+void fields(auto& f, is<cluster_settings> auto& m) {
+  f.tuple("cluster settings", 4);
+  f("check port", m.check_port);
+  f("use instance port", m.use_instance_port);
+  f("health checker", m.checker);
+  f("cluster metadata", m.metadata, as_metadata{});
+}
+
+void fields(auto& f, is<service_settings> auto& m) {
+  f.tuple("settings", 6);
+  f("ephemeral", m.ephemeral);
+  f("protect threshold", m.protect_threshold, as::between{0, 1});
+  f("selector type", m.selector_type, as::name{selector_type_bytes_max});
+  f("selector expression", m.selector_expression, as::text{selector_expression_bytes_max});
+  f("metadata", m.metadata, as_metadata{});
+  f("clusters", m.clusters, as_clusters{});
+}
+
+void fields(auto& f, is<settings_record> auto& m) {
+  f("written_ms", m.written_ms, as::at_most{proposer_ms_max});
+  f("settings", m.settings);
+}
+
+void fields(auto& f, is<settings_command> auto& m) {
+  f("verb", m.verb, as::text{verb_bytes_max});
+  const bool deletes = m.verb == verb_delete;
+  f.tuple("request", deletes ? 1 : 2);
+  f("service", m.service, as::tuple{3});
+  if (!deletes) f("settings", m.settings);
+  f("stamp", m.stamp);
+}
+
+void fields(auto& f, is<expire_settings> auto& m) {
+  expiry_fields(f, m, expired_settings_max);
+}
+
+void fields(auto& f, is<get_settings> auto& m) {
+  f("service", m.service);
+}
+
+void fields(auto& f, is<settings_reply> auto& m) {
+  f("known", m.known);
+  f("record", m.record);
+}
+
 std::string encode(const settings_command& c) {
-  const bool deletes = c.verb == verb_delete;
-  auto w = begin_command(c.verb);
-  w.array(deletes ? 1 : 2).array(3);
-  write(w, c.service);
-  if (!deletes) write(w, c.settings);
-  write(w, c.stamp);
-  return std::move(w).take();
+  return settings_command_type.encode(c);
 }
 
 std::string encode(const expire_settings& c) {
-  return encode_expiry(verb_expire, c);
+  return expire_settings_type.encode(c);
 }
 
 std::string encode(const get_settings& q) {
-  auto w = begin(payload_kind::query, operation_settings, 3);
-  write(w, q.service);
-  return std::move(w).take();
+  return get_settings_type.encode(q);
 }
 
 std::string encode(const settings_reply& r) {
-  auto w = begin(payload_kind::reply, operation_settings, 3);
-  w.boolean(r.known);
-  write(w, r.record);
-  return std::move(w).take();
+  return settings_reply_type.encode(r);
 }
 
 std::string encode_record(const settings_record& r) {
-  auto w = begin(payload_kind::record, operation_settings, 2);
-  write(w, r);
-  return std::move(w).take();
+  return settings_record_type.encode(r);
 }
 
 decoded<settings_command> decode_settings_command(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command, record_fields_max);
-  settings_command c;
-  c.verb = r.text("verb", verb_bytes_max);
-  const bool deletes = c.verb == verb_delete;
-  r.tuple("request", deletes ? 1 : 2);
-  r.tuple("service", 3);
-  c.service = read_service(r);
-  if (!deletes) c.settings = read_settings(r);
-  c.stamp = read_stamp(r);
-  return finished(r, std::move(c));
+  return settings_command_type.decode(bytes);
 }
 
 decoded<expire_settings> decode_expire_settings(std::string_view bytes) {
-  return decode_expiry<expire_settings>(bytes, verb_expire, expired_settings_max);
+  return expire_settings_type.decode(bytes);
 }
 
 decoded<get_settings> decode_settings_query(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::query);
-  expect(r, operation_settings);
-  get_settings q;
-  q.service = read_service(r);
-  return finished(r, q);
+  return get_settings_type.decode(bytes);
 }
 
 decoded<settings_reply> decode_settings_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply, record_fields_max);
-  expect(r, operation_settings);
-  settings_reply reply;
-  reply.known = r.boolean("known");
-  reply.record = read_stored_settings(r);
-  return finished(r, std::move(reply));
+  return settings_reply_type.decode(bytes);
 }
 
 decoded<settings_record> decode_settings_record(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::record, record_fields_max);
-  expect(r, operation_settings);
-  auto record = read_stored_settings(r);
-  return finished(r, std::move(record));
+  return settings_record_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::naming

@@ -10,55 +10,60 @@ namespace {
 /// On the wire: never renumber.
 constexpr std::uint64_t operation_list = 2;
 
+constexpr auto write_switch_type = naming_payloads.command<write_switch>(verb_write);
+constexpr auto list_switches_type = naming_payloads.query<list_switches>(operation_list);
+constexpr auto switches_reply_type = naming_payloads.reply<switches_reply>(operation_list);
+
+/// The rule for a pair of a switch's field and value.
+struct as_switch {
+  static void write(codec::field_writer& w, const auto& pair) { both(w, "switch", pair); }
+  static void read(codec::field_reader& r, std::string_view field, auto& pair) {
+    both(r, field, pair);
+  }
+  static void both(auto& f, std::string_view field, auto& pair) {
+    f.tuple(field, 2);
+    f("field", pair.first);
+    f("value", pair.second);
+  }
+};
+
 }  // namespace
 
-std::string encode(const write_switch& c) {
-  auto w = begin_command(verb_write);
-  w.array(2).text(c.entry).text(c.value);
-  write(w, c.stamp);
-  return std::move(w).take();
+void fields(auto& f, is<write_switch> auto& m) {
+  f.tuple("request", 2);
+  f("entry", m.entry, as::name{switch_entry_bytes_max});
+  f("value", m.value, as::text{switch_value_bytes_max});
+  f("stamp", m.stamp);
 }
 
-std::string encode(const list_switches&) {
-  return std::move(begin(payload_kind::query, operation_list, 0)).take();
+void fields(auto&, is<list_switches> auto&) {}
+
+void fields(auto& f, is<switches_reply> auto& m) {
+  f("switches", m.written, as::list{switch_fields_max, "switch", as_switch{}});
+}
+
+std::string encode(const write_switch& c) {
+  return write_switch_type.encode(c);
+}
+
+std::string encode(const list_switches& q) {
+  return list_switches_type.encode(q);
 }
 
 std::string encode(const switches_reply& r) {
-  auto w = begin(payload_kind::reply, operation_list, 1);
-  w.array(static_cast<std::uint32_t>(r.written.size()));
-  for (const auto& [field, value] : r.written) w.array(2).text(field).text(value);
-  return std::move(w).take();
+  return switches_reply_type.encode(r);
 }
 
 decoded<write_switch> decode_write_switch(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::command);
-  expect_verb(r, verb_write);
-  r.tuple("request", 2);
-  write_switch c;
-  c.entry = read_name(r, "entry", switch_entry_bytes_max);
-  c.value = r.text("value", switch_value_bytes_max);
-  c.stamp = read_stamp(r);
-  return finished(r, c);
+  return write_switch_type.decode(bytes);
 }
 
 decoded<list_switches> decode_switches_query(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::query);
-  expect(r, operation_list);
-  return finished(r, list_switches{});
+  return list_switches_type.decode(bytes);
 }
 
 decoded<switches_reply> decode_switches_reply(std::string_view bytes) {
-  payload_reader r(bytes, format_version, payload_kind::reply);
-  expect(r, operation_list);
-  switches_reply reply;
-  const auto count = r.array("switches", switch_fields_max);
-  reply.written.reserve(count);
-  for (std::size_t i = 0; i < count && r.ok(); ++i) {
-    r.tuple("switch", 2);
-    const auto field = r.text("field");
-    reply.written.emplace_back(field, r.text("value"));
-  }
-  return finished(r, std::move(reply));
+  return switches_reply_type.decode(bytes);
 }
 
 }  // namespace troupe::processors::naming
