@@ -90,8 +90,8 @@ class archive_files {
 };
 
 /// Parses `key=value` lines with any line ending.
-described read_older_list(std::string_view text) {
-  described found;
+metadata_item read_older_list(std::string_view text) {
+  metadata_item found;
   while (!text.empty()) {
     const auto line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
@@ -102,10 +102,10 @@ described read_older_list(std::string_view text) {
   return found;
 }
 
-archived_configs read_older(const archive_files& files, const described& applications) {
+archived_configs read_older(const archive_files& files, const metadata_item& applications) {
   archived_configs out;
   files.each(out.unrecognized, [&](const auto& group, const auto& data_id, const auto& file) {
-    described details{{"group", group}, {"dataId", data_id}};
+    metadata_item details{{"group", group}, {"dataId", data_id}};
     if (const auto type = type_by_name(data_id); !type.empty()) details.emplace("type", type);
     const auto app = applications.find(older_name(group, data_id));
     if (app != applications.end()) details.emplace("appName", app->second);
@@ -114,7 +114,7 @@ archived_configs read_older(const archive_files& files, const described& applica
   return out;
 }
 
-archived_configs read_newer(const archive_files& files, std::vector<described> listed) {
+archived_configs read_newer(const archive_files& files, std::vector<metadata_item> listed) {
   archived_configs out;
   std::map<std::pair<std::string, std::string>, const zip_reader::file*> by_name;
   files.each(out.unrecognized, [&](const auto& group, const auto& data_id, const auto& file) {
@@ -150,7 +150,7 @@ std::string tag_list(const processors::config::item& i) {
 void config_archive_writer::add(const processors::config::item& i, std::string_view content) {
   const auto& [tenant, group, data_id] = i.key;
   files_.add(std::string(group).append("/").append(data_id), content);
-  described details{{"group", std::string(group)}, {"dataId", std::string(data_id)}};
+  metadata_item details{{"group", std::string(group)}, {"dataId", std::string(data_id)}};
   details.emplace("type", i.type);
   const std::pair<const char*, std::string> more[] = {{"appName", std::string(i.app_name)},
                                                       {"desc", std::string(i.description)},

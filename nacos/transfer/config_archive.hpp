@@ -35,12 +35,12 @@ class config_archive_writer {
  private:
   const archive_form form_;
   zip_writer files_;
-  std::vector<described> details_;
+  std::vector<metadata_item> details_;
 };
 
 /// One configuration in an archive. The keys of `details` are the publish parameter names.
 struct archived_config {
-  described details;
+  metadata_item details;
   const zip_reader::file* file = nullptr;  ///< owned by the archive's reader
 };
 

@@ -59,15 +59,39 @@ batch_publisher::source source_from(const archive_ptr& archive) {
   for (const auto& one : archive->holds.found) {
     from.names.emplace_back(one.details.at("group"), one.details.at("dataId"));
   }
-  from.make = [archive](std::size_t n, const auto& got) {
-    if (archive->holds.found[n].file->bytes <= unpacked_here_bytes_max) {
+  // Used only on the strand. While it is not 0, unpacking here could wait for the reader's lock.
+  const auto in_background = std::make_shared<std::size_t>(0);
+  from.make = [archive, in_background](std::size_t n, const auto& got) {
+    if (*in_background == 0 && archive->holds.found[n].file->bytes <= unpacked_here_bytes_max) {
       return got(archived_publication(*archive, n));
     }
-    post_aside(archive->call, [archive, n, got] {
-      archive->call->post([got, form = archived_publication(*archive, n)] { got(form); });
+    ++*in_background;
+    post_aside(archive->call, [archive, in_background, n, got] {
+      archive->call->post([in_background, got, form = archived_publication(*archive, n)] {
+        --*in_background;
+        got(form);
+      });
     });
   };
   return from;
+}
+
+/// Reads the directory and the metadata file. The error is the response to send.
+raft::expected<archive_ptr, response> open_archive(const exchange_ptr& call,
+                                                   const config_parameters& p) {
+  const auto rejected = [&p](unsigned code, const std::string& why) {
+    return raft::unexpected(transfer_refused(p.dialect(), code, "file: " + why));
+  };
+  auto files = zip_reader::open(archive_in(call, p), archive_limits);
+  if (!files) return rejected(nothing_found, files.error());
+  auto archive = std::make_shared<opened_archive>(opened_archive{p, call, std::move(*files), {}});
+  auto holds = read_config_archive(archive->files);
+  if (!holds) return rejected(metadata_illegal, holds.error());
+  if (holds->found.empty()) {
+    return rejected(nothing_found, "contains no configurations; name the files GROUP/DATAID");
+  }
+  archive->holds = std::move(*holds);
+  return archive_ptr(std::move(archive));
 }
 
 }  // namespace
@@ -75,18 +99,12 @@ batch_publisher::source source_from(const archive_ptr& archive) {
 void import_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   const auto policy = read_same_config(p);
   if (!policy) return call->respond(policy.error());
-  const auto d = p.dialect();
-  const auto files = zip_reader::open(archive_in(call, p), archive_limits);
-  if (!files) return call->respond(transfer_refused(d, nothing_found, "file: " + files.error()));
-  const auto archive = std::make_shared<opened_archive>(opened_archive{p, call, *files, {}});
-  auto holds = read_config_archive(archive->files);
-  if (!holds) return call->respond(transfer_refused(d, metadata_illegal, "file: " + holds.error()));
-  if (holds->found.empty()) {
-    return call->respond(transfer_refused(
-        d, nothing_found, "file: contains no configurations; name the files GROUP/DATAID"));
-  }
-  archive->holds = std::move(*holds);
-  std::make_shared<batch_publisher>(centre, call, d, *policy, source_from(archive))->go_on();
+  post_aside(call, [centre = centre.shared_from_this(), call, p, policy = *policy] {
+    call->post([centre, call, d = p.dialect(), policy, archive = open_archive(call, p)] {
+      if (!archive) return call->respond(archive.error());
+      std::make_shared<batch_publisher>(*centre, call, d, policy, source_from(*archive))->go_on();
+    });
+  });
 }
 
 }  // namespace troupe::http

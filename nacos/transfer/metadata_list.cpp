@@ -1,8 +1,10 @@
 #include "nacos/transfer/metadata_list.hpp"
 
+#include <yaml.h>
+
 #include <algorithm>
 #include <cctype>
-#include <cstdint>
+#include <new>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
@@ -13,222 +15,213 @@ namespace troupe::http {
 
 namespace {
 
-constexpr std::string_view list_name = "metadata:";
-constexpr std::string_view empty_list = "metadata: []";
-constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+// libyaml rejects or alters two things that real exports contain: the surrogate pair escapes of
+// SnakeYAML ("\ud83d\ude00"), and the control characters and separators that JSON strings leave
+// unescaped. They pass through the parser percent-encoded, between two noncharacters.
+constexpr std::string_view shield = "\xef\xb7\x90";  // U+FDD0
+constexpr std::size_t shielded_max = 1'000'000;
 
-void append_utf8(std::string& out, std::uint32_t point) {
-  const auto put = [&out](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  if (point < 0x80) return put(point);
-  if (point < 0x800) {
-    put(0xc0U | point >> 6U);
-  } else if (point < 0x10000) {
-    put(0xe0U | point >> 12U);
-    put(0x80U | (point >> 6U & 0x3fU));
-  } else {
-    put(0xf0U | (point >> 18U & 7U));
-    put(0x80U | (point >> 12U & 0x3fU));
-    put(0x80U | (point >> 6U & 0x3fU));
+/// The length of the sequence at the start of `text` that needs shielding, or 0.
+std::size_t shielded_length(std::string_view text) {
+  const auto has_escape = [text](std::size_t at, std::string_view second_digits) {
+    return equal_ignoring_case(text.substr(at, 3), "\\ud") &&
+           second_digits.find(text[at + 3]) != std::string_view::npos;
+  };
+  if (text.front() == '\\') {
+    return text.size() >= 12 && has_escape(0, "89abAB") && has_escape(6, "cdefCDEF") ? 12 : 0;
   }
-  put(0x80U | (point & 0x3fU));
+  if (text.front() == '\x7f') return 1;
+  if (static_cast<unsigned char>(text.front()) < 0xc2) return 0;
+  if (const auto two = text.substr(0, 2); two >= "\xc2\x80" && two <= "\xc2\x9f") return 2;
+  const auto three = text.substr(0, 3);
+  const bool is_special =
+      three == "\u2028" || three == "\u2029" || three == "\ufffe" || three == "\uffff";
+  return is_special || three == shield ? 3 : 0;
 }
 
-std::size_t indent_of(std::string_view line) {
-  return std::min(line.find_first_not_of(' '), line.size());
+std::string shielded(std::string_view yaml) {
+  std::string out;
+  for (std::size_t count = 0; !yaml.empty() && count < shielded_max;) {
+    auto length = shielded_length(yaml);
+    if (length != 0) {
+      out.append(shield).append(percent_encode(yaml.substr(0, length))).append(shield);
+      ++count;
+    } else {
+      length = yaml.starts_with("\\\\") ? 2 : 1;  // an escaped backslash starts no escape
+      out.append(yaml.substr(0, length));
+    }
+    yaml.remove_prefix(length);
+  }
+  return out.append(yaml);
 }
 
-/// What fields are called: "dataId", "config_tags".
-bool is_plain(std::string_view name) {
-  const auto is_of_names = [](unsigned char c) {
+std::string unshielded(std::string_view text, bool has_escapes) {
+  std::string out;
+  for (;;) {
+    const auto open = text.find(shield);
+    const auto close = open == std::string_view::npos ? open : text.find(shield, open + 1);
+    if (close == std::string_view::npos) return out.append(text);
+    const auto encoded = text.substr(open + shield.size(), close - open - shield.size());
+    auto original = percent_decode(encoded).value_or("");
+    if (has_escapes && original.starts_with('\\')) {
+      const auto unescaped = nlohmann::json::parse('"' + original + '"', nullptr, false);
+      if (unescaped.is_string()) original = unescaped.get<std::string>();
+    }
+    out.append(text.substr(0, open)).append(original);
+    text.remove_prefix(close + shield.size());
+  }
+}
+
+/// Field names look like "dataId" or "config_tags".
+bool is_field_name(std::string_view name) {
+  const auto is_allowed = [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '_' || c == '-' || c == '.';
   };
-  return !name.empty() && std::all_of(name.begin(), name.end(), is_of_names);
+  return !name.empty() && name.size() <= 128 && std::all_of(name.begin(), name.end(), is_allowed);
 }
 
+/// Reads libyaml's events one at a time and stops at the first unexpected one.
 class metadata_reader {
  public:
-  explicit metadata_reader(std::string_view yaml) : rest_(yaml) {
-    if (rest_.starts_with(byte_order_mark)) rest_.remove_prefix(byte_order_mark.size());
+  explicit metadata_reader(std::string_view yaml) : text_(shielded(yaml)) {
+    if (text_.starts_with("\ufeff")) text_.erase(0, 3);
+    if (yaml_parser_initialize(&parser_) == 0) throw std::bad_alloc();
+    yaml_parser_set_encoding(&parser_, YAML_UTF8_ENCODING);
+    yaml_parser_set_input_string(&parser_, reinterpret_cast<const unsigned char*>(text_.data()),
+                                 text_.size());
+  }
+  metadata_reader(const metadata_reader&) = delete;
+  metadata_reader& operator=(const metadata_reader&) = delete;
+  ~metadata_reader() {
+    yaml_event_delete(&event_);
+    yaml_parser_delete(&parser_);
   }
 
-  raft::expected<std::vector<described>, std::string> read() {
-    bool is_in_list = false;
-    for (auto line = next_line(); line && !fault_; line = next_line()) {
-      const auto text = trimmed(*line);
-      if (text.empty() || text.starts_with('#') || text == "---") continue;
-      if (!is_in_list) {
-        is_in_list = text == list_name || text == empty_list;
-        if (!is_in_list) fail("expected " + std::string(list_name));
-        continue;
-      }
-      take_field(*line);
-    }
-    if (fault_) return raft::unexpected(*fault_);
-    std::erase_if(items_, [](const described& item) { return item.empty(); });
+  raft::expected<std::vector<metadata_item>, std::string> read() {
+    reject_tag_directives();
+    next();  // the start of the stream
+    if (next() == YAML_DOCUMENT_START_EVENT) read_document();
+    if (error_) return raft::unexpected(*error_);
     return std::move(items_);
   }
 
  private:
-  std::optional<std::string_view> next_line() {
-    if (rest_.empty()) return std::nullopt;
-    const auto end = rest_.find('\n');
-    auto line = rest_.substr(0, end);
-    rest_.remove_prefix(end == std::string_view::npos ? rest_.size() : end + 1);
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    ++number_;
-    return line;
-  }
-
-  void fail(const std::string& why) {
-    if (!fault_) fault_ = "line " + std::to_string(number_) + ": " + why;
-  }
-
-  /// `  name: value`, or the first of an item behind `- `.
-  void take_field(std::string_view line) {
-    auto indent = indent_of(line);
-    auto text = line.substr(indent);
-    if (text == "-" || text.starts_with("- ")) {
-      items_.emplace_back();
-      const auto after = indent_of(text.substr(1)) + 1;
-      indent += after;
-      text = text.substr(std::min(after, text.size()));
-      if (trimmed(text).empty()) return;
-    }
-    const auto colon = text.find(':');
-    const auto name = trimmed(text.substr(0, std::min(colon, text.size())));
-    if (items_.empty() || colon == std::string_view::npos || !is_plain(name)) {
-      return fail("expected a name and a value");
-    }
-    if (auto value = take_value(trimmed(text.substr(colon + 1)), indent)) {
-      items_.back().insert_or_assign(std::string(name), std::move(*value));
-    }
-  }
-
-  /// Nothing when it is null.
-  std::optional<std::string> take_value(std::string_view begun, std::size_t indent) {
-    if (begun.starts_with('"')) return take_double_quoted(begun.substr(1));
-    if (begun.starts_with('\'')) return take_single_quoted(begun.substr(1));
-    if (begun.find_first_of("|>[{&*!") == 0) fail("a text of this form is not read here");
-    std::string value(begun.substr(0, begun.starts_with('#') ? 0 : begun.find(" #")));
-    value.resize(trimmed(value).size());
-    // Long texts go on in lines that stand further in.
-    while (!rest_.empty()) {
-      const auto line = rest_.substr(0, rest_.find('\n'));
-      const auto more = trimmed(line);
-      if (more.empty() || indent_of(line) <= indent) break;
-      static_cast<void>(next_line());
-      value.append(" ").append(more);
-    }
-    if (value.empty() || value == "~" || equal_ignoring_case(value, "null")) return std::nullopt;
-    return value;
-  }
-
-  /// A quoted text goes on in the next line: one line end is a blank, more are one less.
-  std::string_view folded_line(std::string& value) {
-    std::size_t ends = 0;
-    while (auto line = next_line()) {
-      ++ends;
-      const auto text = line->substr(std::min(line->find_first_not_of(" \t"), line->size()));
-      if (text.empty()) continue;
-      value.append(ends == 1 ? " " : std::string(ends - 1, '\n'));
-      return text;
-    }
-    fail("a quotation mark is not closed");
-    return {};
-  }
-
-  std::string take_single_quoted(std::string_view text) {
-    std::string value;
-    while (!fault_) {
-      const auto quote = text.find('\'');
-      value.append(text.substr(0, quote));
-      if (quote == std::string_view::npos) {
-        value.resize(value.find_last_not_of(" \t") + 1);
-        text = folded_line(value);
-      } else if (text.substr(quote + 1).starts_with('\'')) {
-        value.push_back('\'');
-        text.remove_prefix(quote + 2);
-      } else {
-        break;
+  /// libyaml needs quadratic time for them, before it produces an event.
+  void reject_tag_directives() {
+    for (auto at = text_.find("%TAG"); at != std::string::npos; at = text_.find("%TAG", at + 1)) {
+      const std::string_view before(text_.data(), at);
+      if (at == 0 || before.ends_with('\n') || before.ends_with('\r') || before == "\ufeff") {
+        return fail(line_at(at), "%TAG directives are not supported");
       }
     }
-    return value;
   }
 
-  std::string take_double_quoted(std::string_view text) {
-    std::string value;
-    while (!fault_) {
-      const auto mark = text.find_first_of("\"\\");
-      value.append(text.substr(0, mark));
-      if (mark == std::string_view::npos) {
-        value.resize(value.find_last_not_of(" \t") + 1);
-        text = folded_line(value);
-      } else if (text[mark] == '"') {
-        break;
-      } else if (mark + 1 == text.size()) {  // the line end is none
-        const auto line = next_line().value_or(std::string_view());
-        text = line.substr(std::min(line.find_first_not_of(" \t"), line.size()));
-        if (rest_.empty() && text.empty()) fail("a quotation mark is not closed");
-      } else {
-        text = take_escaped(value, text.substr(mark + 1));
+  void read_document() {
+    if (next(); !is_null()) {
+      if (event_.type != YAML_MAPPING_START_EVENT || next() != YAML_SCALAR_EVENT ||
+          scalar() != "metadata") {
+        return fail("expected the key metadata");
+      }
+      read_items();
+      if (next() != YAML_MAPPING_END_EVENT) return fail("expected no other key than metadata");
+    }
+    next();  // the end of the document
+    if (next() != YAML_STREAM_END_EVENT) fail("expected only one document");
+  }
+
+  void read_items() {
+    if (next(); is_null()) return;
+    if (event_.type != YAML_SEQUENCE_START_EVENT) return fail("expected a list");
+    while (next() != YAML_SEQUENCE_END_EVENT && !error_) {
+      if (!is_null()) read_item();
+    }
+  }
+
+  void read_item() {
+    if (event_.type != YAML_MAPPING_START_EVENT) return fail("expected fields such as dataId");
+    if (items_.size() == metadata_items_max) {
+      return fail("more than " + std::to_string(metadata_items_max) + " items");
+    }
+    metadata_item item;
+    while (next() != YAML_MAPPING_END_EVENT) {
+      auto name = event_.type == YAML_SCALAR_EVENT ? scalar() : std::string();
+      if (!is_field_name(name)) return fail("expected a field name such as dataId");
+      if (next() != YAML_SCALAR_EVENT) return fail("the value of " + name + " must be a string");
+      if (!is_null()) item.insert_or_assign(std::move(name), scalar());
+      if (item.size() > metadata_item_fields_max) {
+        return fail("more than " + std::to_string(metadata_item_fields_max) + " fields in an item");
       }
     }
-    return value;
+    if (!item.empty()) items_.push_back(std::move(item));
   }
 
-  /// What stands behind the escaped character, which `text` begins with.
-  std::string_view take_escaped(std::string& value, std::string_view text) {
-    constexpr std::string_view letters = "0abtnvfre";
-    constexpr std::string_view meant("\0\a\b\t\n\v\f\r\x1b", 9);
-    const char c = text.front();
-    text.remove_prefix(1);
-    const std::size_t digits = c == 'x' ? 2 : c == 'u' ? 4 : c == 'U' ? 8 : 0;
-    if (digits == 0) {
-      const auto at = letters.find(c);
-      value.push_back(at == std::string_view::npos ? c : meant[at]);
-      return text;
+  /// Returns YAML_NO_EVENT after an error.
+  yaml_event_type_t next() {
+    yaml_event_delete(&event_);
+    if (error_) return YAML_NO_EVENT;
+    if (yaml_parser_parse(&parser_, &event_) == 0) {
+      std::string cause = parser_.problem != nullptr ? parser_.problem : "out of memory";
+      if (parser_.context != nullptr) cause.append(" ").append(parser_.context);
+      const bool has_offset = parser_.error == YAML_READER_ERROR;
+      fail(has_offset ? line_at(parser_.problem_offset) : parser_.problem_mark.line, cause);
+    } else if (event_.type == YAML_ALIAS_EVENT) {
+      fail("aliases are not supported");
     }
-    std::uint32_t point = 0;
-    for (std::size_t i = 0; i < digits; ++i) {
-      const auto digit = i < text.size() ? hex_digits.find(text[i]) : std::string_view::npos;
-      if (digit == std::string_view::npos) {
-        fail("an escaped character is cut off");
-        return {};
-      }
-      point = point << 4U | static_cast<std::uint32_t>(digit >= 16 ? digit - 6 : digit);
-    }
-    text.remove_prefix(digits);
-    // Characters beyond 16 bits may come as two halves.
-    if (high_ != 0 && point >= 0xdc00 && point < 0xe000) {
-      point = 0x10000 + (high_ - 0xd800) * 0x400 + (point - 0xdc00);
-    }
-    high_ = point >= 0xd800 && point < 0xdc00 ? point : 0;
-    if (high_ == 0) append_utf8(value, point);
-    return text;
+    return error_ ? YAML_NO_EVENT : event_.type;
   }
 
-  static constexpr std::string_view hex_digits = "0123456789abcdefABCDEF";
+  [[nodiscard]] std::string_view raw_scalar() const {
+    return {reinterpret_cast<const char*>(event_.data.scalar.value), event_.data.scalar.length};
+  }
 
-  std::string_view rest_;
-  std::size_t number_ = 0;
-  std::uint32_t high_ = 0;
-  std::vector<described> items_;
-  std::optional<std::string> fault_;
+  [[nodiscard]] bool is_null() const {
+    if (event_.type != YAML_SCALAR_EVENT || event_.data.scalar.plain_implicit == 0) return false;
+    const auto text = raw_scalar();
+    return text.empty() || text == "~" || equal_ignoring_case(text, "null");
+  }
+
+  std::string scalar() {
+    const auto* tag = reinterpret_cast<const char*>(event_.data.scalar.tag);
+    if (tag == nullptr || std::string_view(tag) != "tag:yaml.org,2002:binary") {
+      return unshielded(raw_scalar(), event_.data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE);
+    }
+    // SnakeYAML writes a string with unprintable characters as !!binary.
+    std::string base64(raw_scalar());
+    std::erase_if(base64, [](unsigned char c) { return std::isspace(c) != 0; });
+    auto bytes = base64_decode(base64);
+    if (!bytes) fail("invalid Base64 in a !!binary value");
+    return std::move(bytes).value_or("");
+  }
+
+  /// Counted from 0, as in libyaml.
+  [[nodiscard]] std::size_t line_at(std::size_t offset) const {
+    const auto before = std::string_view(text_).substr(0, offset);
+    return std::count(before.begin(), before.end(), '\n');
+  }
+  void fail(const std::string& cause) { fail(event_.start_mark.line, cause); }
+  void fail(std::size_t line, const std::string& cause) {
+    if (!error_) error_ = "line " + std::to_string(line + 1) + ": " + cause;
+  }
+
+  std::string text_;
+  yaml_parser_t parser_{};
+  yaml_event_t event_{};
+  std::vector<metadata_item> items_;
+  std::optional<std::string> error_;
 };
 
 }  // namespace
 
-raft::expected<std::vector<described>, std::string> read_metadata_list(std::string_view yaml) {
+raft::expected<std::vector<metadata_item>, std::string> read_metadata_list(std::string_view yaml) {
   return metadata_reader(yaml).read();
 }
 
-std::string write_metadata_list(const std::vector<described>& items) {
-  std::string out(items.empty() ? empty_list : list_name);
-  out.push_back('\n');
+std::string write_metadata_list(const std::vector<metadata_item>& items) {
+  std::string out(items.empty() ? "metadata: []\n" : "metadata:\n");
   for (const auto& item : items) {
     const char* before = "- ";
     for (const auto& [name, value] : item) {
-      // A text of JSON is one of YAML.
+      // A JSON string is a double-quoted YAML scalar.
       const auto quoted =
           nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
       out.append(before).append(name).append(": ").append(quoted).append("\n");

@@ -1,12 +1,14 @@
-// metadata_list: the list of texts by name that Nacos puts into its archives, as YAML:
+// metadata_list: the YAML file in which a Nacos archive describes its configurations:
 //
 //     metadata:
 //     - dataId: app.yaml
 //       desc: 'it''s ours'
 //
-// Reads what libraries write for such a list, and people by hand; no other YAML.
+// libyaml parses it, so every scalar style works. Aliases, nested values and %TAG directives are
+// rejected, which keeps time and memory proportional to the input.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <string>
 #include <string_view>
@@ -16,10 +18,13 @@
 
 namespace troupe::http {
 
-using described = std::map<std::string, std::string, std::less<>>;
+using metadata_item = std::map<std::string, std::string, std::less<>>;
 
-/// Names whose value is null are left out. The error names the line.
-raft::expected<std::vector<described>, std::string> read_metadata_list(std::string_view yaml);
-std::string write_metadata_list(const std::vector<described>& items);
+constexpr std::size_t metadata_items_max = 65'535;
+constexpr std::size_t metadata_item_fields_max = 32;
+
+/// Fields whose value is null are omitted. The error starts with the line number.
+raft::expected<std::vector<metadata_item>, std::string> read_metadata_list(std::string_view yaml);
+std::string write_metadata_list(const std::vector<metadata_item>& items);
 
 }  // namespace troupe::http

@@ -1,147 +1,165 @@
 #include "nacos/transfer/zip_reader.hpp"
 
-#include <zlib.h>
+#include <zip.h>
 
 #include <algorithm>
-#include <cstdint>
+#include <mutex>
 #include <optional>
 #include <utility>
-
-#include "nacos/transfer/zip_format.hpp"
 
 namespace troupe::http {
 
 namespace {
 
-/// Texts repeat themselves a lot while they are short.
+/// Small text files can legitimately have a very high compression ratio.
 constexpr std::size_t ratio_counts_from_bytes = 1U << 20U;
 
-using failure = raft::unexpected<std::string>;
+// Record signatures and sizes from PKWARE's APPNOTE, section 4.3.
+constexpr std::string_view directory_entry_mark = "PK\1\2";
+constexpr std::string_view end_record_mark = "PK\5\6";
+constexpr std::string_view zip64_locator_mark = "PK\6\7";
+constexpr std::size_t end_record_bytes = 22;
+constexpr std::size_t zip64_locator_bytes = 20;
+/// libzip looks for the end record within about 64 KiB of the end.
+constexpr std::size_t searched_tail_bytes = 66'000;
 
-/// Numbers at the start of a record; whoever asks has checked its length.
-std::uint32_t number(std::string_view record, std::size_t at, std::size_t bytes) {
-  std::uint32_t value = 0;
-  for (std::size_t i = bytes; i > 0; --i) {
-    value = value << 8U | static_cast<unsigned char>(record[at + i - 1]);
-  }
-  return value;
+using zip_failure = raft::unexpected<std::string>;
+
+/// False for an end record that cannot belong to this archive, such as that of a stored ZIP file.
+bool may_locate_directory(std::string_view archive, std::size_t end_record) {
+  if (archive.size() - end_record < end_record_bytes) return false;
+  const auto has_mark = [&](std::size_t at, std::string_view mark) {
+    return at < archive.size() && archive.substr(at).starts_with(mark);
+  };
+  const auto number_at = [&](std::size_t offset) {
+    std::size_t value = 0;
+    for (std::size_t i = 4; i-- > 0;) {
+      value = value << 8U | static_cast<unsigned char>(archive[end_record + offset + i]);
+    }
+    return value;
+  };
+  const bool is_empty = number_at(12) == 0;
+  return is_empty || has_mark(number_at(16), directory_entry_mark) ||
+         has_mark(end_record - zip64_locator_bytes, zip64_locator_mark);
 }
 
-struct record {
-  std::string_view bytes;
-  [[nodiscard]] std::uint16_t u16(std::size_t at) const {
-    return static_cast<std::uint16_t>(number(bytes, at, 2));
+/// libzip has no limits of its own. It loads the whole directory before it reports its size, and
+/// loads and compares one directory for every end record. This rejects both cases beforehand.
+std::optional<std::string> reject_unopened(std::string_view archive, const zip_limits& limits) {
+  std::size_t entries = 0;
+  std::size_t directories = 0;
+  for (auto at = archive.find("PK"); at != std::string_view::npos;
+       at = archive.find("PK", at + 2)) {
+    const auto rest = archive.substr(at);
+    if (rest.starts_with(directory_entry_mark)) ++entries;
+    if (rest.starts_with(end_record_mark) && rest.size() <= searched_tail_bytes &&
+        may_locate_directory(archive, at)) {
+      ++directories;
+    }
   }
-  [[nodiscard]] std::uint32_t u32(std::size_t at) const { return number(bytes, at, 4); }
-};
-
-/// `size` bytes from `at` on, when the archive has them.
-std::optional<std::string_view> part(std::string_view archive, std::size_t at, std::size_t size) {
-  if (at > archive.size() || size > archive.size() - at) return std::nullopt;
-  return archive.substr(at, size);
-}
-
-/// A comment may follow the end, of any bytes: the last signature whose comment fits is it.
-std::optional<record> find_end(std::string_view archive) {
-  if (archive.size() < zip::end_bytes) return std::nullopt;
-  const auto last = archive.size() - zip::end_bytes;
-  const auto first = last - std::min(last, zip::comment_bytes_max);
-  for (auto at = last + 1; at-- > first;) {
-    const record found{archive.substr(at)};
-    if (found.u32(0) != zip::end_signature) continue;
-    if (found.u16(20) <= found.bytes.size() - zip::end_bytes) return found;
+  if (directories == 0) return "not a ZIP archive, or truncated";
+  if (directories > 1) return "the archive has more than one directory";
+  if (entries > limits.files_max) {
+    return "the archive has " + std::to_string(entries) + " files; the limit is " +
+           std::to_string(limits.files_max);
   }
   return std::nullopt;
 }
 
-/// What is too much about a file, by what the directory says of it; empty: nothing.
-std::string excess_of(const zip_reader::file& f, const zip_limits& limits) {
-  if (f.bytes > limits.file_bytes_max) {
-    return f.name + " has " + std::to_string(f.bytes) + " bytes, at most " +
-           std::to_string(limits.file_bytes_max) + " are read";
+std::optional<std::string> reject_file(const std::string& name, const zip_stat_t& entry,
+                                       const zip_limits& limits) {
+  if (entry.size > limits.file_bytes_max) {
+    return name + " has " + std::to_string(entry.size) + " bytes; the limit is " +
+           std::to_string(limits.file_bytes_max);
   }
-  if (f.bytes > ratio_counts_from_bytes && f.bytes / limits.ratio_max > f.packed_bytes) {
-    return f.name + " unpacks to more than " + std::to_string(limits.ratio_max) +
-           " times its length";
+  if (entry.size > ratio_counts_from_bytes && entry.size / limits.ratio_max > entry.comp_size) {
+    return name + " unpacks to more than " + std::to_string(limits.ratio_max) +
+           " times its compressed size";
   }
-  return {};
+  return std::nullopt;
 }
 
-/// Nothing when the data is damaged, or longer than was said.
-std::optional<std::string> inflated(std::string_view packed, std::size_t size) {
-  z_stream z{};
-  if (inflateInit2(&z, zip::raw_window_bits) != Z_OK) return std::nullopt;
-  std::string out(size, '\0');
-  Bytef nothing = 0;  // where an empty file would begin
-  // zlib does not write to it, but its interface is older than const.
-  z.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  z.avail_in = static_cast<uInt>(packed.size());
-  z.next_out = size == 0 ? &nothing : reinterpret_cast<Bytef*>(out.data());
-  z.avail_out = static_cast<uInt>(size);
-  const auto ended = inflate(&z, Z_FINISH);
-  const bool is_whole = ended == Z_STREAM_END && z.total_out == size;
-  inflateEnd(&z);
-  return is_whole ? std::optional(std::move(out)) : std::nullopt;
+raft::expected<zip_t*, std::string> open_with_libzip(std::string_view archive) {
+  zip_error_t error;
+  zip_error_init(&error);
+  auto* source = zip_source_buffer_create(archive.data(), archive.size(), 0, &error);
+  auto* zip = source != nullptr ? zip_open_from_source(source, ZIP_RDONLY, &error) : nullptr;
+  const std::string cause = zip_error_strerror(&error);
+  zip_error_fini(&error);
+  if (zip != nullptr) return zip;  // it owns the source now
+  zip_source_free(source);
+  return zip_failure("cannot open the archive: " + cause);
 }
 
 }  // namespace
 
+struct zip_reader::handle {
+  std::unique_ptr<zip_t, decltype(&zip_discard)> zip{nullptr, zip_discard};
+  std::mutex mutex;  ///< a zip_t is not thread-safe
+};
+
 raft::expected<zip_reader, std::string> zip_reader::open(std::string_view archive,
                                                          const zip_limits& limits) {
-  const auto end = find_end(archive);
-  if (!end) return failure("it is no ZIP archive, or its end is missing");
-  const std::size_t count = end->u16(10);
-  if (count > limits.files_max) {
-    return failure("it has " + std::to_string(count) + " files, at most " +
-                   std::to_string(limits.files_max) + " are read");
+  if (auto why = reject_unopened(archive, limits)) return zip_failure(std::move(*why));
+  zip_reader reader;
+  reader.handle_ = std::make_shared<handle>();
+  const auto zip = open_with_libzip(archive);
+  if (!zip) return zip_failure(zip.error());
+  reader.handle_->zip.reset(*zip);
+
+  std::size_t total_bytes = 0;
+  std::size_t unclaimed_bytes = archive.size();
+  const auto entries = static_cast<std::size_t>(zip_get_num_entries(*zip, 0));
+  for (std::size_t i = 0; i < entries; ++i) {
+    zip_stat_t entry;
+    if (zip_stat_index(*zip, i, ZIP_FL_ENC_RAW, &entry) != 0)
+      return zip_failure(zip_strerror(*zip));
+    std::string name = entry.name;
+    // Some Windows programs write backslashes, although the format forbids them.
+    std::replace(name.begin(), name.end(), '\\', '/');
+    if (name.ends_with('/')) continue;
+    if (auto why = reject_file(name, entry, limits)) return zip_failure(std::move(*why));
+    // Files that share their compressed data would multiply the time to unpack the archive.
+    if (entry.comp_size > unclaimed_bytes) {
+      return zip_failure(name + " overlaps other files or the end of the archive");
+    }
+    unclaimed_bytes -= entry.comp_size;
+    total_bytes += entry.size;
+    reader.files_.push_back({std::move(name), entry.size, i});
   }
-  std::vector<file> files;
-  std::size_t at = end->u32(16);
-  if (at == UINT32_MAX) return failure("it is in the ZIP64 format; pack it as a plain ZIP archive");
-  std::size_t total = 0;
-  for (std::size_t i = 0; i < count; ++i) {
-    const auto bytes = part(archive, at, zip::directory_header_bytes);
-    const record r{bytes.value_or(std::string_view())};
-    if (!bytes || r.u32(0) != zip::directory_signature) return failure("its directory is damaged");
-    const auto name = part(archive, at + zip::directory_header_bytes, r.u16(28));
-    if (!name) return failure("its directory is damaged");
-    at += zip::directory_header_bytes + r.u16(28) + r.u16(30) + r.u16(32);
-    file f{std::string(*name), r.u16(8), r.u16(10), r.u32(16), r.u32(20), r.u32(24), r.u32(42)};
-    // Some programs of Windows write them so, against the format.
-    std::replace(f.name.begin(), f.name.end(), '\\', '/');
-    if (f.name.ends_with('/')) continue;
-    if (auto excess = excess_of(f, limits); !excess.empty()) return failure(std::move(excess));
-    total += f.bytes;
-    files.push_back(std::move(f));
+  if (total_bytes > limits.total_bytes_max) {
+    return zip_failure("the archive unpacks to " + std::to_string(total_bytes) +
+                       " bytes; the limit is " + std::to_string(limits.total_bytes_max));
   }
-  if (total > limits.total_bytes_max) {
-    return failure("its files have " + std::to_string(total) + " bytes, at most " +
-                   std::to_string(limits.total_bytes_max) + " are read");
-  }
-  return zip_reader(archive, std::move(files));
+  return reader;
 }
 
 raft::expected<std::string, std::string> zip_reader::unpack(const file& f) const {
-  const auto damaged = [&f] { return failure(f.name + " is damaged"); };
-  if ((f.flags & zip::flag_encrypted) != 0) return failure(f.name + " is encrypted");
-  const auto header = part(archive_, f.at, zip::file_header_bytes);
-  const record r{header.value_or(std::string_view())};
-  if (!header || r.u32(0) != zip::file_signature) return damaged();
-  const auto packed = part(
-      archive_, std::size_t{f.at} + zip::file_header_bytes + r.u16(26) + r.u16(28), f.packed_bytes);
-  if (!packed) return damaged();
-  std::optional<std::string> content;
-  if (f.method == zip::method_deflated) {
-    content = inflated(*packed, f.bytes);
-  } else if (f.method != zip::method_stored) {
-    return failure(f.name + " is packed in a way that is not known here");
-  } else if (f.bytes == f.packed_bytes) {
-    content = std::string(*packed);
+  const auto failed = [&f](const char* cause) {
+    return zip_failure("cannot unpack " + f.name + ": " + cause);
+  };
+  const std::lock_guard lock(handle_->mutex);
+  auto* zip = handle_->zip.get();
+  zip_stat_t entry;
+  if (zip_stat_index(zip, f.index, ZIP_FL_ENC_RAW, &entry) != 0) return failed(zip_strerror(zip));
+  if (entry.encryption_method != ZIP_EM_NONE) return failed("it is encrypted");
+  // Other methods need far more time and memory, and depend on how libzip was built.
+  if (entry.comp_method != ZIP_CM_STORE && entry.comp_method != ZIP_CM_DEFLATE) {
+    return failed("unsupported compression method; use deflate");
   }
-  if (!content) return damaged();
-  const auto* const begin = reinterpret_cast<const Bytef*>(content->data());
-  if (crc32(0, begin, static_cast<uInt>(content->size())) != f.checksum) return damaged();
-  return std::move(*content);
+  const std::unique_ptr<zip_file_t, decltype(&zip_fclose)> in(zip_fopen_index(zip, f.index, 0),
+                                                              zip_fclose);
+  if (!in) return failed(zip_strerror(zip));
+  std::string content(f.bytes, '\0');
+  const auto read = zip_fread(in.get(), content.data(), content.size());
+  // libzip verifies the checksum only when a read reaches the end of the file.
+  char extra = 0;
+  const auto read_extra = zip_fread(in.get(), &extra, 1);
+  if (read < 0 || read_extra < 0) return failed(zip_file_strerror(in.get()));
+  if (std::cmp_not_equal(read, f.bytes) || read_extra != 0) {
+    return failed("its size differs from the directory entry");
+  }
+  return content;
 }
 
 }  // namespace troupe::http

@@ -1,13 +1,12 @@
-// zip_reader: the files of a ZIP archive, which may be made to do harm: every place and length in
-// it is checked, and nothing is unpacked that is longer than allowed. Knows nothing of what the
-// files are.
+// zip_reader: reads the files of an untrusted ZIP archive with libzip, within size limits.
+// Independent of what the files contain.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "raft/expected.hpp"
@@ -15,40 +14,37 @@
 namespace troupe::http {
 
 struct zip_limits {
-  std::size_t files_max = 0;
-  std::size_t file_bytes_max = 0;   ///< of one, unpacked
-  std::size_t total_bytes_max = 0;  ///< of all, unpacked
-  /// How many times its packed length a long file may have.
+  std::size_t files_max = 0;        ///< including folders
+  std::size_t file_bytes_max = 0;   ///< of one file, unpacked
+  std::size_t total_bytes_max = 0;  ///< of all files, unpacked
+  /// The highest compression ratio of a file larger than 1 MiB.
   std::size_t ratio_max = 200;
 };
 
 class zip_reader {
  public:
   struct file {
-    std::string name;  ///< '/' between folders, whatever the archive has
-    std::uint16_t flags = 0;
-    std::uint16_t method = 0;
-    std::uint32_t checksum = 0;
-    std::uint32_t packed_bytes = 0;
-    std::uint32_t bytes = 0;
-    std::uint32_t at = 0;
+    std::string name;  ///< with '/' between folders, even if the archive has '\'
+    std::size_t bytes = 0;
+    std::size_t index = 0;  ///< in the archive's directory
   };
 
-  /// Reads the directory of an archive, which must outlive the reader. The error says what is
-  /// wrong.
+  /// Reads the directory and checks the limits. `archive` must outlive the reader. This is too slow
+  /// for a socket thread if the archive has many files.
   static raft::expected<zip_reader, std::string> open(std::string_view archive,
                                                       const zip_limits& limits);
 
-  /// Without folders, in the archive's order.
+  /// In the archive's order, without folders.
   [[nodiscard]] const std::vector<file>& files() const { return files_; }
-  /// Takes some 20 ms for 10 MiB.
+  /// Takes about 20 ms for 10 MiB. Thread-safe; concurrent calls wait for each other.
   [[nodiscard]] raft::expected<std::string, std::string> unpack(const file& f) const;
 
  private:
-  zip_reader(std::string_view archive, std::vector<file> files)
-      : archive_(archive), files_(std::move(files)) {}
+  struct handle;
 
-  std::string_view archive_;
+  zip_reader() = default;
+
+  std::shared_ptr<handle> handle_;
   std::vector<file> files_;
 };
 

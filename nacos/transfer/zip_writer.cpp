@@ -6,12 +6,21 @@
 #include <ctime>
 
 #include "codec/invariant.hpp"
-#include "nacos/transfer/zip_format.hpp"
 
 namespace troupe::http {
 
 namespace {
 
+// From PKWARE's APPNOTE, sections 4.3 and 4.4.
+constexpr std::uint32_t file_signature = 0x04034b50;
+constexpr std::uint32_t directory_signature = 0x02014b50;
+constexpr std::uint32_t end_signature = 0x06054b50;
+constexpr std::uint16_t method_stored = 0;
+constexpr std::uint16_t method_deflated = 8;
+constexpr std::uint16_t flag_utf8_name = 1U << 11U;
+constexpr std::uint16_t version_needed = 20;  ///< 2.0: deflate and folders
+
+constexpr int raw_window_bits = -15;  ///< deflate without a zlib header
 constexpr int memory_level_default = 8;
 
 void append_16(std::string& out, std::uint16_t value) {
@@ -26,7 +35,7 @@ void append_32(std::string& out, std::uint32_t value) {
 
 std::string deflated(std::string_view plain) {
   z_stream z{};
-  const auto begun = deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, zip::raw_window_bits,
+  const auto begun = deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, raw_window_bits,
                                   memory_level_default, Z_DEFAULT_STRATEGY);
   if (begun != Z_OK) codec::broken_invariant("zlib rejected its default parameters");
   std::string out(deflateBound(&z, plain.size()), '\0');
@@ -69,9 +78,9 @@ void zip_writer::add(std::string_view name, std::string_view content) {
   const std::string_view data = is_smaller ? std::string_view(packed) : content;
   // The file header and the directory entry share these fields.
   std::string about;
-  append_16(about, zip::version_needed);
-  append_16(about, zip::flag_utf8_name);
-  append_16(about, is_smaller ? zip::method_deflated : zip::method_stored);
+  append_16(about, version_needed);
+  append_16(about, flag_utf8_name);
+  append_16(about, is_smaller ? method_deflated : method_stored);
   append_16(about, time_);
   append_16(about, date_);
   append_32(about, checksum(content));
@@ -80,8 +89,8 @@ void zip_writer::add(std::string_view name, std::string_view content) {
   append_16(about, static_cast<std::uint16_t>(name.size()));
   append_16(about, 0);  // no extra field
 
-  append_32(directory_, zip::directory_signature);
-  append_16(directory_, zip::version_needed);  // version made by
+  append_32(directory_, directory_signature);
+  append_16(directory_, version_needed);  // version made by
   directory_.append(about);
   append_16(directory_, 0);  // no comment
   append_16(directory_, 0);  // on the first disk
@@ -90,7 +99,7 @@ void zip_writer::add(std::string_view name, std::string_view content) {
   append_32(directory_, static_cast<std::uint32_t>(files_.size()));
   directory_.append(name);
 
-  append_32(files_, zip::file_signature);
+  append_32(files_, file_signature);
   files_.append(about).append(name).append(data);
   ++count_;
 }
@@ -99,7 +108,7 @@ std::string zip_writer::finish() && {
   const auto begin = static_cast<std::uint32_t>(files_.size());
   auto out = std::move(files_);
   out.append(directory_);
-  append_32(out, zip::end_signature);
+  append_32(out, end_signature);
   append_32(out, 0);  // one disk
   append_16(out, count_);
   append_16(out, count_);

@@ -4,6 +4,7 @@ add_compile_options(-Wno-deprecated-declarations)
 # The parts of later folders that read bytes and need none of those folders' libraries.
 set(root ${PROJECT_SOURCE_DIR})
 find_package(ZLIB REQUIRED)
+pkg_check_modules(ARCHIVE_READERS REQUIRED IMPORTED_TARGET libzip yaml-0.1)
 set(fuzz_target_sources
   ${root}/persistence/durable_file.cpp
   ${root}/persistence/file_checksum.cpp
@@ -66,7 +67,7 @@ set(fuzz_target_sources
 add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
 target_link_libraries(fuzz_targets PUBLIC troupe::codec msgpackc-cxx CLI11::CLI11
-                      nlohmann_json::nlohmann_json ZLIB::ZLIB)
+                      nlohmann_json::nlohmann_json ZLIB::ZLIB PkgConfig::ARCHIVE_READERS)
 target_compile_definitions(fuzz_targets PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_compile_options(fuzz_targets PRIVATE -Wall -Wextra)
 

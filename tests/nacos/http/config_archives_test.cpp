@@ -133,6 +133,26 @@ TEST_CASE("archives from older consoles and hand-made archives are imported", "[
   CHECK(s.get(v1 + "?dataId=c.yml&group=g").header("Config-Type") == "yaml");
 }
 
+TEST_CASE("a Nacos export with a multi-line description and large files is imported", "[config]") {
+  const running_server s;
+  std::vector<std::pair<std::string, std::string>> files;
+  std::string metadata = "metadata:\n";
+  for (int i = 0; i < 40; ++i) {
+    const auto id = "c" + std::to_string(i);
+    // Large files are unpacked in the background, while small ones are also due.
+    files.emplace_back("g/" + id, i % 10 == 0 ? std::string(300'000, 'x') : id);
+    metadata += "- appName: ''\n  dataId: " + id;
+    metadata += "\n  desc: |-\n    first\n    second\n  group: g\n  type: text\n";
+  }
+  files.emplace_back(".metadata.yml", metadata);
+  const auto target = v1 + "?import=true&policy=OVERWRITE";
+  CHECK(imported(upload(s, target, archive_of(files))).at("succCount") == 40);
+  CHECK(content(s, "dataId=c30&group=g").size() == 300'000);
+  const auto last = json::parse(content(s, "dataId=c39&group=g&show=all"));
+  CHECK(last.at("content") == "c39");
+  CHECK(last.at("desc") == "first\nsecond");
+}
+
 TEST_CASE("the policy decides what happens to existing configurations", "[config]") {
   const running_server s;
   publish(s, "dataId=b&group=g&content=old&type=json");

@@ -1,4 +1,4 @@
-// The list of details in an archive, as libraries and people write it.
+// The metadata file of an archive, as libraries and people write it.
 #include "nacos/transfer/metadata_list.hpp"
 
 #include <catch2/catch.hpp>
@@ -9,7 +9,7 @@ using namespace troupe::http;
 
 namespace {
 
-std::vector<described> read(const std::string& yaml) {
+std::vector<metadata_item> read(const std::string& yaml) {
   const auto items = read_metadata_list(yaml);
   INFO((items ? "" : items.error()));
   REQUIRE(items);
@@ -23,7 +23,7 @@ std::string refusal_of(const std::string& yaml) {
 
 }  // namespace
 
-TEST_CASE("details are read as libraries write them, long texts over several lines") {
+TEST_CASE("a long plain value that SnakeYAML folds is read as one line") {
   const auto items = read(
       "metadata:\n"
       "- appName: ''\n"
@@ -36,8 +36,8 @@ TEST_CASE("details are read as libraries write them, long texts over several lin
   CHECK(items[0].at("group") == "G");
 }
 
-TEST_CASE("a list is the same in each way to write it") {
-  const std::vector<described> expected{
+TEST_CASE("plain, quoted and escaped values give the same metadata") {
+  const std::vector<metadata_item> expected{
       {{"appName", ""}, {"dataId", "a: b"}, {"desc", "it's ours, and yours"}},
       {{"dataId", "c"}, {"desc", "two\nlines\t\xf0\x9f\x98\x80"}}};
   CHECK(read("metadata:\n- appName: ''\n  dataId: 'a: b'\n  desc: it's ours,\n    and yours\n"
@@ -51,15 +51,72 @@ TEST_CASE("a list is the same in each way to write it") {
   CHECK(read(write_metadata_list({})).empty());
 }
 
-TEST_CASE("what is no such list is refused by its line") {
-  CHECK(refusal_of("data:\n") == "line 1: expected metadata:");
-  CHECK(refusal_of("metadata:\n- dataId: a\n  rubbish\n") == "line 3: expected a name and a value");
-  CHECK(refusal_of("metadata:\n  dataId: a\n").rfind("line 2", 0) == 0);
-  CHECK(refusal_of("metadata:\n- desc: |\n    text\n") ==
-        "line 2: a text of this form is not read here");
-  CHECK(refusal_of("metadata:\n- desc: 'a\n").find("a quotation mark is not closed") !=
-        std::string::npos);
-  CHECK(refusal_of("metadata:\n- desc: \"a\\u12\"\n") == "line 2: an escaped character is cut off");
+TEST_CASE("multi-line descriptions and other YAML styles are read") {
+  const auto items = read(
+      "!!com.alibaba.nacos.config.server.model.ConfigMetadata\n"
+      "metadata:\n"
+      "- appName: null\n"
+      "  desc: |-\n"
+      "    第一行\n"
+      "\n"
+      "      third: line\n"
+      "  group: G\n"
+      "- desc: >\n"
+      "    folded\n"
+      "    text\n"
+      "- {dataId: !!str null, desc: 'null'}\n"
+      "- desc: !!binary |-\n"
+      "    YRti\n"
+      "    Yw==\n");
+  CHECK(items == std::vector<metadata_item>{{{"desc", "第一行\n\n  third: line"}, {"group", "G"}},
+                                            {{"desc", "folded text\n"}},
+                                            {{"dataId", "null"}, {"desc", "null"}},
+                                            {{"desc", "a\033bc"}}});
+  CHECK(read("").empty());
+  CHECK(read("metadata:\n").empty());
+}
+
+TEST_CASE("surrogate pair escapes are decoded only where backslashes escape") {
+  const auto desc = [](const std::string& value) {
+    return read("metadata:\n- desc: " + value + "\n").at(0).at("desc");
+  };
+  CHECK(desc(R"("\uD83D\uDE00")") == "\U0001F600");
+  CHECK(desc(R"("\\\ud83d\ude00")") == "\\\U0001F600");
+  CHECK(desc(R"("\\ud83d\\ude00")") == R"(\ud83d\ude00)");
+  CHECK(desc(R"('\uD83D\ude00')") == R"(\uD83D\ude00)");
+}
+
+TEST_CASE("exported control characters and line separators are imported unchanged") {
+  const std::vector<metadata_item> items{
+      {{"desc", "\x01 \x7f \u0085 \u009f \u2028 \ufdd0%41\ufdd0 \ufeff \uffff \\\x7f\r\n"}}};
+  CHECK(read(write_metadata_list(items)) == items);
+}
+
+TEST_CASE("invalid metadata is rejected with its line and the cause") {
+  CHECK(refusal_of("data:\n") == "line 1: expected the key metadata");
+  CHECK(refusal_of("metadata:\n  dataId: a\n") == "line 2: expected a list");
+  CHECK(refusal_of("metadata:\n- a\n") == "line 2: expected fields such as dataId");
+  CHECK(refusal_of("metadata: []\nmore: 1\n") == "line 2: expected no other key than metadata");
+  CHECK(refusal_of("metadata: []\n---\nmetadata: []\n") == "line 2: expected only one document");
+  CHECK_THAT(refusal_of("metadata:\n- desc: 'a\n"), Catch::Contains("quoted scalar"));
+  CHECK_THAT(refusal_of("metadata:\n- desc: \"a\\u12\"\n"), Catch::StartsWith("line 2: "));
+  CHECK_THAT(refusal_of("metadata:\n- a: b\n  desc: \xff\n"),
+             Catch::StartsWith("line 3: ") && Catch::Contains("UTF-8"));
+}
+
+TEST_CASE("aliases, nesting, tag directives and oversized lists are rejected") {
+  CHECK(refusal_of("metadata:\n- &a {desc: b}\n- *a\n") == "line 3: aliases are not supported");
+  CHECK(refusal_of("metadata:\n- desc: " + std::string(1'000'000, '[')) ==
+        "line 2: the value of desc must be a string");
+  CHECK(refusal_of("#\n%TAG !a! b\n---\nmetadata: []\n") ==
+        "line 2: %TAG directives are not supported");
+  std::vector<metadata_item> items(metadata_items_max, {{"a", "b"}});
+  CHECK(read(write_metadata_list(items)).size() == metadata_items_max);
+  items.push_back(items.front());
+  CHECK_THAT(refusal_of(write_metadata_list(items)), Catch::EndsWith("more than 65535 items"));
+  metadata_item wide;
+  for (std::size_t i = 0; i <= metadata_item_fields_max; ++i) wide["f" + std::to_string(i)] = "1";
+  CHECK_THAT(refusal_of(write_metadata_list({wide})), Catch::Contains("more than 32 fields"));
 }
 
 }  // namespace metadata_list_test

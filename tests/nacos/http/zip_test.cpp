@@ -1,5 +1,6 @@
-// Archives as other programs write and damage them.
+// Archives from other programs, including corrupt and oversized ones.
 #include <catch2/catch.hpp>
+#include <random>
 
 #include "http/wire/text_forms.hpp"
 #include "nacos/transfer/zip_reader.hpp"
@@ -37,7 +38,7 @@ const std::string by_python =
 
 }  // namespace
 
-TEST_CASE("what was packed is unpacked to the same, also nothing and what cannot be packed") {
+TEST_CASE("packed files unpack unchanged, including empty and incompressible ones") {
   std::string noise;
   std::uint32_t state = 1;
   for (int i = 0; i < 10'000; ++i) {
@@ -59,7 +60,7 @@ TEST_CASE("what was packed is unpacked to the same, also nothing and what cannot
   }
 }
 
-TEST_CASE("archives of other programs are read, with backslashes, folders and comments") {
+TEST_CASE("archives from other programs are read, with backslashes, folders and comments") {
   const auto archive = *base64_decode(by_python);
   const auto opened = zip_reader::open(archive, limits);
   REQUIRE(opened);
@@ -73,21 +74,21 @@ TEST_CASE("archives of other programs are read, with backslashes, folders and co
   CHECK(read->files()[0].name == "G/a");
 }
 
-TEST_CASE("an archive that would unpack to more than is allowed is refused before it does") {
+TEST_CASE("an archive that exceeds a limit is rejected before it is unpacked") {
   CHECK(refusal_of(archive_of({{"a", std::string((4U << 20U) + 1, 'a')}}))
-            .find("at most 4194304 are read") != std::string::npos);
-  CHECK(refusal_of(archive_of({{"a", std::string(3U << 20U, 'a')}}))
-            .find("more than 200 times its length") != std::string::npos);
-  auto patient = limits;
-  patient.ratio_max = 10'000;
+            .find("the limit is 4194304") != std::string::npos);
+  CHECK(refusal_of(archive_of({{"a", std::string(3U << 20U, 'a')}})).find("more than 200 times") !=
+        std::string::npos);
+  auto generous = limits;
+  generous.ratio_max = 10'000;
   const auto three = archive_of(
       {{"a", std::string(3U << 20U, 'a')}, {"b", std::string(3U << 20U, 'a')}, {"c", "1"}});
-  CHECK(refusal_of(three, patient).find("its files have 6291457 bytes") == 0);
-  patient.files_max = 2;
-  CHECK(refusal_of(three, patient).find("it has 3 files") == 0);
+  CHECK(refusal_of(three, generous).find("the archive unpacks to 6291457 bytes") == 0);
+  generous.files_max = 2;
+  CHECK(refusal_of(three, generous).find("the archive has 3 files") == 0);
 }
 
-TEST_CASE("a damaged archive is refused, wherever it was cut or changed") {
+TEST_CASE("a truncated or corrupt archive is rejected") {
   const auto good = archive_of({{"G/a", "hello"}, {"G/b", std::string(1'000, 'a')}});
   for (std::size_t cut = 0; cut < good.size(); ++cut) {
     CHECK_FALSE(refusal_of(good.substr(0, cut)).empty());
@@ -101,6 +102,36 @@ TEST_CASE("a damaged archive is refused, wherever it was cut or changed") {
     }
   }
   CHECK(noticed > 100);
+}
+
+TEST_CASE("a file that cannot be unpacked is reported with its name and the cause") {
+  const auto good = archive_of({{"G/a", std::string(1'000, 'a')}});
+  const auto with_entry_byte = [&good](std::size_t offset, char value) {
+    auto bad = good;
+    bad[good.find("PK\1\2") + offset] = value;
+    return refusal_of(bad);
+  };
+  CHECK(with_entry_byte(8, 1) == "cannot unpack G/a: it is encrypted");
+  CHECK_THAT(with_entry_byte(10, 12), Catch::Contains("unsupported compression method"));
+  CHECK(with_entry_byte(16, 0) == "cannot unpack G/a: CRC error");
+  CHECK_THAT(with_entry_byte(22, 1), Catch::StartsWith("G/a overlaps"));
+  // The directory understates or overstates the size.
+  CHECK_THAT(with_entry_byte(25, 0), Catch::StartsWith("cannot unpack G/a: "));
+  CHECK_THAT(with_entry_byte(25, 9), Catch::StartsWith("cannot unpack G/a: "));
+}
+
+TEST_CASE("a second directory is rejected, but a file may itself be an archive") {
+  const auto good = archive_of({{"G/a", "hello"}});
+  const auto end_record = good.substr(good.size() - 22);
+  CHECK(refusal_of(good + end_record) == "the archive has more than one directory");
+  // Noise keeps the inner archive from being compressed.
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
+  std::string noise(60'000, '\0');
+  for (auto& c : noise) c = static_cast<char>(random());
+  const auto outer = archive_of({{"G/inner.zip", archive_of({{"a", noise}})}});
+  REQUIRE(outer.find("PK\5\6") != outer.rfind("PK\5\6"));
+  CHECK(refusal_of(outer).empty());
+  CHECK(refusal_of(archive_of({})).empty());
 }
 
 }  // namespace zip_test
