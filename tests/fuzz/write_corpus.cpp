@@ -254,7 +254,7 @@ void write_options(const seeds& to) {
 
 void write_copies_messages(const seeds& to) {
   const naming::service_key orders{"public", "g", "orders"};
-  naming::copy_question q;
+  naming::sync_request q;
   q.from = {node_id{1}, 7};
   q.time_ms = 1'000;
   q.has = {{{node_id{2}, 9}, 812, false}};
@@ -265,22 +265,22 @@ void write_copies_messages(const seeds& to) {
   h.port = 80;
   h.cluster = "DEFAULT";
   h.metadata["zone"] = "a";
-  naming::copy_answer a;
+  naming::sync_response a;
   a.from = {{node_id{2}, 9}, 0, true};
   a.time_ms = 1'000;
   a.ready = true;
-  a.hears = {{{node_id{3}, 5}, 40, false}};
-  naming::owner_news news;
-  news.of = a.from;
-  news.after = 812;
-  news.revision = 814;
-  news.complete = true;
-  news.count = 1;
-  news.changes = {{{orders, "10.0.0.1:80"}, std::make_shared<naming::host>(h), 813, 5'000, false},
-                  {{orders, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
-  a.news = {news};
+  a.known_owners = {{{node_id{3}, 5}, 40, false}};
+  naming::owner_update update;
+  update.of = a.from;
+  update.after = 812;
+  update.revision = 814;
+  update.complete = true;
+  update.count = 1;
+  update.changes = {{{orders, "10.0.0.1:80"}, std::make_shared<naming::host>(h), 813, 5'000, false},
+                    {{orders, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
+  a.updates = {update};
   to.add("answer", '\1' + naming::encode(a));
-  to.add("saved", '\2' + naming::encode(naming::saved_copies{7, 8, a.news}));
+  to.add("saved", '\2' + naming::encode(naming::saved_copies{7, 8, a.updates}));
 }
 
 }  // namespace

@@ -164,8 +164,8 @@ std::vector<raft::node_id> copies::due() const {
   return out;
 }
 
-copy_question copies::ask(raft::node_id node) {
-  copy_question q;
+sync_request copies::ask(raft::node_id node) {
+  sync_request q;
   q.from = options_.self;
   q.time_ms = time_.at(steady_ms_);
   const auto has = [&](const instance_owner& owner) {
@@ -227,26 +227,26 @@ void copies::failed(raft::node_id node, bool has_no_copies) {
   visits_[*owner].insert(sent.mapped().begin(), sent.mapped().end());
 }
 
-void copies::take(raft::node_id node, const copy_answer& answer) {
+void copies::take(raft::node_id node, const sync_response& answer) {
   time_.observe(answer.time_ms, steady_ms_);
   peers_.answered(node, answer, now_ms_);
   awake_since_ms_ = std::min(awake_since_ms_, now_ms_ - answer.awake_ms);
   sent_visits_.erase(node);
-  for (const auto& news : answer.news) apply_update(answer.from.who, news);
+  for (const auto& update : answer.updates) apply_update(answer.from.who, update);
 }
 
-void copies::apply_update(const instance_owner& source, const owner_news& news) {
-  const auto& owner = news.of.who;
+void copies::apply_update(const instance_owner& source, const owner_update& update) {
+  const auto& owner = update.of.who;
   const bool is_second_hand = owner != source;
-  const bool is_remembered = news.of.remembered != 0;
+  const bool is_remembered = update.of.remembered != 0;
   if (owner == options_.self || (is_remembered && over_.contains(owner))) return;
   if (is_second_hand && peers_.reaches(owner, now_ms_, peer_liveness::late_after_ms)) return;
-  const auto heard_ms = now_ms_ - std::min(now_ms_, news.of.before_ms);
+  const auto heard_ms = now_ms_ - std::min(now_ms_, update.of.before_ms);
   auto& copy = copies_.try_emplace(owner, owner, heard_ms).first->second;
   if (copy.is_over) return;  // a new copy starts once the old one is removed
-  copy.is_leaving = news.of.leaving;
+  copy.is_leaving = update.of.leaving;
   std::vector<instance_name> changed;
-  copy.take(source.node, news, now_ms_, changed);
+  copy.take(source.node, update, now_ms_, changed);
   changed_.insert(changed.begin(), changed.end());
   if (copy.is_leaving) return;
   // Instances that were hidden while their owner was unresponsive may be visible now.
@@ -255,29 +255,29 @@ void copies::apply_update(const instance_owner& source, const owner_news& news) 
 
 // ---- serving requests ----
 
-std::optional<copy_answer> copies::answer(const copy_question& question, bool now) {
+std::optional<sync_response> copies::answer(const sync_request& question, bool now) {
   time_.observe(question.time_ms, steady_ms_);
-  copy_answer a;
+  sync_response a;
   a.from = {options_.self, 0, leaving_};
   a.time_ms = time_.at(steady_ms_);
   a.ready = ready_ && !leaving_;
   a.awake_ms = now_ms_ - awake_since_ms_;
-  a.hears = known_owners(question.from);
+  a.known_owners = known_owners(question.from);
   batch_budget budget;
   bool has_changes = false;
   const auto add = [&](const owner_records& records, std::uint64_t revision,
                        const copy_position& has, const owner_status& of) {
-    a.news.push_back(of.remembered != 0 ? collect_remaining(records, revision, has, budget)
-                                        : collect_changes(records, revision, has, budget));
-    a.news.back().of = of;
-    has_changes =
-        has_changes || has.in_full || a.news.back().from_start || !a.news.back().changes.empty();
+    a.updates.push_back(of.remembered != 0 ? collect_remaining(records, revision, has, budget)
+                                           : collect_changes(records, revision, has, budget));
+    a.updates.back().of = of;
+    has_changes = has_changes || has.in_full || a.updates.back().from_start ||
+                  !a.updates.back().changes.empty();
   };
   const auto own = std::find_if(question.has.begin(), question.has.end(),
                                 [&](const auto& has) { return has.of == options_.self; });
   add(own_, own_.last_revision(),
       own == question.has.end() ? copy_position{options_.self, 0, false} : *own, a.from);
-  for (const auto& of : a.hears) {
+  for (const auto& of : a.known_owners) {
     const auto has = std::find_if(question.has.begin(), question.has.end(),
                                   [&](const auto& h) { return h.of == of.who; });
     const auto copy = copies_.find(of.who);

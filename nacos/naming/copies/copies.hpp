@@ -93,11 +93,11 @@ class copies {
   void set_peers(const std::vector<raft::node_id>& others) { peers_.set_peers(others); }
   /// The peers that are due for a request.
   [[nodiscard]] std::vector<raft::node_id> due() const;
-  copy_question ask(raft::node_id node);
-  void take(raft::node_id node, const copy_answer& answer);
+  sync_request ask(raft::node_id node);
+  void take(raft::node_id node, const sync_response& answer);
   void failed(raft::node_id node, bool has_no_copies);
   /// Returns nothing if there are no changes, unless `now` is set.
-  std::optional<copy_answer> answer(const copy_question& question, bool now);
+  std::optional<sync_response> answer(const sync_request& question, bool now);
 
   /// Removes one batch of an expired owner's instances. Returns true if there may be more.
   bool expire();
@@ -121,7 +121,7 @@ class copies {
   [[nodiscard]] std::vector<candidate> candidates(const instance_name& name);
   /// A superseded record becomes visible again only if its owner is alive.
   bool is_back(const candidate& c);
-  void apply_update(const instance_owner& source, const owner_news& news);
+  void apply_update(const instance_owner& source, const owner_update& update);
   /// True if a peer has more of the owner `of` than this node.
   [[nodiscard]] bool is_behind(const owner_status& of) const;
   [[nodiscard]] bool is_recalling(const instance_owner& owner) const;
@@ -157,7 +157,7 @@ class copies {
   peer_liveness peers_;
   std::set<instance_name> changed_;
   std::set<instance_name> contested_;
-  std::deque<owner_news> recalled_;  ///< saved instances not merged yet
+  std::deque<owner_update> recalled_;  ///< saved instances not merged yet
   copy_position named_;              ///< where next_names() continues
   /// Per owner, the instances that become visible again if it responds.
   std::map<instance_owner, std::set<instance_name>> hidden_;

@@ -17,8 +17,8 @@ using processors::payload_reader;
 using processors::payload_writer;
 
 constexpr std::uint32_t copies_version = 1;
-constexpr std::uint64_t operation_news = 1;
-constexpr std::uint64_t operation_long_news = 2;
+constexpr std::uint64_t operation_sync = 1;
+constexpr std::uint64_t operation_long_sync = 2;
 
 /// The reader's limits exceed the writer's, because a later release may write more.
 constexpr std::size_t fields_max = 4U << 20U;
@@ -66,7 +66,7 @@ void write(payload_writer& w, const copied_instance& c) {
   }
 }
 
-void write(payload_writer& w, const owner_news& n, bool is_long) {
+void write(payload_writer& w, const owner_update& n, bool is_long) {
   w.array(is_long ? 11 : 10);
   write(w, n.of, is_long);
   w.boolean(n.from_start).integer(n.after).integer(n.revision).boolean(n.complete).integer(n.count);
@@ -74,19 +74,19 @@ void write(payload_writer& w, const owner_news& n, bool is_long) {
   for (const auto& c : n.changes) write(w, c);
 }
 
-std::string answer_bytes(const copy_answer& a, bool is_long) {
+std::string answer_bytes(const sync_response& a, bool is_long) {
   payload_writer w(copies_version, payload_kind::reply, is_long ? 11 : 9);
-  w.integer(is_long ? operation_long_news : operation_news);
+  w.integer(is_long ? operation_long_sync : operation_sync);
   write(w, a.from, is_long);
   w.integer(a.time_ms).boolean(a.ready);
   if (is_long) w.integer(a.awake_ms);
-  w.array(size_of(a.hears));
-  for (const auto& h : a.hears) {
+  w.array(size_of(a.known_owners));
+  for (const auto& h : a.known_owners) {
     w.array(is_long ? 5 : 4);
     write(w, h, is_long);
   }
-  w.array(size_of(a.news));
-  for (const auto& n : a.news) write(w, n, is_long);
+  w.array(size_of(a.updates));
+  for (const auto& n : a.updates) write(w, n, is_long);
   return std::move(w).take();
 }
 
@@ -106,7 +106,7 @@ instance_name read_instance_name(payload_reader& r) {
   return n;
 }
 
-owner_status read_heard(payload_reader& r, bool is_long) {
+owner_status read_status(payload_reader& r, bool is_long) {
   owner_status h;
   h.who = read_owner(r);
   h.before_ms = r.integer("before");
@@ -147,10 +147,10 @@ copied_instance read_copied(payload_reader& r) {
   return c;
 }
 
-owner_news read_news(payload_reader& r, bool is_long) {
-  r.tuple("news", is_long ? 11 : 10);
-  owner_news n;
-  n.of = read_heard(r, is_long);
+owner_update read_update(payload_reader& r, bool is_long) {
+  r.tuple("update", is_long ? 11 : 10);
+  owner_update n;
+  n.of = read_status(r, is_long);
   n.from_start = r.boolean("from start");
   n.after = r.integer("after");
   n.revision = r.integer("revision");
@@ -163,9 +163,9 @@ owner_news read_news(payload_reader& r, bool is_long) {
 
 }  // namespace
 
-std::string encode(const copy_question& q) {
+std::string encode(const sync_request& q) {
   payload_writer w(copies_version, payload_kind::query, 6);
-  w.integer(operation_news);
+  w.integer(operation_sync);
   write(w, q.from);
   w.integer(q.time_ms).array(size_of(q.has));
   for (const auto& has : q.has) {
@@ -182,10 +182,10 @@ std::string encode(const copy_question& q) {
   return std::move(w).take();
 }
 
-raft::expected<copy_question, codec::decode_error> decode_question(std::string_view bytes) {
+raft::expected<sync_request, codec::decode_error> decode_question(std::string_view bytes) {
   payload_reader r(bytes, copies_version, payload_kind::query, fields_max);
-  r.expect(operation_news);
-  copy_question q;
+  r.expect(operation_sync);
+  sync_request q;
   q.from = read_owner(r);
   q.time_ms = r.integer("time", state::proposer_ms_max);
   const auto owners = r.array("owners", owners_max);
@@ -208,50 +208,50 @@ raft::expected<copy_question, codec::decode_error> decode_question(std::string_v
   return r.finish(std::move(q));
 }
 
-std::string encode(const copy_answer& a) {
+std::string encode(const sync_response& a) {
   return answer_bytes(a, true);
 }
 
-std::string encode_short(const copy_answer& a) {
+std::string encode_short(const sync_response& a) {
   return answer_bytes(a, false);
 }
 
-raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view bytes) {
+raft::expected<sync_response, codec::decode_error> decode_answer(std::string_view bytes) {
   payload_reader r(bytes, copies_version, payload_kind::reply, fields_max);
   const auto operation = r.integer("operation");
-  const bool is_long = operation == operation_long_news;
-  if (!is_long && operation != operation_news) r.fail("operation: is unknown");
-  copy_answer a;
-  a.from = read_heard(r, is_long);
+  const bool is_long = operation == operation_long_sync;
+  if (!is_long && operation != operation_sync) r.fail("operation: is unknown");
+  sync_response a;
+  a.from = read_status(r, is_long);
   a.time_ms = r.integer("time", state::proposer_ms_max);
   a.ready = r.boolean("ready");
   if (is_long) a.awake_ms = r.integer("awake", state::proposer_ms_max);
-  const auto heard = r.array("hears", owners_max);
+  const auto heard = r.array("known owners", owners_max);
   for (std::size_t i = 0; i < heard && r.ok(); ++i) {
     r.tuple("owner", is_long ? 5 : 4);
-    a.hears.push_back(read_heard(r, is_long));
+    a.known_owners.push_back(read_status(r, is_long));
   }
-  const auto news = r.array("news", owners_max);
-  for (std::size_t i = 0; i < news && r.ok(); ++i) a.news.push_back(read_news(r, is_long));
+  const auto count = r.array("updates", owners_max);
+  for (std::size_t i = 0; i < count && r.ok(); ++i) a.updates.push_back(read_update(r, is_long));
   return r.finish(std::move(a));
 }
 
 std::string encode(const saved_copies& s) {
   payload_writer w(copies_version, payload_kind::record, 4);
-  w.integer(operation_news).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.news));
-  for (const auto& n : s.news) write(w, n, true);
+  w.integer(operation_sync).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.updates));
+  for (const auto& n : s.updates) write(w, n, true);
   return std::move(w).take();
 }
 
 raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view bytes) {
   // A field takes at least one byte.
   payload_reader r(bytes, copies_version, payload_kind::record, std::max(fields_max, bytes.size()));
-  r.expect(operation_news);
+  r.expect(operation_sync);
   saved_copies s;
   s.wall_ms = r.integer("wall", state::proposer_ms_max);
   s.time_ms = r.integer("time", state::proposer_ms_max);
-  const auto news = r.array("news", bytes.size());
-  for (std::size_t i = 0; i < news && r.ok(); ++i) s.news.push_back(read_news(r, true));
+  const auto count = r.array("updates", bytes.size());
+  for (std::size_t i = 0; i < count && r.ok(); ++i) s.updates.push_back(read_update(r, true));
   return r.finish(std::move(s));
 }
 

@@ -19,12 +19,12 @@ inline constexpr std::string_view copies_part = "#ephemeral";
 inline const copy_position reads_long_answers{{}, 2, false};
 
 /// The response for a node that did not send reads_long_answers.
-std::string encode_short(const copy_answer& a);
-std::string encode(const copy_question& q);
-std::string encode(const copy_answer& a);
+std::string encode_short(const sync_response& a);
+std::string encode(const sync_request& q);
+std::string encode(const sync_response& a);
 std::string encode(const saved_copies& s);
-raft::expected<copy_question, codec::decode_error> decode_question(std::string_view bytes);
-raft::expected<copy_answer, codec::decode_error> decode_answer(std::string_view bytes);
+raft::expected<sync_request, codec::decode_error> decode_question(std::string_view bytes);
+raft::expected<sync_response, codec::decode_error> decode_answer(std::string_view bytes);
 raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view bytes);
 
 }  // namespace troupe::naming

@@ -35,8 +35,8 @@ raft::expected<saved_copies, std::string> read_saved(const std::string& path) tr
 }
 
 bool holds_instances(const saved_copies& saved) {
-  return std::any_of(saved.news.begin(), saved.news.end(),
-                     [](const auto& news) { return !news.changes.empty(); });
+  return std::any_of(saved.updates.begin(), saved.updates.end(),
+                     [](const auto& update) { return !update.changes.empty(); });
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ void copies::recall(saved_copies saved, std::uint64_t wall_ms) {
   const auto age_ms = wall_ms - std::min(wall_ms, saved.wall_ms);
   if (age_ms >= saved_age_ms_max || saved.wall_ms >= wall_ms + saved_age_ms_max) return;
   time_.observe(saved.time_ms + age_ms, steady_ms_);
-  std::move(saved.news.begin(), saved.news.end(), std::back_inserter(recalled_));
+  std::move(saved.updates.begin(), saved.updates.end(), std::back_inserter(recalled_));
 }
 
 bool copies::is_recalling(const instance_owner& owner) const {
@@ -57,12 +57,12 @@ bool copies::catch_up() {
     has_caught_up_ = changed_.empty();  // otherwise some are not visible yet
     return !has_caught_up_;
   }
-  auto& news = recalled_.front();
+  auto& update = recalled_.front();
   // No client could register while all nodes were down, so the grace period starts when the first
   // node does.
-  news.of.before_ms += awake_ms;
-  if (news.from_start ? is_behind(news.of) : is_recalling(news.of.who))
-    apply_update(options_.self, news);
+  update.of.before_ms += awake_ms;
+  if (update.from_start ? is_behind(update.of) : is_recalling(update.of.who))
+    apply_update(options_.self, update);
   recalled_.pop_front();
   return true;
 }
@@ -71,22 +71,22 @@ bool copies::save_some(saved_copies& to) const {
   const auto add = [&](const owner_records& records, std::uint64_t revision,
                        const copy_position& has, std::uint64_t begun_at) {
     batch_budget budget;
-    auto news = collect_remaining(records, revision, has, budget);
-    news.from_start = !has.in_full;
-    news.of.remembered = begun_at;
+    auto update = collect_remaining(records, revision, has, budget);
+    update.from_start = !has.in_full;
+    update.of.remembered = begun_at;
     // Otherwise repeated restarts would keep the instances of a dead run forever.
     if (has.of != options_.self && !peers_.reaches(has.of, now_ms_)) {
-      news.of.before_ms = now_ms_ - copies_.at(has.of).confirmed_ms();
+      update.of.before_ms = now_ms_ - copies_.at(has.of).confirmed_ms();
     }
     // A removal matters only if an earlier batch may contain the instance.
-    std::erase_if(news.changes,
+    std::erase_if(update.changes,
                   [&](const auto& c) { return !c.instance && c.revision <= begun_at; });
-    to.news.push_back(std::move(news));
+    to.updates.push_back(std::move(update));
     return true;
   };
   const auto own = own_.last_revision();
-  if (to.news.empty()) return add(own_, own, {options_.self}, own);
-  const auto& last = to.news.back();
+  if (to.updates.empty()) return add(own_, own, {options_.self}, own);
+  const auto& last = to.updates.back();
   const bool is_own = last.of.who == options_.self;
   if (!last.complete) {
     const copy_position has{last.of.who, last.revision, true};

@@ -55,7 +55,7 @@ struct visit {
   friend auto operator<=>(const visit&, const visit&) = default;
 };
 
-struct copy_question {
+struct sync_request {
   instance_owner from;
   std::uint64_t time_ms = 0;  ///< cluster_time
   /// Positions for the receiver, and for owners that the sender cannot reach itself.
@@ -72,7 +72,7 @@ struct owner_status {
 };
 
 /// An owner's changes in revision order: one batch, or all of them.
-struct owner_news {
+struct owner_update {
   owner_status of;
   bool from_start = false;  ///< starts a full sync
   std::uint64_t after = 0;  ///< otherwise the changes follow this revision
@@ -82,13 +82,13 @@ struct owner_news {
   std::uint64_t count = 0;     ///< if complete: the owner's instance count
 };
 
-struct copy_answer {
+struct sync_response {
   owner_status from;
   std::uint64_t time_ms = 0;
   bool ready = false;  ///< the sender accepts clients
   /// Owners that the sender reaches or remembers. Other nodes may fetch their instances from it.
-  std::vector<owner_status> hears;
-  std::vector<owner_news> news;
+  std::vector<owner_status> known_owners;
+  std::vector<owner_update> updates;
   std::uint64_t awake_ms = 0;  ///< for this long, at least one node has always been running
 };
 
@@ -97,7 +97,7 @@ struct copy_answer {
 struct saved_copies {
   std::uint64_t wall_ms = 0;  ///< when it was saved, by the node's clock
   std::uint64_t time_ms = 0;  ///< the same by cluster_time
-  std::vector<owner_news> news;
+  std::vector<owner_update> updates;
 };
 
 }  // namespace troupe::naming

@@ -10,14 +10,14 @@ copy_position owner_copy::position_for(raft::node_id node) const {
   return {owner_, revision_, in_full_};
 }
 
-void owner_copy::take(raft::node_id source, const owner_news& news, std::uint64_t now_ms,
+void owner_copy::take(raft::node_id source, const owner_update& update, std::uint64_t now_ms,
                       std::vector<instance_name>& changed) {
-  if (news.from_start) {
+  if (update.from_start) {
     begin_full(source);
-  } else if ((in_full_ && source_ != source) || news.after > revision_) {
+  } else if ((in_full_ && source_ != source) || update.after > revision_) {
     return;  // a response to a request from before the full sync
   }
-  for (const auto& c : news.changes) {
+  for (const auto& c : update.changes) {
     auto* known = records.find(c.name.service, c.name.address);
     if (!known || known->revision < c.revision) {
       known = &records.put(c, now_ms);
@@ -25,11 +25,11 @@ void owner_copy::take(raft::node_id source, const owner_news& news, std::uint64_
     }
     known->last_full_sync = full_syncs_;
   }
-  revision_ = std::max(revision_, news.revision);
-  if (!news.complete) return;
-  if (in_full_) finish_full(news, changed);
+  revision_ = std::max(revision_, update.revision);
+  if (!update.complete) return;
+  if (in_full_) finish_full(update, changed);
   was_whole_ = true;
-  check_count(news, now_ms);
+  check_count(update, now_ms);
 }
 
 void owner_copy::begin_full(raft::node_id source) {
@@ -39,10 +39,10 @@ void owner_copy::begin_full(raft::node_id source) {
   ++full_syncs_;
 }
 
-void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>& changed) {
+void owner_copy::finish_full(const owner_update& update, std::vector<instance_name>& changed) {
   std::vector<const owner_records::record*> gone;
   records.each_after(0, [&](const auto& r) {
-    if (r.revision > news.revision) return false;
+    if (r.revision > update.revision) return false;
     if (r.last_full_sync != full_syncs_) gone.push_back(&r);
     return true;
   });
@@ -50,15 +50,15 @@ void owner_copy::finish_full(const owner_news& news, std::vector<instance_name>&
     changed.push_back(r->name());
     records.drop(*r);
   }
-  records.begin_at(news.revision);
+  records.begin_at(update.revision);
   in_full_ = false;
 }
 
-void owner_copy::check_count(const owner_news& news, std::uint64_t now_ms) {
+void owner_copy::check_count(const owner_update& update, std::uint64_t now_ms) {
   // Peers send only the remaining instances of an unresponsive owner, without a count.
-  const bool is_rest = news.of.remembered != 0;
-  if (is_rest || records.count() == news.count) {
-    const auto heard_ms = now_ms - std::min(now_ms, news.of.before_ms);
+  const bool is_rest = update.of.remembered != 0;
+  if (is_rest || records.count() == update.count) {
+    const auto heard_ms = now_ms - std::min(now_ms, update.of.before_ms);
     confirmed_ms_ = std::max(confirmed_ms_, heard_ms);
     return;
   }

@@ -31,7 +31,7 @@ class owner_copy {
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
   /// Applies an update from `source` and adds the changed names to `changed`.
-  void take(raft::node_id source, const owner_news& news, std::uint64_t now_ms,
+  void take(raft::node_id source, const owner_update& update, std::uint64_t now_ms,
             std::vector<instance_name>& changed);
 
   /// When the owner was last known to have exactly these instances.
@@ -43,8 +43,8 @@ class owner_copy {
 
  private:
   void begin_full(raft::node_id source);
-  void finish_full(const owner_news& news, std::vector<instance_name>& changed);
-  void check_count(const owner_news& news, std::uint64_t now_ms);
+  void finish_full(const owner_update& update, std::vector<instance_name>& changed);
+  void check_count(const owner_update& update, std::uint64_t now_ms);
 
   instance_owner owner_;
   std::uint64_t revision_ = 0;

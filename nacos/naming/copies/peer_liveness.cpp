@@ -42,7 +42,7 @@ void peer_liveness::asked(raft::node_id node, std::uint64_t now_ms) {
   o.next_ms = now_ms + pause_ms;
 }
 
-void peer_liveness::answered(raft::node_id node, const copy_answer& response,
+void peer_liveness::answered(raft::node_id node, const sync_response& response,
                              std::uint64_t now_ms) {
   const auto found = others_.find(node);
   if (found == others_.end()) return;
@@ -52,9 +52,9 @@ void peer_liveness::answered(raft::node_id node, const copy_answer& response,
   o.has_answered = true;
   o.has_failed = false;
   o.has_copies = true;
-  o.response = {response.from, response.time_ms, response.ready, response.hears, {}};
-  const bool has_more = std::any_of(response.news.begin(), response.news.end(),
-                                    [](const auto& news) { return !news.complete; });
+  o.response = {response.from, response.time_ms, response.ready, response.known_owners, {}};
+  const bool has_more = std::any_of(response.updates.begin(), response.updates.end(),
+                                    [](const auto& update) { return !update.complete; });
   if (has_more) o.next_ms = now_ms;
 }
 
@@ -122,7 +122,7 @@ std::span<const owner_status> peer_liveness::known_to(raft::node_id node,
   if (found == others_.end()) return {};
   const auto& o = found->second;
   if (!o.has_copies || !is_heard(o, now_ms, late_after_ms)) return {};
-  return o.response.hears;
+  return o.response.known_owners;
 }
 
 raft::node_id peer_liveness::best_source(const instance_owner& who, std::uint64_t now_ms) const {

@@ -28,7 +28,7 @@ class peer_liveness {
   [[nodiscard]] bool is_due(raft::node_id node, std::uint64_t now_ms, bool is_urgent) const;
   [[nodiscard]] std::vector<raft::node_id> all() const;
   void asked(raft::node_id node, std::uint64_t now_ms);
-  void answered(raft::node_id node, const copy_answer& response, std::uint64_t now_ms);
+  void answered(raft::node_id node, const sync_response& response, std::uint64_t now_ms);
   /// `has_no_copies`: the peer runs a version without this protocol.
   void failed(raft::node_id node, bool has_no_copies, std::uint64_t now_ms);
 
@@ -58,7 +58,7 @@ class peer_liveness {
     bool has_answered = false;
     bool has_failed = false;  ///< on the last attempt
     bool has_copies = false;
-    copy_answer response;  ///< without the updates
+    sync_response response;  ///< without the updates
   };
 
   [[nodiscard]] bool is_heard(const other& o, std::uint64_t now_ms, std::uint64_t within_ms) const {

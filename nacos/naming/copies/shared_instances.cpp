@@ -213,7 +213,7 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
 // ---- sending requests ----
 
 void shared_instances::ask_due(std::unique_lock<std::mutex> lock) {
-  std::vector<std::pair<raft::node_id, copy_question>> questions;
+  std::vector<std::pair<raft::node_id, sync_request>> questions;
   for (const auto node : copies_.due()) questions.emplace_back(node, copies_.ask(node));
   lock.unlock();
   for (auto& [node, question] : questions) {

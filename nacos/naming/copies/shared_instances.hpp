@@ -82,12 +82,12 @@ class shared_instances final : public ephemeral_display,
 
  private:
   struct waiting {
-    copy_question question;
+    sync_request question;
     std::uint64_t since_ms = 0;
     completion done;
   };
   /// Responses to send after the lock is released.
-  using ready_answers = std::vector<std::pair<completion, copy_answer>>;
+  using ready_answers = std::vector<std::pair<completion, sync_response>>;
 
   [[nodiscard]] std::unique_lock<std::mutex> at_this_moment() const;
   // Under the lock:

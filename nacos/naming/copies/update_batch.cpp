@@ -16,42 +16,43 @@ std::size_t bytes_of(const owner_records::record& r) {
 }
 
 template <class Wanted>
-owner_news collect_matching(const owner_records& records, std::uint64_t revision,
-                            const copy_position& has, batch_budget& budget,
-                            const Wanted& is_wanted) {
-  owner_news news;
-  news.of.who = has.of;
-  news.from_start = !has.in_full && (has.revision < records.forgotten() || has.revision > revision);
-  news.after = news.from_start ? 0 : has.revision;
-  news.revision = news.after;
-  news.complete = true;
-  records.each_after(news.after, [&](const owner_records::record& r) {
+owner_update collect_matching(const owner_records& records, std::uint64_t revision,
+                              const copy_position& has, batch_budget& budget,
+                              const Wanted& is_wanted) {
+  owner_update update;
+  update.of.who = has.of;
+  update.from_start =
+      !has.in_full && (has.revision < records.forgotten() || has.revision > revision);
+  update.after = update.from_start ? 0 : has.revision;
+  update.revision = update.after;
+  update.complete = true;
+  records.each_after(update.after, [&](const owner_records::record& r) {
     if (!is_wanted(r)) return true;
     if (budget.instances == 0 || budget.bytes == 0) {
-      news.complete = false;
+      update.complete = false;
       return false;
     }
     --budget.instances;
     budget.bytes -= std::min(budget.bytes, bytes_of(r));
-    news.changes.push_back({r.name(), r.instance, r.revision, r.registered_us, r.beats});
-    news.revision = r.revision;
+    update.changes.push_back({r.name(), r.instance, r.revision, r.registered_us, r.beats});
+    update.revision = r.revision;
     return true;
   });
-  if (news.complete) news.revision = std::max(revision, news.revision);
-  return news;
+  if (update.complete) update.revision = std::max(revision, update.revision);
+  return update;
 }
 
 }  // namespace
 
-owner_news collect_changes(const owner_records& records, std::uint64_t revision,
-                           const copy_position& has, batch_budget& budget) {
-  auto news = collect_matching(records, revision, has, budget, [](const auto&) { return true; });
-  if (news.complete) news.count = records.count();
-  return news;
+owner_update collect_changes(const owner_records& records, std::uint64_t revision,
+                             const copy_position& has, batch_budget& budget) {
+  auto update = collect_matching(records, revision, has, budget, [](const auto&) { return true; });
+  if (update.complete) update.count = records.count();
+  return update;
 }
 
-owner_news collect_remaining(const owner_records& records, std::uint64_t revision,
-                             const copy_position& has, batch_budget& budget) {
+owner_update collect_remaining(const owner_records& records, std::uint64_t revision,
+                               const copy_position& has, batch_budget& budget) {
   return collect_matching(records, revision, has, budget,
                           [](const auto& r) { return !r.is_hidden && !r.is_withdrawn; });
 }

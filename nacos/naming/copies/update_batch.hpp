@@ -17,11 +17,11 @@ struct batch_budget {
 };
 
 /// `records` must be complete up to `revision`. Subtracts the batch from `budget`.
-owner_news collect_changes(const owner_records& records, std::uint64_t revision,
-                           const copy_position& has, batch_budget& budget);
+owner_update collect_changes(const owner_records& records, std::uint64_t revision,
+                             const copy_position& has, batch_budget& budget);
 /// The same for an unreachable owner. It omits the count and the instances that have since ended at
 /// other nodes, which an uninformed node would list again.
-owner_news collect_remaining(const owner_records& records, std::uint64_t revision,
-                             const copy_position& has, batch_budget& budget);
+owner_update collect_remaining(const owner_records& records, std::uint64_t revision,
+                               const copy_position& has, batch_budget& budget);
 
 }  // namespace troupe::naming

@@ -23,8 +23,8 @@ std::string hex(const std::string& bytes) {
 
 const instance_name orders{{"public", "g", "orders"}, "10.0.0.1:80"};
 
-copy_question question() {
-  copy_question q;
+sync_request question() {
+  sync_request q;
   q.from = {node_id{1}, 7};
   q.time_ms = 1'000;
   q.has = {{{node_id{2}, 9}, 812, false}};
@@ -32,27 +32,27 @@ copy_question question() {
   return q;
 }
 
-copy_answer answer() {
+sync_response answer() {
   host h;
   h.ip = "10.0.0.1";
   h.port = 80;
   h.cluster = "DEFAULT";
   h.ephemeral = true;
   h.metadata["zone"] = "a";
-  copy_answer a;
+  sync_response a;
   a.from = {{node_id{2}, 9}, 0, true};
   a.time_ms = 1'000;
   a.ready = true;
-  a.hears = {{{node_id{3}, 5}, 40, false}};
-  owner_news news;
-  news.of = a.from;
-  news.after = 812;
-  news.revision = 814;
-  news.complete = true;
-  news.count = 1;
-  news.changes = {{orders, std::make_shared<host>(h), 813, 5'000, false},
-                  {{orders.service, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
-  a.news = {news};
+  a.known_owners = {{{node_id{3}, 5}, 40, false}};
+  owner_update update;
+  update.of = a.from;
+  update.after = 812;
+  update.revision = 814;
+  update.complete = true;
+  update.count = 1;
+  update.changes = {{orders, std::make_shared<host>(h), 813, 5'000, false},
+                    {{orders.service, "10.0.0.2:80"}, nullptr, 814, 4'000, true}};
+  a.updates = {update};
   return a;
 }
 
@@ -92,8 +92,8 @@ TEST_CASE("sync requests and responses survive a round trip") {
   const auto a = decode_answer(bytes);
   REQUIRE(a);
   CHECK(encode(*a) == bytes);
-  CHECK(*a->news[0].changes[0].instance == *answer().news[0].changes[0].instance);
-  CHECK_FALSE(a->news[0].changes[1].instance);
+  CHECK(*a->updates[0].changes[0].instance == *answer().updates[0].changes[0].instance);
+  CHECK_FALSE(a->updates[0].changes[1].instance);
 }
 
 TEST_CASE("sync messages are rejected when truncated or followed by extra bytes") {
@@ -106,19 +106,19 @@ TEST_CASE("sync messages are rejected when truncated or followed by extra bytes"
 }
 
 TEST_CASE("the short response form marks a remembered owner by its age") {
-  copy_answer a;
+  sync_response a;
   a.from = {{node_id{2}, 9}};
-  a.hears = {{{node_id{3}, 5}, 40, false, 812}};
+  a.known_owners = {{{node_id{3}, 5}, 40, false, 812}};
   CHECK(hex(encode_short(a)) == "9b010301020900c200c291940305cd2710c290");
-  CHECK(decode_answer(encode_short(a)).value().hears.at(0).remembered != 0);
+  CHECK(decode_answer(encode_short(a)).value().known_owners.at(0).remembered != 0);
 }
 
 TEST_CASE("saved instances have the documented bytes") {
-  owner_news news;
-  news.of = {{node_id{2}, 9}, 0, false, 5};
-  news.from_start = news.complete = true;
-  news.revision = 5;
-  CHECK(hex(encode(saved_copies{7, 8, {news}})) == "960104010708919b020900c205c30005c30090");
+  owner_update update;
+  update.of = {{node_id{2}, 9}, 0, false, 5};
+  update.from_start = update.complete = true;
+  update.revision = 5;
+  CHECK(hex(encode(saved_copies{7, 8, {update}})) == "960104010708919b020900c205c30005c30090");
 }
 
 }  // namespace copies_codec_test
