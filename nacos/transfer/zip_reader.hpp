@@ -29,8 +29,9 @@ class zip_reader {
     std::size_t index = 0;  ///< in the archive's directory
   };
 
-  /// Reads the directory and checks the limits. `archive` must outlive the reader. This is too slow
-  /// for a socket thread if the archive has many files.
+  /// Reads the directory and checks the limits. `archive` must outlive the reader. Do not call this
+  /// on a socket thread: 65,535 files take 0.3 s, and about 20 s if their names were chosen to
+  /// collide in libzip's hash table.
   static raft::expected<zip_reader, std::string> open(std::string_view archive,
                                                       const zip_limits& limits);
 
