@@ -8,6 +8,7 @@
 #include "apps/ctl/command_tree.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/endpoints.hpp"
+#include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/standard_output.hpp"
 
@@ -80,20 +81,16 @@ void add_commands(CLI::App& app, command& selected) {
   add_group_commands(app, selected);
   add_member_commands(app, selected);
   add_kv_commands(app, selected);
-  add_config_commands(app, selected);
-  add_service_commands(app, selected);
-  add_instance_commands(app, selected);
-  add_namespace_commands(app, selected);
   add_watch_commands(app, selected);
   add_login_command(app, selected);
   add_certificates_command(app, selected);
   add_backup_command(app, selected);
   add_restore_command(app, selected);
   add_rescue_command(app, selected);
-  add_import_command(app, selected);
   add_user_commands(app, selected);
   add_role_commands(app, selected);
   add_page_commands(app, selected);
+  add_nacos_commands(app, selected);
 }
 
 /// One line, whatever a server said.

@@ -40,8 +40,9 @@ raft::expected<std::vector<std::string>, std::string> read_endpoints(std::string
     }
     endpoints.emplace_back(has_tls ? tls_scheme : "").append(address);
   }
-  if (endpoints.empty())
+  if (endpoints.empty()) {
     return raft::unexpected<std::string>("must contain at least one host:port");
+  }
   return endpoints;
 }
 

@@ -118,8 +118,9 @@ class backup_run {
       if (!view) return raft::unexpected(view.error());
       const bool leads = view->at("role") == "leader";
       if (leads || !wanted_.needs_leaders) {
-        if (!leads)
+        if (!leads) {
           print_warning(group + ": no endpoint is its leader; recent writes may be missing");
+        }
         return view->at("commit").get<std::uint64_t>();
       }
       if (cluster_client::clock::now() > end) {
@@ -308,8 +309,9 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   for (const auto& name : groups) {
     const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
                                     [&](const auto& g) { return is_named(g.first, name); });
-    if (found == plan.groups.end())
+    if (found == plan.groups.end()) {
       return backup_fails(exit_refused, "group " + name + " does not exist");
+    }
     if (found->second.is_empty) {
       return backup_fails(exit_refused, "no endpoint has applied any entry of group " + name);
     }

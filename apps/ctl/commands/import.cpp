@@ -7,6 +7,7 @@
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/import/importer.hpp"
 #include "apps/ctl/input_file.hpp"
+#include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
@@ -78,8 +79,9 @@ json import_report(importing::import_result result) {
   for (const auto& written : result.written) result.after.counts.try_emplace(written.first);
   for (const auto& [what, counts] : result.after.counts) {
     json row{{"kind", name_of(what)}, {"written", result.written[what]}};
-    for (std::size_t v = 0; v < counts.size(); ++v)
+    for (std::size_t v = 0; v < counts.size(); ++v) {
       row[importing::result_names.at(v)] = counts.at(v);
+    }
     out["counts"].push_back(std::move(row));
   }
   const auto add = [&out](const char* state, const importing::item& which, const std::string& why) {
@@ -123,6 +125,7 @@ outcome import_server(session& s, const import_arguments& arguments) {
          "an import needs Troupe at --endpoints and an administrator's token: " +
              printable(node.error().message, 200)});
   }
+  if (auto present = require_nacos(s); !present) return present;
   const auto result = importing::import_from(*from, s.client, options);
   if (!result) return raft::unexpected<failure>(result.error());
   const auto& all = result->after.differences;
@@ -165,8 +168,9 @@ outcome import_archive(session& s, const import_arguments& arguments) {
   if (options.checks_only || options.prunes || !options.parts.empty()) {
     return wrong_import("--check, --prune and --only need a running Nacos, not an archive");
   }
-  if (options.namespaces.size() > 1)
+  if (options.namespaces.size() > 1) {
     return wrong_import("an archive can be imported into only one --namespace");
+  }
   auto archive = read_input(arguments.from);
   if (!archive) return raft::unexpected<failure>(archive.error());
   const auto query =

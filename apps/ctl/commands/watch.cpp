@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/text.hpp"
@@ -65,7 +66,7 @@ state_or_failure read_config(session& s, const watch_arguments& arguments) {
                                {"group", arguments.group_name},
                                {"tenant", arguments.name_space}});
   const auto answer = s.client.send({"GET", "/nacos/v1/cs/configs" + query, {}, {}});
-  if (!answer) return null_if_absent(answer.error());
+  if (!answer) return null_if_absent(explain_nacos_failure(s, answer.error()));
   return json{{"md5", header_of(*answer, "Content-MD5")}, {"content", answer->body}};
 }
 
@@ -84,7 +85,7 @@ state_or_failure read_service(session& s, const watch_arguments& arguments) {
                                  {"pageNo", std::to_string(number)},
                                  {"pageSize", std::to_string(instances_of_a_page)}});
     const auto page = send_to_nacos(s, {"GET", "/nacos/v2/ns/catalog/instances" + query, {}, {}});
-    if (!page) return null_if_absent(page.error());
+    if (!page) return null_if_absent(explain_nacos_failure(s, page.error()));
     const auto& found = page->at("data");
     for (const auto& instance : found.at("instances")) {
       const auto address = cell(instance.at("ip")) + ":" + cell(instance.at("port"));

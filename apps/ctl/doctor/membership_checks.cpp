@@ -89,8 +89,9 @@ std::vector<std::string> unexplained(std::vector<std::string> groups, const exam
 }
 
 std::string remedy_for_unresponsive(std::uint64_t id, const cluster_picture& cluster) {
-  if (cluster.find(id) != nullptr)
+  if (cluster.find(id) != nullptr) {
     return "it is running: check that the other nodes can reach this address";
+  }
   if (!cluster.is_complete_without(id)) return std::string("start it, and ") + no_complete_copy;
   return "start it. The other nodes have all data, so its disk can be replaced as in "
          "docs/operating.md; if it is permanently lost: " +
@@ -158,8 +159,9 @@ std::string remedy_for_no_leader(const examined_node& node, const std::vector<st
            "copy "
            "and lose later writes: touch DATA-DIR/accept-copy, and restart";
   }
-  if (absent.empty())
+  if (absent.empty()) {
     return "every voter is running: check that they can reach each other's addresses";
+  }
   return start +
          ", and list all nodes in --endpoints; only if that data is permanently lost, giving up "
          "the writes that no other node has: troupectl rescue";
@@ -173,8 +175,9 @@ std::string remedy_for_unready(const examined_node& node, const std::vector<std:
              node.settings.contains("cluster") &&
              other->settings.at("cluster") != node.settings.at("cluster");
     });
-    if (has_other_name)
+    if (has_other_name) {
       return "it can be added once its --cluster matches that of the nodes with data";
+    }
     if (!cluster.is_complete_without(node.id)) {
       return "it can be added only while all groups have leaders among the --endpoints";
     }

@@ -103,8 +103,9 @@ std::optional<std::uint64_t> replayed_up_to(const config_copier& copier, const i
                         .at("pageItems");
   if (rows.empty()) return std::nullopt;
   if (const auto change = change_in(text_at(rows[0], "srcIp"))) return change;
-  if (!copier.overwrites)
+  if (!copier.overwrites) {
     throw refused("was last changed in Troupe; use --overwrite to replace it");
+  }
   return UINT64_MAX;
 }
 
@@ -192,8 +193,9 @@ void config_copier::copy_beta(const item& which, const record& listed) const {
   replayed_up_to(*this, which);
   const auto beta = beta_of(nacos, which, listed.other.at("tenant"));
   // Without addresses, it would be published to all clients.
-  if (beta.empty() || beta.at("betaIps").empty())
+  if (beta.empty() || beta.at("betaIps").empty()) {
     throw refused("is a beta release without client addresses");
+  }
   if (which.name[2].starts_with("cipher-")) throw refused("is encrypted; publish it with a client");
   troupe.write("POST", "/nacos/v1/cs/configs",
                config_key(which, which.name[0], {{"content", beta.at("content")}}),
