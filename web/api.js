@@ -197,6 +197,8 @@ export const accounts = {
 export const cluster = {
   /** Needs no login: the node's version, and whether users must sign in. */
   state: () => json("GET", "/nacos/v1/console/server/state"),
+  /** @returns {Promise<{modules: string[], pages: {title: string, path: string}[]}>} */
+  modules: () => json("GET", "/console/modules", {}, { once: true }),
   node: () => json("GET", "/admin/v1/node"),
   /**
    * @returns {Promise<{memory_bytes: number, disk_free_bytes: number | null, disk_bytes: number |

@@ -3,6 +3,7 @@ import { linkTo, readAddress } from "./address.js";
 import { namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
+import { loadModules, modules } from "./modules.js";
 import { button, h, nodesOf, notice } from "./page.js";
 import { accountsPage } from "./pages/accounts.js";
 import { configurationPage } from "./pages/configuration.js";
@@ -45,17 +46,24 @@ const PAGES = {
 };
 /** @type {Record<string, string>} */
 const SECTION = { service: "services", config: "configs", group: "groups" };
-/** In this order; what only administrators may ask is shown to them alone. */
 const NAVIGATION = /** @type {const} */ ([
-  ["start", false],
-  ["services", false],
-  ["configs", false],
-  ["namespaces", false],
-  ["keys", true],
-  ["groups", true],
-  ["nodes", true],
-  ["users", true],
+  "start",
+  "groups",
+  "nodes",
+  "keys",
+  "services",
+  "configs",
+  "namespaces",
+  "users",
 ]);
+/** Sections that are listed only for administrators. */
+const FOR_ADMINISTRATORS = new Set(["groups", "nodes", "keys", "users"]);
+/** Sections that exist only with the Nacos module. */
+const OF_NACOS = new Set(["services", "configs", "namespaces"]);
+
+/** @param {string} name of a page */
+const exists = (name) =>
+  Object.hasOwn(PAGES, name) && (modules.hasNacos || !OF_NACOS.has(SECTION[name] ?? name));
 
 const main = h("main", { id: "main", tabindex: "-1" });
 const live = h(
@@ -142,10 +150,10 @@ async function refresh(page) {
 
 function open() {
   const { name, parts, query } = readAddress();
-  const known = Object.hasOwn(PAGES, name) ? name : "start";
+  const known = exists(name) ? name : "start";
   const section = SECTION[known] ?? known;
   const namespace =
-    name === "service" || name === "config" ? parts[0] : query.get("namespace") || "public";
+    known === "service" || known === "config" ? parts[0] : query.get("namespace") || "public";
   if (current) clearTimeout(current.timer);
   /** @type {Open} */
   const page = {
@@ -166,7 +174,9 @@ function open() {
  * The default namespace is omitted from URLs, so that a URL means the same for every user.
  * @param {string} namespace
  */
-const inNamespace = (namespace) => ({ namespace: namespace === "public" ? "" : namespace });
+const inNamespace = (namespace) => ({
+  namespace: namespace === "public" || !modules.hasNacos ? "" : namespace,
+});
 
 /**
  * @param {string} section
@@ -175,8 +185,8 @@ const inNamespace = (namespace) => ({ namespace: namespace === "public" ? "" : n
 function showNavigation(section, namespace) {
   navigation.replaceChildren(
     ...NAVIGATION.filter(
-      ([, needsAdministrator]) => !needsAdministrator || session.isAdministrator,
-    ).map(([name]) =>
+      (name) => exists(name) && (session.isAdministrator || !FOR_ADMINISTRATORS.has(name)),
+    ).map((name) =>
       h(
         "a",
         {
@@ -186,6 +196,7 @@ function showNavigation(section, namespace) {
         t(name),
       ),
     ),
+    ...modules.pages.map(({ title, path }) => h("a", { href: path }, title)),
   );
   if (![...namespaceField.options].some((option) => option.value === namespace)) {
     namespaceField.append(h("option", { value: namespace }, namespace));
@@ -203,6 +214,7 @@ function chooseNamespace() {
 }
 
 async function showNamespaces() {
+  if (!modules.hasNacos) return;
   let known = [{ id: "public", name: "public" }];
   try {
     if (session.who) known = await namespaces.list();
@@ -261,7 +273,6 @@ function begin() {
       ),
       navigation,
       h("span", { class: "grow" }),
-      h("label", { class: "namespace" }, `${t("namespace")} `, namespaceField),
       live,
       user,
       otherLanguage,
@@ -294,6 +305,13 @@ document.addEventListener("visibilitychange", () => {
 });
 
 begin();
+while (!(await loadModules())) {
+  showLive(t("live.lost"));
+  await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
+}
+if (modules.hasNacos) {
+  live.before(h("label", { class: "namespace" }, `${t("namespace")} `, namespaceField));
+}
 if (location.hash.length < 3) {
   history.replaceState(
     null,

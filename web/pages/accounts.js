@@ -1,7 +1,8 @@
-// Users, their roles, and each role's permissions.
+// Users, their roles, and each role's permissions. Permissions apply only to Nacos resources.
 import { accounts, cluster } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
+import { modules } from "../modules.js";
 import { button, h, long, notice, table, tag } from "../page.js";
 
 const ADMINISTRATOR = "ROLE_ADMIN";
@@ -48,7 +49,7 @@ const roleDialog = (user) =>
     action: t("role.giveIt"),
     body: [
       h("p", {}, field(t("role"), "role", { required: true })),
-      h("p", { class: "dim" }, t("role.hint")),
+      modules.hasNacos && h("p", { class: "dim" }, t("role.hint")),
     ],
     act: (form) => accounts.giveRole(String(form.get("role")), user),
   });
@@ -180,7 +181,7 @@ export function accountsPage(_, { refresh }) {
         "div",
         { class: "bar" },
         button(t("user.new"), () => userDialog().then(refresh), { quiet: false }),
-        button(t("permission.new"), () => permissionDialog().then(refresh)),
+        modules.hasNacos && button(t("permission.new"), () => permissionDialog().then(refresh)),
       ),
     ],
     load: async () => {
@@ -211,13 +212,15 @@ export function accountsPage(_, { refresh }) {
           users.map((/** @type {string} */ user) => userRow(user, rolesOf(user), refresh)),
           t("users.none"),
         ),
-        h("h2", {}, t("permissions")),
-        table(
-          t("permissions"),
-          [t("role"), t("permission.resource"), t("permission.action"), t("actions")],
-          permissions.map((/** @type {Permission} */ p) => permissionRow(p, refresh)),
-          t("permissions.none"),
-        ),
+        modules.hasNacos && [
+          h("h2", {}, t("permissions")),
+          table(
+            t("permissions"),
+            [t("role"), t("permission.resource"), t("permission.action"), t("actions")],
+            permissions.map((/** @type {Permission} */ p) => permissionRow(p, refresh)),
+            t("permissions.none"),
+          ),
+        ],
       ];
     },
   };

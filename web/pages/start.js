@@ -1,7 +1,8 @@
 // The overview: cluster health, the user's permissions, and first steps on an empty cluster.
 import { linkTo } from "../address.js";
-import { cluster, services } from "../api.js";
+import { accounts, cluster, services } from "../api.js";
 import { t } from "../language.js";
+import { modules } from "../modules.js";
 import { card, command, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
 import { actionText } from "./accounts.js";
@@ -28,7 +29,7 @@ function clusterCards({ nodes, lost, problems }) {
 /** For a user without permissions: how an administrator can grant some. */
 function noRights() {
   const user = session.who?.user ?? "";
-  const accounts = "/nacos/v1/auth";
+  const auth = "/nacos/v1/auth";
   const administrator = ["accessToken=TOKEN"];
   const role = "role=reader";
   const permission = [role, "resource=public:*:*", "action=r"];
@@ -36,8 +37,8 @@ function noRights() {
     notice(t("start.noRights", { user })),
     command(
       [
-        curlPost(`${accounts}/roles`, [role, `username=${user}`, ...administrator]),
-        curlPost(`${accounts}/permissions`, [...permission, ...administrator]),
+        curlPost(`${auth}/roles`, [role, `username=${user}`, ...administrator]),
+        curlPost(`${auth}/permissions`, [...permission, ...administrator]),
       ].join("\n"),
     ),
     tokenHint(),
@@ -65,6 +66,38 @@ const firstSteps = (namespace) => [
 ];
 
 /**
+ * @param {string} namespace
+ * @param {any} nacos the namespace's service counts, and its unhealthy services
+ */
+const nacosCards = (namespace, { total, instances, unhealthy }) => [
+  card(t("services.count"), h("a", { href: linkTo("services", [], { namespace }) }, number(total))),
+  card(
+    t("instances.unhealthy"),
+    h(
+      "a",
+      { href: linkTo("services", [], { namespace, unhealthy: unhealthy > 0 ? "true" : "" }) },
+      t("start.ofAll", { count: unhealthy, all: instances }),
+    ),
+    unhealthy > 0,
+  ),
+];
+
+/**
+ * @param {string} namespace
+ * @param {any} data
+ */
+const nacosSections = (namespace, { nacos, isAdministrator }) => [
+  nacos.services.length > 0 && [
+    h("h2", {}, t("start.unhealthy")),
+    servicesTable(namespace, nacos.services, ""),
+  ],
+  !isAdministrator && (session.who?.permissions.length === 0 ? noRights() : rights()),
+  nacos.total === 0 &&
+    (isAdministrator || session.who?.permissions.length !== 0) &&
+    firstSteps(namespace),
+];
+
+/**
  * @param {string[]} _
  * @param {import("../page.js").Context} context
  * @returns {import("../page.js").Page}
@@ -72,22 +105,26 @@ const firstSteps = (namespace) => [
 export function startPage(_, { namespace }) {
   return {
     title: t("start"),
-    frame: () => [h("h1", {}, t("start"))],
+    frame: () => [
+      h("h1", {}, t("start")),
+      h("p", { class: "dim" }, t(modules.hasNacos ? "start.aboutNacos" : "start.about")),
+    ],
     load: async () => {
       const isAdministrator = session.isAdministrator;
-      const [state, seen, nodes, groups] = await Promise.all([
+      const [state, nacos, nodes, groups] = await Promise.all([
         cluster.state(),
-        services.list({ namespace, unhealthy: true, size: UNHEALTHY_SHOWN }),
+        modules.hasNacos
+          ? services.list({ namespace, unhealthy: true, size: UNHEALTHY_SHOWN })
+          : null,
         isAdministrator ? cluster.nodes() : [],
         isAdministrator ? cluster.groups() : { groups: [] },
+        // Without Nacos, no other request fails for a signed-out user and offers to sign in.
+        session.who || modules.hasNacos ? null : accounts.me(),
       ]);
       return {
         isAdministrator,
         version: state.troupe_version,
-        services: seen.total,
-        instances: seen.instances,
-        unhealthy: seen.unhealthy,
-        unhealthyServices: seen.services,
+        nacos,
         nodes: nodes.map((/** @type {any} */ node) => node.state),
         lost: groups.groups.filter(hasLostLeader).length,
         problems: problemsOf(allGroups(groups)).length,
@@ -97,35 +134,13 @@ export function startPage(_, { namespace }) {
       h(
         "div",
         { class: "cards" },
-        card(
-          t("services.count"),
-          h("a", { href: linkTo("services", [], { namespace }) }, number(data.services)),
-        ),
-        card(
-          t("instances.unhealthy"),
-          h(
-            "a",
-            {
-              href: linkTo("services", [], {
-                namespace,
-                unhealthy: data.unhealthy > 0 ? "true" : "",
-              }),
-            },
-            t("start.ofAll", { count: data.unhealthy, all: data.instances }),
-          ),
-          data.unhealthy > 0,
-        ),
         data.isAdministrator && clusterCards(data),
+        data.nacos && nacosCards(namespace, data.nacos),
         card(t("start.version"), data.version),
       ),
-      data.unhealthyServices.length > 0 && [
-        h("h2", {}, t("start.unhealthy")),
-        servicesTable(namespace, data.unhealthyServices, ""),
-      ],
-      !data.isAdministrator && (session.who?.permissions.length === 0 ? noRights() : rights()),
-      data.services === 0 &&
-        (data.isAdministrator || session.who?.permissions.length !== 0) &&
-        firstSteps(namespace),
+      data.nacos
+        ? nacosSections(namespace, data)
+        : !data.isAdministrator && notice(t("start.notAdministrator")),
     ],
   };
 }

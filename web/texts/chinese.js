@@ -71,6 +71,9 @@ export const chinese = {
   "signIn.firstWhy": "目前还没有用户可以登录。请为管理员 nacos 设置密码，它拥有全部权限。",
   signOut: "退出登录",
 
+  "start.about": "Troupe 是一个多副本 Actor 服务器。",
+  "start.aboutNacos": "Troupe 是一个多副本 Actor 服务器。本集群同时为 Nacos 客户端提供服务。",
+  "start.notAdministrator": "只有管理员可以查看 Raft 组、节点和键值。",
   "start.nodes": "在线节点",
   "start.ofAll": "{count} / {all}",
   "start.unhealthy": "需要处理的服务",

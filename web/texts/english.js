@@ -70,6 +70,9 @@ export const english = {
   "signIn.firstWhy": "No administrator exists yet. Choose a password for the administrator nacos, which has full access.",
   signOut: "Sign out",
 
+  "start.about": "Troupe is a replicated actor server.",
+  "start.aboutNacos": "Troupe is a replicated actor server. This cluster also serves Nacos clients.",
+  "start.notAdministrator": "Only administrators can see groups, nodes and keys.",
   "start.nodes": "nodes up",
   "start.ofAll": "{count} of {all}",
   "start.unhealthy": "Services that need attention",
