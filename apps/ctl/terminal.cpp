@@ -19,9 +19,9 @@ class echo_off {
  public:
   echo_off() : is_terminal_(tcgetattr(STDIN_FILENO, &before_) == 0) {
     if (!is_terminal_) return;
-    auto silent = before_;
-    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
+    auto without_echo = before_;
+    without_echo.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &without_echo);
   }
   ~echo_off() {
     if (is_terminal_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);

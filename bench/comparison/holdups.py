@@ -23,7 +23,7 @@ from typing import Any
 from comparison import build, clusters, rounds
 
 CAUSES_SHOWN = 8
-Figures = dict[str, Any]
+Results = dict[str, Any]
 
 
 class Watched(clusters.Troupe):
@@ -67,7 +67,7 @@ class Watched(clusters.Troupe):
             found = re.findall(rb"^troupe_group_apply_longest_seconds\S* (\S+)", text, re.M)
             self.batches[phase] += [1e3 * float(seconds) for seconds in found]
 
-    def holdups(self) -> list[Figures]:
+    def holdups(self) -> list[Results]:
         """For each phase, over all nodes."""
         noted = [one for record in self.records.values()
                  for one in rounds.read(pathlib.Path(record.name), self.programs.trouped)]
@@ -81,7 +81,7 @@ class Watched(clusters.Troupe):
             self.programs.troupe_bench, "--endpoints", ",".join(self.peer_endpoints),
             "--warmup", 0, "--output", "json", *options)]
 
-    def ctl(self, *words: object) -> Figures:
+    def ctl(self, *words: object) -> Results:
         command = (self.programs.trouped.with_name("troupectl"), "--endpoints",
                    ",".join(self.endpoints), "--output", "json", *words)
         return dict(json.loads(subprocess.check_output([str(part) for part in command])))
@@ -131,7 +131,7 @@ class Writers:
             self.errors.update(found["errors"])
 
 
-def text_of(holdups: list[Figures]) -> str:
+def text_of(holdups: list[Results]) -> str:
     lines = []
     for phase in holdups:
         lines.append(

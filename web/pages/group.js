@@ -35,7 +35,7 @@ function transferButton(group, member, refresh) {
 function stateOf(group, member) {
   if (group.leader?.id === member.id) return tag("good", t("leader"));
   if (group.role !== "leader" || member.match === null) return tag("plain", t("unknown"));
-  return member.active === false ? tag("bad", t("member.silent")) : tag("plain", member.state);
+  return member.active === false ? tag("bad", t("member.unresponsive")) : tag("plain", member.state);
 }
 
 /**

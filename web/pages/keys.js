@@ -60,9 +60,9 @@ function keyDialog(item) {
     else dropDraft(draftKey(item));
   };
   const theirs = h("section", {});
-  /** @param {string} stands */
-  const showTheirs = (stands) =>
-    theirs.replaceChildren(h("h3", {}, t("race.theirs")), h("pre", { class: "content" }, stands));
+  /** @param {string} current */
+  const showTheirs = (current) =>
+    theirs.replaceChildren(h("h3", {}, t("race.theirs")), h("pre", { class: "content" }, current));
   if (draft && item) showTheirs(text);
   let seen = item;
   return ask({

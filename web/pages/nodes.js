@@ -9,11 +9,11 @@ const STATES = { UP: "good", DOWN: "bad", SUSPICIOUS: "warn", STARTING: "warn" }
 
 /** @type {[string, import("../language.js").TextKey, (value: number) => string][]} */
 const METRICS = [
-  ["troupe_client_memory_bytes", "figure.clients", bytes],
-  ["troupe_http_connections", "figure.connections", number],
-  ["troupe_group_pending_proposals", "figure.pending", number],
-  ["troupe_health_probes_waiting", "figure.probes", number],
-  ["troupe_push_subscriptions", "figure.subscriptions", number],
+  ["troupe_client_memory_bytes", "metric.clients", bytes],
+  ["troupe_http_connections", "metric.connections", number],
+  ["troupe_group_pending_proposals", "metric.pending", number],
+  ["troupe_health_probes_waiting", "metric.probes", number],
+  ["troupe_push_subscriptions", "metric.subscriptions", number],
 ];
 
 /** @returns {import("../page.js").Page} */
@@ -45,17 +45,17 @@ export function nodesPage() {
         disk:
           room.disk_free_bytes === null
             ? ""
-            : t("figure.of", {
+            : t("metric.of", {
                 free: bytes(room.disk_free_bytes),
                 all: bytes(room.disk_bytes ?? 0),
               }),
-        figures: METRICS.map(([name]) => metricValue(metrics, name)),
+        values: METRICS.map(([name]) => metricValue(metrics, name)),
       };
     },
     show: (data) => [
       table(
         t("nodes"),
-        [t("state"), t("node.head"), t("node.http"), t("node.peer"), t("node.heard")],
+        [t("state"), t("node.head"), t("node.http"), t("node.peer"), t("node.lastSeen")],
         data.nodes.map((/** @type {any} */ node) => ({
           class: node.state === "DOWN" && "bad",
           cells: [
@@ -73,19 +73,19 @@ export function nodesPage() {
         "",
       ),
       data.nodes.length > 1 && h("p", { class: "dim" }, t("nodes.others")),
-      h("h2", {}, t("node.figures", { id: data.own, version: data.version })),
+      h("h2", {}, t("node.metrics", { id: data.own, version: data.version })),
       h(
         "div",
         { class: "cards" },
-        card(t("figure.memory"), data.memory),
-        card(t("figure.disk"), data.disk),
+        card(t("metric.memory"), data.memory),
+        card(t("metric.disk"), data.disk),
         graphs.map((graph) => h("div", { class: "card" }, graph)),
       ),
       table(
         t("nodes"),
-        [t("figure"), `#${t("value")}`],
+        [t("metric"), `#${t("value")}`],
         METRICS.flatMap(([, label, shape], at) =>
-          data.figures[at] === null ? [] : [{ cells: [t(label), shape(data.figures[at])] }],
+          data.values[at] === null ? [] : [{ cells: [t(label), shape(data.values[at])] }],
         ),
         "",
       ),

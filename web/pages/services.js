@@ -11,7 +11,7 @@ const PAGE_SIZE = 50;
 /** @param {{hosts: number, healthy: number}} s */
 function healthOf(s) {
   const sick = s.hosts - s.healthy;
-  if (s.hosts === 0) return tag("plain", t("health.nobody"));
+  if (s.hosts === 0) return tag("plain", t("health.empty"));
   if (sick === 0) return tag("good", t("healthy"));
   return tag("bad", sick === s.hosts ? t("health.all") : t("health.some", { count: sick }));
 }

@@ -39,8 +39,8 @@ outcome print_answer_to(session& s, http_request request) {
   const auto answer = s.client.send(request);
   if (!answer) return raft::unexpected<failure>(answer.error());
   if (s.output == output_format::json) {
-    const nlohmann::json told{{"answer", answer->body}};
-    std::cout << told.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+    const nlohmann::json output{{"answer", answer->body}};
+    std::cout << output.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
     return {};
   }
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;

@@ -208,7 +208,7 @@ outcome run_doctor(session& s) {
 }  // namespace
 
 void add_doctor_command(CLI::App& app, command& selected) {
-  app.add_subcommand("doctor", "checks for common problems and suggests fixes")
+  app.add_subcommand("doctor", "check for common problems and suggest fixes")
       ->callback([&selected] { selected = run_doctor; });
 }
 
