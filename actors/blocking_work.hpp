@@ -14,7 +14,7 @@
 
 #include "actors/queue_table.hpp"
 
-namespace troupe::naming {
+namespace troupe::actors {
 
 class blocking_work {
  public:
@@ -45,4 +45,8 @@ class blocking_work {
   boost::asio::thread_pool pool_;
 };
 
+}  // namespace troupe::actors
+
+namespace troupe::naming {
+using actors::blocking_work;
 }  // namespace troupe::naming

@@ -1,5 +1,5 @@
-# The programs' allocator: what a write allocates on one thread is freed on another. The library leaves
-# the choice to whoever links it; sanitizers bring their own.
+# The programs' allocator: what a write allocates on one thread is freed on another. The library
+# leaves the choice to the program; sanitizers bring their own.
 add_library(troupe_allocator INTERFACE)
 if(NOT TROUPE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
@@ -16,15 +16,21 @@ troupe_app_part(troupectl_commands
   DEPENDS trouped_options troupe_typed_text troupe::codec CLI11::CLI11 nlohmann_json::nlohmann_json
           Boost::headers Threads::Threads troupe_sockets troupe_http_client)
 
+if(TROUPE_NACOS)
+  target_link_libraries(troupectl_commands PUBLIC troupe_nacos_settings)
+  target_compile_definitions(troupectl_commands PRIVATE TROUPE_NACOS)
+endif()
+
 add_executable(troupectl troupectl.cpp)
 target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
-# What reads a command line and waits for answers gains nothing by more. No part of the server
-# goes below -O1: the linker might take its slow copy of a template for everybody.
+# troupectl gains nothing from more optimization. No part of the server goes below -O1: the linker
+# might choose its slow copy of a template for the whole program.
 foreach(target troupectl_commands troupectl)
   target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
 endforeach()
 
 add_executable(trouped trouped_main.cpp)
+target_compile_definitions(trouped PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(trouped PRIVATE troupe::server troupe_allocator)

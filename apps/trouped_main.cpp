@@ -1,7 +1,11 @@
 // trouped: the server with the processors that come with Troupe.
 #include "processors/string_list.hpp"
-#include "server/server.hpp"
+#include "troupe/server.hpp"
 
 int main(int argc, char** argv) {
-  return troupe::server().add(std::make_shared<troupe::processors::string_list>()).run(argc, argv);
+  troupe::server server;
+  server.describe(
+      {"trouped", TROUPE_VERSION, "A node of a Troupe cluster: a multi-Raft actor server."});
+  server.add(std::make_shared<troupe::processors::string_list>());
+  return server.run(argc, argv);
 }

@@ -2,7 +2,7 @@
 # target and the include paths that find_package(troupe) gives.
 set(embedded_headers "${PROJECT_BINARY_DIR}/headers")
 file(MAKE_DIRECTORY "${embedded_headers}/troupe" "${PROJECT_BINARY_DIR}/moved_headers")
-foreach(folder IN LISTS troupe_libraries ITEMS nacos server)
+foreach(folder IN LISTS troupe_libraries ITEMS nacos)
   file(CREATE_LINK "${PROJECT_SOURCE_DIR}/${folder}" "${embedded_headers}/troupe/${folder}" SYMBOLIC)
 endforeach()
 # What has moved is looked for behind the rest, with and without troupe/ in front.
@@ -14,5 +14,5 @@ foreach(folder IN LISTS troupe_libraries)
 endforeach()
 
 add_library(troupe_troupe INTERFACE)
-target_link_libraries(troupe_troupe INTERFACE troupe::nacos_state troupe::processors troupe::groups)
+target_link_libraries(troupe_troupe INTERFACE ${troupe_default_libraries})
 add_library(troupe::troupe ALIAS troupe_troupe)

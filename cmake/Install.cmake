@@ -12,9 +12,15 @@ foreach(folder IN LISTS troupe_libraries)
   install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
           FILES_MATCHING PATTERN "*.hpp")
 endforeach()
-install(TARGETS troupe_nacos_state EXPORT troupeTargets)
-install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
-        FILES_MATCHING PATTERN "*.hpp")
+set(troupe_default_libraries troupe::processors troupe::groups)
+set(troupe_nacos_state_flag "")
+if(TROUPE_NACOS)
+  install(TARGETS troupe_nacos_state EXPORT troupeTargets)
+  install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
+          FILES_MATCHING PATTERN "*.hpp")
+  list(PREPEND troupe_default_libraries troupe::nacos_state)
+  set(troupe_nacos_state_flag -ltroupe_nacos_state)
+endif()
 install(DIRECTORY troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 include(MovedHeaders)
 troupe_install_moved_headers("${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
@@ -36,15 +42,29 @@ file(RELATIVE_PATH troupe_prefix_from_pc
 configure_file(cmake/troupe.pc.in ${PROJECT_BINARY_DIR}/troupe.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
-# One header, and a component of its own: who uses the library alone needs fewer packages.
-if(TARGET troupe_server)
-  install(TARGETS troupe_naming troupe_http troupe_nacos troupe_grpc troupe_typed_text trouped_options
-          troupe_server EXPORT troupeServerTargets)
-  install(EXPORT troupeServerTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir})
+# Components of their own, because each needs further packages: server_core is a server without
+# Nacos, and server adds the Nacos module.
+if(TROUPE_APPS)
+  install(TARGETS troupe_http troupe_typed_text trouped_options troupe_server_core
+          EXPORT troupeServerCoreTargets)
+  install(TARGETS troupe_server EXPORT troupeServerTargets)
+  set(troupe_nacos_packages "")
+  set(troupe_nacos_flags "")
+  if(TROUPE_NACOS)
+    install(TARGETS troupe_naming troupe_nacos troupe_grpc troupe_nacos_settings
+            EXPORT troupeServerTargets)
+    install(FILES cmake/NacosDependencies.cmake DESTINATION ${troupe_package_dir})
+    set(troupe_nacos_packages "zlib libmariadb libnghttp2 yaml-0.1 libzip")
+    set(troupe_nacos_flags "-ltroupe_nacos_settings -ltroupe_grpc -ltroupe_nacos -ltroupe_naming")
+  endif()
+  foreach(targets troupeServerCoreTargets troupeServerTargets)
+    install(EXPORT ${targets} NAMESPACE troupe:: DESTINATION ${troupe_package_dir})
+  endforeach()
   install(FILES cmake/ServerDependencies.cmake DESTINATION ${troupe_package_dir})
-  install(FILES server/server.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/server)
-  configure_file(cmake/troupe-server.pc.in ${PROJECT_BINARY_DIR}/troupe-server.pc @ONLY)
-  install(FILES ${PROJECT_BINARY_DIR}/troupe-server.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+  foreach(package troupe-server-core troupe-server)
+    configure_file(cmake/${package}.pc.in ${PROJECT_BINARY_DIR}/${package}.pc @ONLY)
+    install(FILES ${PROJECT_BINARY_DIR}/${package}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+  endforeach()
 endif()
 
 foreach(program trouped troupectl)

@@ -1,11 +1,6 @@
-# What troupe::server needs beyond the library: for this build, and installed for its users.
+# What troupe::server_core needs beyond the library: for this build, and installed for its users.
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
 pkg_check_modules(LIBJWT REQUIRED IMPORTED_TARGET GLOBAL libjwt)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET GLOBAL prometheus-cpp-core)
 pkg_check_modules(LIBCRYPT REQUIRED IMPORTED_TARGET GLOBAL libcrypt)
-find_package(ZLIB REQUIRED)
-pkg_check_modules(MARIADB REQUIRED IMPORTED_TARGET GLOBAL libmariadb)
-pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET GLOBAL libnghttp2)
-pkg_check_modules(LIBYAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
-pkg_check_modules(LIBZIP REQUIRED IMPORTED_TARGET GLOBAL libzip)

@@ -4,6 +4,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
+#include "codec/cluster_name.hpp"
 #include "groups/node_internals.hpp"
 #include "persistence/memory_share.hpp"
 
@@ -23,7 +24,7 @@ std::optional<start_failure> node::internals::listen() {
   l.host = at.host;
   l.port = static_cast<std::uint16_t>(std::stoul(at.port));
   l.member_silence_max_ms = static_cast<std::uint32_t>(options.election_timeout.count());
-  l.identity.cluster = options.cluster;
+  l.identity.cluster = codec::full_cluster_name(options.cluster, options.variant);
   l.identity.node = options.id;
   l.identity.incarnation = incarnation;
   l.identity.birth = directory_->birth();
@@ -69,7 +70,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
     return std::ranges::any_of(nodes->claims(std::chrono::steady_clock::now()),
                                [&](const auto& c) { return c.node == peer && c.address == at; });
   };
-  l.hello.cluster = options.cluster;
+  l.hello.cluster = codec::full_cluster_name(options.cluster, options.variant);
   l.hello.node = options.id;
   l.hello.target = peer;
   l.hello.incarnation = incarnation;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "actors/logging.hpp"
+#include "codec/cluster_name.hpp"
+#include "codec/limits.hpp"
 #include "groups/cluster/founding_file.hpp"
 #include "groups/cluster/lineage_file.hpp"
 #include "groups/cluster/roster_keeper.hpp"
@@ -27,7 +29,13 @@ start_failure from_status(const std::string& path, const persistence::status& s)
 
 std::optional<start_failure> node::internals::open_stores() {
   const auto& path = options.data_directory;
-  auto directory = persistence::data_directory::open(path, {options.cluster, options.id});
+  const auto cluster = codec::full_cluster_name(options.cluster, options.variant);
+  // A hello would cut the variant off.
+  if (!options.variant.empty() && cluster.size() > codec::cluster_bytes_max) {
+    return start_failure{"cluster", "the name and the variant exceed " +
+                                        std::to_string(codec::cluster_bytes_max) + " bytes"};
+  }
+  auto directory = persistence::data_directory::open(path, {cluster, options.id});
   if (!directory) return from_status(path, directory.error());
   directory_ = std::move(*directory);
   incarnation = directory_->incarnation();

@@ -6,9 +6,9 @@ target_compile_options(troupe_http_client PRIVATE $<TARGET_PROPERTY:troupe_raft,
 
 troupe_unit(serving * access/* dialect/* wire/*)
 troupe_unit(operating COLD admin/* cluster/* metrics/* access/*_routes)
-troupe_folder(http DEPENDS troupe::naming nlohmann_json::nlohmann_json
+troupe_folder(http DEPENDS troupe::processors nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads OpenSSL::Crypto PkgConfig::LIBJWT PkgConfig::PROMETHEUS
-                              PkgConfig::LIBCRYPT ZLIB::ZLIB
+                              PkgConfig::LIBCRYPT
               WITHOUT ${client_source})
 target_sources(troupe_http PRIVATE $<TARGET_OBJECTS:troupe_http_client>)
 troupe_use_precompiled(json troupe_http)

@@ -1,8 +1,6 @@
 // Liveness and readiness, docs/http/state.md.
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
-#include "nacos/naming/catalogue.hpp"
-#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 
@@ -59,27 +57,25 @@ response readiness_answer(const std::vector<std::string>& reasons, const node_st
 
 }  // namespace
 
-void add_health_routes(router& routes, const view_ptr& view,
-                       std::shared_ptr<const naming::catalogue> services) {
+void add_health_routes(router& routes, const view_ptr& view, const extensions_ptr& extensions) {
   // That this answers at all is the news: the process runs and its I/O threads are free.
   routes.add("GET", "/health/live", [](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(200, {{"status", "live"}}));
   });
-  routes.add("GET", "/health/ready",
-             [view, services = std::move(services)](const exchange_ptr& call, const std::string&) {
-               view->readiness([view, call, services](std::vector<std::string> reasons) {
-                 // Groups may be ready before what they hold has been told to the naming API.
-                 if (!services->is_loaded())
-                   reasons.push_back(std::string(instances_group) + ": not loaded");
-                 call->post([view, call, reasons = std::move(reasons)] {
-                   view->status([call, reasons](const node_status& node) {
-                     call->post([call, answer = readiness_answer(reasons, node)] {
-                       call->respond(answer);
-                     });
-                   });
-                 });
-               });
-             });
+  routes.add(
+      "GET", "/health/ready", [view, extensions](const exchange_ptr& call, const std::string&) {
+        view->readiness([view, call, extensions](std::vector<std::string> of_groups) {
+          call->post([view, call, extensions, reasons = std::move(of_groups)]() mutable {
+            for (const auto& e : *extensions) {
+              if (e.check_readiness) e.check_readiness(reasons);
+            }
+            view->status([call, reasons](const node_status& node) {
+              call->post(
+                  [call, answer = readiness_answer(reasons, node)] { call->respond(answer); });
+            });
+          });
+        });
+      });
 }
 
 }  // namespace troupe::http

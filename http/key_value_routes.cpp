@@ -110,7 +110,7 @@ or_refusal<write_condition> read_condition(const request& r, bool may_require_ab
   if (const auto none_match = list_header(r, "If-None-Match")) {
     if (*match) return malformed_part("If-Match and If-None-Match exclude each other");
     if (!may_require_absence || trimmed(*none_match) != "*") {
-      return malformed_part("If-None-Match: only PUT takes it, and only as *");
+      return malformed_part("If-None-Match: only PUT accepts it, and only with *");
     }
     c.condition.kind = kv::condition_kind::absent;
   } else if (*match && (*match)->any) {
@@ -129,13 +129,13 @@ or_refusal<write_condition> read_condition(const request& r, bool may_require_ab
 }
 
 response unreadable(const codec::decode_error& e) {
-  return answer_of(500, "internal", "the processor's answer cannot be read: " + e.what);
+  return answer_of(500, "internal", "cannot decode the processor's reply: " + e.what);
 }
 
 response mismatch(const kv::write_reply& r) {
-  auto answer = answer_of(
-      412, "version_mismatch",
-      r.existed ? "the key stands at version " + to_string(r.version) : "the key is absent");
+  auto answer =
+      answer_of(412, "version_mismatch",
+                r.existed ? "the key is at version " + to_string(r.version) : "the key is absent");
   if (r.existed) answer.headers.emplace_back("ETag", etag_of(r.version));
   return answer;
 }
@@ -276,7 +276,7 @@ void list(const exchange_ptr& call, cluster_view& view) {
   q.prefix = query->values.find("prefix").value_or("");
   q.from = query->values.find("from").value_or("");
   if (q.prefix.size() > kv::key_bytes_max || q.from.size() > kv::key_bytes_max) {
-    return call->respond(invalid_argument("prefix, from: have at most 4096 bytes each"));
+    return call->respond(invalid_argument("prefix, from: at most 4096 bytes each"));
   }
   if (const auto text = query->values.find("limit")) {
     const auto limit = parse_number(*text, 1, kv::list_limit_max);

@@ -1,5 +1,5 @@
-// query_string: `timeout_ms` and `consistency`, as every route that asks a group takes them.
-// docs/http/key-value.md. Knows nothing of what is asked.
+// query_string: parses `timeout_ms` and `consistency` for every route that calls a group.
+// docs/http/key-value.md. Independent of the request's purpose.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace troupe::http {
 
-/// A part of a request, or what to answer because it is malformed.
+/// A parsed part of a request, or the response if it is malformed.
 template <class T>
 using or_refusal = raft::expected<T, response>;
 

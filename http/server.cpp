@@ -13,15 +13,10 @@
 #include "http/admin/call_routes.hpp"
 #include "http/admin/conflict_routes.hpp"
 #include "http/cluster/member_routes.hpp"
-#include "http/gate.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/routes.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/session.hpp"
-#include "nacos/config/config_polls.hpp"
-#include "nacos/http/administration/admin_routes.hpp"
-#include "nacos/http/config/config_routes.hpp"
-#include "nacos/http/naming/naming_routes.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::http {
@@ -35,6 +30,25 @@ constexpr std::size_t long_answers_made = 2;
 constexpr std::size_t long_answers_max = 64;
 constexpr std::chrono::milliseconds answers_looked_for{5};
 
+/// What every request has to pass before its handler, unless its route has a gate of its own.
+void admit(const guard& door, const std::vector<extension>& extensions, const exchange_ptr& call,
+           std::function<void()> pass) {
+  const auto& r = call->request();
+  if (is_sent_by_foreign_page(r)) return call->respond(refuse_page(r));
+  for (const auto& e : extensions) {
+    if (auto closed = e.reject ? e.reject(r) : std::nullopt) {
+      return call->respond(std::move(*closed));
+    }
+  }
+  if (!door.is_enabled()) return pass();
+  for (const auto& e : extensions) {
+    if (const auto need = e.need_of ? e.need_of(r) : std::nullopt) {
+      return door.admit(call, *need, std::move(pass));
+    }
+  }
+  door.admit(call, need_of(r), std::move(pass));
+}
+
 }  // namespace
 
 class server::core {
@@ -46,54 +60,37 @@ class server::core {
         connections_max_(
             std::min(shared_->options.connections_max,
                      persistence::descriptor_share(persistence::descriptor_use::http_connections))),
-        access_(parts.access) {
+        access_(parts.access),
+        extensions_(std::make_shared<const std::vector<extension>>(parts.extensions)) {
     shared_->aside = aside_;
     aside_->show_in(*parts.queues, "http_long_answers");
     access_.who->hasher().show_in(*parts.queues);
     const auto now_ms = shared_->options.now_ms ? shared_->options.now_ms : system_now_ms;
     const auto door = std::make_shared<const guard>(access_.who, now_ms);
-    shared_->routes.set_gate([gate = gate_before(parts.naming, parts.takes_part_in, door)](
-                                 const exchange_ptr& call, std::function<void()> pass) {
-      if (is_sent_by_foreign_page(call->request())) {
-        return call->respond(refuse_page(call->request()));
-      }
-      gate(call, std::move(pass));
-    });
+    shared_->routes.set_gate(
+        [door, extensions = extensions_](const exchange_ptr& call, std::function<void()> pass) {
+          admit(*door, *extensions, call, std::move(pass));
+        });
     add_account_routes(shared_->routes, view, access_);
     add_key_value_routes(shared_->routes, view);
     add_admin_routes(shared_->routes, view);
     add_call_routes(shared_->routes, view, parts.forms);
     add_conflict_routes(shared_->routes, parts.conflicts, parts.rejections);
-    add_health_routes(shared_->routes, view, parts.naming.catalogue);
-    add_console_routes(shared_->routes, parts.naming.catalogue, access_.accounts,
-                       shared_->options.data_directory);
-    add_naming_instance_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_beat_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_overlay_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_service_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_cluster_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_catalog_routes(shared_->routes, parts.naming);
-    add_naming_target_routes(shared_->routes, parts.naming);
-    add_naming_client_routes(shared_->routes, parts.naming, shared_->options);
-    add_naming_operator_routes(shared_->routes, view, parts.naming, shared_->options);
-    add_naming_server_routes(shared_->routes, view, parts.naming, parts.cluster);
+    add_health_routes(shared_->routes, view, extensions_);
+    add_settings_routes(shared_->routes, view, access_, shared_->options, *extensions_);
+    add_console_routes(shared_->routes, access_.accounts, shared_->options.data_directory);
     add_cluster_routes(shared_->routes, view, parts.cluster);
-    add_loader_routes(shared_->routes, view, io, parts.cluster, access_);
-    add_raft_operation_routes(shared_->routes, view, io, parts.cluster, access_);
     end_restoring_ = add_backup_routes(shared_->routes, view, io);
-    add_namespace_routes(shared_->routes, view, access_, parts.configs);
-    add_server_state_routes(shared_->routes, view, access_, parts.naming, parts.configs,
-                            shared_->options);
     add_metrics_routes(shared_->routes, view,
-                       {parts.naming, parts.configs,
+                       {extensions_,
                         [serving = std::weak_ptr(shared_)] {
                           const auto s = serving.lock();
                           return s ? s->count() : 0;
                         },
                         connections_max_, parts.requests, shared_->options, parts.queues});
-    polls_ = add_config_routes(shared_->routes, view, shared_->options, io, parts.configs,
-                               parts.naming.clients);
-    add_v3_admin_routes(shared_->routes);
+    for (const auto& e : *extensions_) {
+      if (e.add_routes) e.add_routes(shared_->routes, *door);
+    }
     shared_->routes.count_in(parts.requests);
   }
 
@@ -111,7 +108,9 @@ class server::core {
   void drain() {
     if (port_) port_->close();
     shared_->drain();
-    polls_->end();
+    for (const auto& e : *extensions_) {
+      if (e.drain) e.drain();
+    }
   }
 
   void await_answers(std::chrono::milliseconds patience) const {
@@ -134,13 +133,13 @@ class server::core {
  private:
   asio::io_context& io_;
   /// No job of it holds this core, which waits for them when it ends.
-  const std::shared_ptr<naming::blocking_work> aside_ =
-      std::make_shared<naming::blocking_work>(long_answers_made, long_answers_max);
+  const std::shared_ptr<actors::blocking_work> aside_ =
+      std::make_shared<actors::blocking_work>(long_answers_made, long_answers_max);
   std::shared_ptr<serving> shared_;
   const std::size_t connections_max_;
   access_services access_;
+  const extensions_ptr extensions_;
   std::shared_ptr<open_port> port_;  ///< null until the server has started
-  std::shared_ptr<config_polls> polls_;
   std::function<void()> end_restoring_;
 };
 

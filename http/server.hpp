@@ -17,15 +17,16 @@
 #include <utility>
 #include <vector>
 
+#include "actors/queue_table.hpp"
 #include "codec/error.hpp"
 #include "groups/cluster/rejection.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"
+#include "http/extension.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
-#include "nacos/operations/naming_services.hpp"
 #include "raft/expected.hpp"
 
 namespace boost::asio {
@@ -34,16 +35,11 @@ class io_context;
 
 namespace troupe::http {
 
-class config_table;
-
 /// What handlers stand on beside the groups; apps/ and the tests make it.
 struct server_parts {
-  naming_services naming;
   access_services access;
-  std::shared_ptr<config_table> configs;  ///< never null
   cluster_services cluster;
-  /// Whether this node takes part in a group; empty: it does in all.
-  std::function<bool(const std::string& group)> takes_part_in;
+  std::vector<extension> extensions{};
   /// Which nodes are refused at present, and why, for people; empty: none.
   std::function<std::vector<std::string>()> conflicts = {};
   /// Of HTTP and of gRPC; never null.

@@ -17,6 +17,7 @@
 #include <system_error>
 #include <utility>
 
+#include "codec/cluster_name.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
 
@@ -145,10 +146,17 @@ raft::expected<open_file, status> lock(const std::string& directory) {
 }
 
 status check(const identity& found, const data_identity& wanted, const std::string& path) {
+  const std::string found_name(codec::without_variant(found.cluster));
+  if (found.cluster != wanted.cluster && found_name == codec::without_variant(wanted.cluster)) {
+    return {status_code::mismatch, path + " belongs to cluster '" + found.cluster +
+                                       "', but this program runs cluster '" + wanted.cluster +
+                                       "'; start the program that created it, or give another "
+                                       "--data-dir"};
+  }
   if (found.cluster != wanted.cluster) {
     return {status_code::mismatch, path + " belongs to cluster '" + found.cluster +
                                        "', but this node was started for '" + wanted.cluster +
-                                       "'; start it with --cluster " + found.cluster +
+                                       "'; start it with --cluster " + found_name +
                                        " or give another --data-dir"};
   }
   if (found.node != wanted.node.value()) {

@@ -1,5 +1,5 @@
-# troupe_app_part(NAME SOURCES files... DEPENDS targets...): what a program's main stands on, as a
-# library so that tests can reach it.
+# troupe_app_part(NAME SOURCES files... DEPENDS targets...): part of a program, as a library so that
+# tests can link it.
 function(troupe_app_part name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPENDS" ${ARGN})
   add_library(${name} STATIC ${arg_SOURCES})
@@ -18,11 +18,18 @@ troupe_app_part(trouped_options
   SOURCES ${options_sources}
   DEPENDS troupe_typed_text troupe::raft CLI11::CLI11)
 
-file(GLOB server_sources CONFIGURE_DEPENDS *.cpp ../nacos/module/*.cpp)
-list(FILTER server_sources EXCLUDE REGEX "/(options|nearest_name|saved_text)[^/]*$")
-troupe_app_part(troupe_server
+file(GLOB server_sources CONFIGURE_DEPENDS *.cpp)
+list(FILTER server_sources EXCLUDE REGEX "/(options|nearest_name|saved_text|default_server)[^/]*$")
+troupe_app_part(troupe_server_core
   SOURCES ${server_sources}
-  DEPENDS trouped_options troupe::grpc spdlog::spdlog OpenSSL::Crypto)
-troupe_use_precompiled(actors troupe_server)
-set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
-add_library(troupe::server ALIAS troupe_server)
+  DEPENDS trouped_options troupe::http spdlog::spdlog OpenSSL::Crypto)
+troupe_use_precompiled(actors troupe_server_core)
+set_target_properties(troupe_server_core PROPERTIES EXPORT_NAME server_core)
+add_library(troupe::server_core ALIAS troupe_server_core)
+
+# troupe::server adds the default constructor. With Nacos, nacos/module defines the target.
+if(NOT TROUPE_NACOS)
+  troupe_app_part(troupe_server SOURCES default_server.cpp DEPENDS troupe::server_core)
+  set_target_properties(troupe_server PROPERTIES EXPORT_NAME server)
+  add_library(troupe::server ALIAS troupe_server)
+endif()

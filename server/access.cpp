@@ -16,7 +16,7 @@ raft::expected<trouped_access, std::string> access_from(const trouped_options& o
     settings.key = *key;
   }
   trouped_access access;
-  access.services = {access.accounts, access.namespaces,
+  access.services = {access.accounts,
                      std::make_shared<http::authenticator>(settings, access.accounts, nullptr)};
   return access;
 }
@@ -24,8 +24,8 @@ raft::expected<trouped_access, std::string> access_from(const trouped_options& o
 void warn_about_access(const trouped_options& options) {
   if (options.auth || is_loopback(options.http)) return;
   actors::log_warning(
-      "ANYBODY who reaches {} may read and change everything: HTTP listens beyond this machine and "
-      "authentication is off; set --auth, or let only who is trusted reach the port",
+      "authentication is off and HTTP listens beyond loopback: any client that reaches {} can read "
+      "and change all data; set --auth, or restrict access to the port",
       options.http);
 }
 

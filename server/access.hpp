@@ -14,7 +14,6 @@ namespace troupe::apps {
 /// What the configuration group tells, and who reads it.
 struct trouped_access {
   std::shared_ptr<http::account_table> accounts = std::make_shared<http::account_table>();
-  std::shared_ptr<http::namespace_table> namespaces = std::make_shared<http::namespace_table>();
   http::access_services services;
 };
 

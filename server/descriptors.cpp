@@ -8,7 +8,6 @@
 
 #include "actors/links/peer_listener.hpp"
 #include "actors/logging.hpp"
-#include "nacos/grpc/wire/server_options.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::apps {
@@ -19,7 +18,7 @@ void raise_descriptor_limit(const trouped_options& options) {
   const auto before = files.rlim_cur;
   files.rlim_cur = files.rlim_max;
   if (before != files.rlim_max && setrlimit(RLIMIT_NOFILE, &files) != 0) {
-    actors::log_warning("the limit of open files stays {} and cannot be raised to {}: {}", before,
+    actors::log_warning("cannot raise the open file limit from {} to {}: {}", before,
                         files.rlim_max, std::strerror(errno));
     files.rlim_cur = before;
   }
@@ -29,21 +28,14 @@ void raise_descriptor_limit(const trouped_options& options) {
     const auto connections = persistence::descriptor_share(use);
     if (connections >= wanted) return;
     actors::log_warning(
-        "at most {} files may be open: {} {} are served at a time, not the {} of --{}; raise the "
-        "hard limit (ulimit -Hn, LimitNOFILE)",
+        "the open file limit of {} allows only {} {}, not the {} of --{}; raise the hard limit "
+        "(ulimit -Hn, LimitNOFILE)",
         files.rlim_cur, connections, what, wanted, setting);
   };
   compare(descriptor_use::http_connections, options.http_connections_max, "HTTP connections",
           "http-connections-max");
   compare(descriptor_use::peer_connections, options.client_connections_max,
-          "other nodes and native clients", "client-connections-max");
-  const auto over_grpc =
-      descriptor_share(descriptor_use::grpc_connections) + spare_descriptors(options);
-  if (over_grpc >= grpc::server_options().connections_max) return;
-  actors::log_warning(
-      "at most {} files may be open: {} gRPC connections are served at a time; raise the hard "
-      "limit, or lower --http-connections-max and --client-connections-max",
-      files.rlim_cur, over_grpc);
+          "peer and native client connections", "client-connections-max");
 }
 
 std::size_t spare_descriptors(const trouped_options& options) {

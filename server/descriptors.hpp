@@ -1,16 +1,16 @@
-// descriptors: as many open files as the system lets the server have. Knows nothing of who
-// takes them: persistence/descriptor_share.hpp.
+// descriptors: raises the open file limit as far as the system allows. How the files are shared is
+// in persistence/descriptor_share.hpp.
 #pragma once
 
 #include "server/options.hpp"
 
 namespace troupe::apps {
 
-/// Raises the soft limit to the hard one, and says in the log when that fails or leaves fewer
-/// connections than the options ask for. Before anything takes its share.
+/// Raises the soft limit to the hard limit, and warns if that fails or allows fewer connections
+/// than the options request. Call it before any component takes its share.
 void raise_descriptor_limit(const trouped_options& options);
 
-/// What the other ports leave of their shares because their settings allow less: gRPC may use it.
+/// The part of their shares that the other ports cannot use under their settings. gRPC may use it.
 std::size_t spare_descriptors(const trouped_options& options);
 
 }  // namespace troupe::apps

@@ -81,7 +81,7 @@ std::string start_logging(const trouped_options& options) {
     logger = options.log_file.empty() ? spdlog::stderr_logger_mt("trouped")
                                       : spdlog::create<log_file>("trouped", options.log_file);
   } catch (const spdlog::spdlog_ex& e) {
-    return options.log_file + ": " + e.what() + "; give a file that can be written";
+    return options.log_file + ": " + e.what() + "; give a writable file";
   }
   auto formatter = std::make_unique<spdlog::pattern_formatter>();
   if (options.log_format == log_format::json) {
@@ -105,7 +105,7 @@ void reopen_log() {
     try {
       file->reopen();
     } catch (const spdlog::spdlog_ex& e) {
-      actors::log_warning("the log goes on in the old file: {}", e.what());
+      actors::log_warning("cannot reopen the log file; still writing to the old one: {}", e.what());
     }
   }
 }

@@ -18,7 +18,7 @@ std::string without_case_and_separators(std::string_view name) {
   return plain;
 }
 
-/// Letters to put in, take out, change or exchange with their neighbour.
+/// The edit distance: insertions, deletions, substitutions and adjacent transpositions.
 std::size_t slips_between(std::string_view left, std::string_view right) {
   std::vector<std::vector<std::size_t>> slips(left.size() + 1,
                                               std::vector<std::size_t>(right.size() + 1));
@@ -45,12 +45,12 @@ std::string nearest_name(std::string_view typed, std::span<const std::string> kn
   const auto meant = without_case_and_separators(typed);
   if (meant.empty() || meant.size() > name_bytes_max) return {};
   std::string nearest;
-  // A third of a name may be wrong; more makes a guess of the answer.
+  // A third of a name may be wrong; beyond that the suggestion would be a guess.
   std::size_t fewest = std::min<std::size_t>(3, 1 + meant.size() / 3);
   for (const auto& name : known) {
     const auto plain = without_case_and_separators(name);
     auto slips = slips_between(meant, plain);
-    // "election-timeout" for "election-timeout-ms": the beginning is right.
+    // "election-timeout" for "election-timeout-ms": a correct prefix.
     if (meant.size() > 3 && plain.starts_with(meant)) slips = std::min<std::size_t>(slips, 1);
     if (slips >= fewest) continue;
     fewest = slips;

@@ -1,5 +1,4 @@
-// nearest_name: which of the known names somebody meant who mistyped one. Knows nothing of what
-// they name.
+// nearest_name: suggests the known name for a mistyped one. Independent of what the names mean.
 #pragma once
 
 #include <span>
@@ -8,7 +7,7 @@
 
 namespace troupe::apps {
 
-/// The known name that is a slip or two away, case and separators apart; empty when none is near.
+/// The known name within one or two typos, ignoring case and separators. Empty if there is none.
 std::string nearest_name(std::string_view typed, std::span<const std::string> known);
 
 }  // namespace troupe::apps

@@ -27,8 +27,9 @@ early_exit refuse_missing(const setting& s, const given_settings& all) {
   return bad_setting(reason);
 }
 
-std::optional<early_exit> assign_all(trouped_options& options, const given_settings& all) {
-  for (const auto& s : all_settings()) {
+std::optional<early_exit> assign_all(const program& p, trouped_options& options,
+                                     const given_settings& all) {
+  for (const auto& s : p.settings) {
     const auto at = all.found.find(s.name);
     const bool is_set = at != all.found.end();
     if (!is_set && s.fallback == nullptr) return refuse_missing(s, all);
@@ -60,15 +61,6 @@ std::string reached_at(const std::string& http, const member_address& own) {
                              codec::split_address(http)->port);
 }
 
-/// Clients know the port of HTTP alone, and add to it.
-std::string above(const std::string& http) {
-  constexpr unsigned long offset = 1'000;
-  const auto at = codec::split_address(http);
-  const auto own = std::stoul(at->port);
-  const auto port = own == 0 ? 0 : own + offset;
-  return port > UINT16_MAX ? std::string() : codec::join_address(at->host, std::to_string(port));
-}
-
 /// What is missing before strangers may reach a port; empty: nothing.
 std::string missing_protection(const trouped_options& options, std::string_view door) {
   if (options.tls.certificate.empty()) return "TLS";
@@ -87,14 +79,20 @@ std::optional<early_exit> check_tls(const actors::tls_settings& tls, const given
   for (const auto& [flag, path] : files) {
     if (!path.empty()) continue;
     return bad_setting(flag + " is not set, and " + first->second.where +
-                       " needs it; \"troupectl certificates\" makes the files");
+                       " needs it; \"troupectl certificates\" creates the files");
   }
   return std::nullopt;
 }
 
-std::optional<early_exit> check_exposure(const trouped_options& options, const givens& found) {
-  const std::pair<const char*, const std::string&> doors[] = {
-      {"listen", options.listen}, {"http", options.http}, {"grpc", options.grpc}};
+std::optional<early_exit> check_exposure(const program& p, const trouped_options& options,
+                                         const givens& found) {
+  std::vector<std::pair<const char*, std::string>> doors{{"listen", options.listen},
+                                                         {"http", options.http}};
+  for (const auto& s : p.settings) {
+    const auto at = found.find(s.name);
+    if (!s.more.listens || at == found.end()) continue;
+    doors.emplace_back(s.name, parse_address(at->second.text).value());
+  }
   for (const auto& [name, address] : doors) {
     if (address.empty() || is_loopback(address) || options.insecure_listen) continue;
     const auto missing = missing_protection(options, name);
@@ -107,17 +105,16 @@ std::optional<early_exit> check_exposure(const trouped_options& options, const g
   return std::nullopt;
 }
 
-std::optional<early_exit> check_auth(const trouped_options& options) {
+std::optional<early_exit> check_auth(const program& p, const trouped_options& options) {
   if (!options.auth && options.auth_clients) {
-    return bad_setting(
-        "--auth-clients is set, and --auth is not: without it there are no users to be");
+    return bad_setting("--auth-clients requires --auth");
   }
   if (!options.auth) return std::nullopt;
   const std::map<std::string, const std::string&> needed{
       {"auth-token-key", options.auth_token_key},
       {"auth-identity-key", options.auth_identity_key},
       {"auth-identity-value", options.auth_identity_value}};
-  for (const auto& s : all_settings()) {
+  for (const auto& s : p.settings) {
     const auto at = needed.find(s.name);
     if (at == needed.end() || !at->second.empty()) continue;
     return bad_setting("--" + at->first + " is not set, and --auth needs it: " + s.help +
@@ -128,46 +125,50 @@ std::optional<early_exit> check_auth(const trouped_options& options) {
 }
 
 /// What no setting can tell alone.
-std::optional<early_exit> check_together(trouped_options& options, const givens& found) {
+std::optional<early_exit> check_together(const program& p, trouped_options& options,
+                                         const givens& found) {
   const auto* own = find_member(options);
   if (own == nullptr) {
     return refuse(
         named(found, "members", ""),
-        "must hold this node, " + to_string(options.node_id) + "; add it or correct --node-id");
+        "must include this node, " + to_string(options.node_id) + "; add it or correct --node-id");
   }
   if (options.listen.empty()) options.listen = own->address;
   if (options.http_advertise.empty()) options.http_advertise = reached_at(options.http, *own);
-  options.grpc_is_set = !options.grpc.empty();
-  if (!options.grpc_is_set) options.grpc = above(options.http);
   if (options.listen == options.http) {
     return refuse(named(found, "http", options.http),
-                  "is where peers are listened for; give HTTP a port of its own");
+                  "is also the peer address; give HTTP its own port");
   }
   if (options.heartbeat_ms * 2 >= options.election_timeout_ms) {
     return refuse(named(found, "heartbeat-ms", std::to_string(options.heartbeat_ms)),
                   "must be less than half of --election-timeout-ms, which is " +
                       std::to_string(options.election_timeout_ms));
   }
-  if (auto failed = check_auth(options)) return failed;
+  if (auto failed = check_auth(p, options)) return failed;
   if (auto failed = check_tls(options.tls, found)) return failed;
   options.tls.host = codec::split_address(own->address)->host;
   // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
   if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
     options.tls.http_host = codec::split_address(options.http_advertise)->host;
   }
-  return check_exposure(options, found);
+  return check_exposure(p, options, found);
 }
 
 }  // namespace
 
-raft::expected<trouped_options, early_exit> parse(int argc, const char* const* argv) {
-  const auto all = read_given_settings(argc, argv);
-  if (!all) return raft::unexpected<early_exit>(all.error());
+raft::expected<trouped_options, early_exit> parse(int argc, const char* const* argv,
+                                                  const program& p) {
+  const auto exit_with = [&p](early_exit why) {
+    if (why.exit_code != 0) why.text.insert(0, p.name + ": ");
+    return raft::unexpected<early_exit>(std::move(why));
+  };
+  const auto all = read_given_settings(p, argc, argv);
+  if (!all) return exit_with(all.error());
   trouped_options options;
   options.strange_variables = all->strange_variables;
-  auto failed = assign_all(options, *all);
-  if (!failed) failed = check_together(options, all->found);
-  if (failed) return raft::unexpected<early_exit>(*failed);
+  auto failed = assign_all(p, options, *all);
+  if (!failed) failed = check_together(p, options, all->found);
+  if (failed) return exit_with(*failed);
   return options;
 }
 

@@ -28,9 +28,6 @@ struct trouped_options {
   std::string listen;                   ///< host:port for peers and native clients
   std::string http;                     ///< host:port
   std::string http_advertise;           ///< host:port at which others reach HTTP; never a wildcard
-  /// host:port of Nacos's clients since 2.0; empty: they would look for it beyond the last port.
-  std::string grpc;
-  bool grpc_is_set = false;  ///< else it follows `http`
   std::uint32_t http_connections_max = 0;
   std::uint32_t client_connections_max = 0;
   std::uint32_t client_memory_mib_max = 0;  ///< 0: a quarter of what there is
@@ -51,11 +48,6 @@ struct trouped_options {
   std::uint32_t log_entries_max = 0;
   std::uint32_t log_mib_max = 0;
   std::uint32_t snapshot_mib_per_second = 0;
-  std::uint32_t health_probes_max = 0;
-  std::uint32_t health_probes_per_host_max = 0;
-  std::uint32_t push_subscriptions_max = 0;
-  std::uint32_t ephemeral_grace_ms = 0;
-  std::uint32_t config_history_days = 0;
   bool insecure_listen = false;
   bool auth = false;
   bool auth_clients = false;   ///< native ones, too
@@ -75,7 +67,10 @@ struct early_exit {
   int exit_code = 0;
 };
 
+struct program;
+
 /// A flag goes before the environment, that before the file, that before the default.
-raft::expected<trouped_options, early_exit> parse(int argc, const char* const* argv);
+raft::expected<trouped_options, early_exit> parse(int argc, const char* const* argv,
+                                                  const program& p);
 
 }  // namespace troupe::apps

@@ -13,7 +13,7 @@ raft::unexpected<file_fault> fault_at(std::size_t line, std::string reason) {
   return raft::unexpected<file_fault>({line, std::move(reason)});
 }
 
-/// Goes over the text of a file, and knows in which line it is.
+/// Reads through the text of a file and tracks the line number.
 class reader {
  public:
   explicit reader(std::string text) : text_(std::move(text)) {}
@@ -37,7 +37,7 @@ class reader {
     while (!is_at_line_end()) take();
     take();
   }
-  /// Blanks, comments and ends of lines: what may stand between the elements of a list.
+  /// Skips what may appear between list elements: blanks, comments and line endings.
   void skip_space() {
     for (skip_blanks(); !is_at_end() && (is_at_line_end() || next() == '#'); skip_blanks()) {
       skip_line();
@@ -54,7 +54,7 @@ class reader {
     return words.substr(0, last == std::string::npos ? 0 : last + 1);
   }
 
-  /// None when the line ends before the quotes do.
+  /// Empty if the line ends before the closing quote.
   std::optional<std::string> take_quoted() {
     const char quote = take();
     std::string words;
@@ -77,7 +77,7 @@ text_or_fault read_element(reader& in, std::string_view ends) {
   if (!in.is_at_quote()) return in.take_words(ends);
   const auto line = in.line();
   auto words = in.take_quoted();
-  if (!words) return fault_at(line, "the quotes do not end in their line; close them");
+  if (!words) return fault_at(line, "the closing quote is missing in this line");
   return *std::move(words);
 }
 
@@ -86,7 +86,7 @@ text_or_fault read_list(reader& in) {
   in.take();
   std::string all;
   for (in.skip_space(); in.next() != ']'; in.skip_space()) {
-    if (in.is_at_end()) return fault_at(line, "the list has no end; close it with ]");
+    if (in.is_at_end()) return fault_at(line, "the list is not closed; add ]");
     auto element = read_element(in, ",]");
     if (!element) return element;
     if (!all.empty()) all += ',';
@@ -112,7 +112,7 @@ text_or_fault read_value(reader& in) {
   auto value = read_element(in, {});
   in.skip_blanks();
   if (value && is_quoted && !in.is_at_line_end() && !in.is_at_comment()) {
-    return fault_at(line, "there is more behind the quotes; put the whole value into them");
+    return fault_at(line, "text follows the closing quote; quote the whole value");
   }
   return value;
 }

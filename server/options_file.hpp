@@ -1,5 +1,5 @@
-// options_file: the lines of a configuration file as names and texts, each with its line.
-// Knows neither which settings there are nor what their texts mean.
+// options_file: parses a settings file into names and values with line numbers. Independent of
+// which settings exist and what their values mean.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,8 @@ namespace troupe::apps {
 
 struct file_line {
   std::size_t number = 0;  ///< from 1
-  std::string name;        ///< as it stands there, without quotes
-  std::string text;        ///< without quotes; the elements of a list with commas between them
+  std::string name;        ///< as written, without quotes
+  std::string text;        ///< without quotes; list elements are joined by commas
 };
 
 struct file_fault {
@@ -22,9 +22,9 @@ struct file_fault {
   std::string reason;
 };
 
-/// `name = value`, one a line, in any encoding that text_as_saved reads. A value may stand in
-/// quotes, where nothing has a meaning but their end, or be a list in brackets over several lines.
-/// '#' and ';' begin a comment. A name alone is a switch that is on.
+/// One `name = value` per line, in any encoding that text_as_saved reads. A value may be quoted,
+/// without escapes, or be a list in brackets that spans lines. '#' and ';' start a comment. A name
+/// without a value enables a switch.
 raft::expected<std::vector<file_line>, file_fault> read_lines(std::string_view bytes);
 
 }  // namespace troupe::apps

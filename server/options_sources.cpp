@@ -23,14 +23,14 @@ raft::unexpected<early_exit> refuse_setting(const std::string& reason) {
   return raft::unexpected<early_exit>(bad_setting(reason));
 }
 
-std::vector<std::string> setting_names() {
+std::vector<std::string> setting_names(const program& p) {
   std::vector<std::string> names;
-  for (const auto& s : all_settings()) names.emplace_back(s.name);
+  for (const auto& s : p.settings) names.emplace_back(s.name);
   return names;
 }
 
-const setting* find_setting(std::string_view name) {
-  for (const auto& s : all_settings()) {
+const setting* find_setting(const program& p, std::string_view name) {
+  for (const auto& s : p.settings) {
     if (s.name == name) return &s;
   }
   return nullptr;
@@ -48,10 +48,10 @@ std::string usual_spelling(std::string_view name) {
   return usual;
 }
 
-/// "; did you mean X?", or where to look.
-std::string hint(const std::string& name, std::string_view before) {
-  const auto nearest = nearest_name(usual_spelling(name), setting_names());
-  if (nearest.empty()) return "; see trouped --help";
+/// "; did you mean X?", or a pointer to --help.
+std::string hint(const program& p, const std::string& name, std::string_view before) {
+  const auto nearest = nearest_name(usual_spelling(name), setting_names(p));
+  if (nearest.empty()) return "; see " + p.name + " --help";
   return "; did you mean " + std::string(before) + nearest + "?";
 }
 
@@ -67,55 +67,55 @@ void add_option(CLI::App& app, const setting& s, std::string& text) {
       ->group(s.section);
 }
 
-void describe(CLI::App& app) {
-  app.name("trouped");
-  app.description("A node of a Troupe cluster: many Raft groups, served over HTTP.");
-  app.set_version_flag("--version", std::string("trouped ") + TROUPE_VERSION);
+void describe(const program& p, CLI::App& app) {
+  app.name(p.name);
+  app.description(p.description.empty() ? "A node of a Troupe cluster." : p.description);
+  const std::string own = TROUPE_VERSION;
+  app.set_version_flag("--version", p.name + (p.version.empty() ? "" : " " + p.version) +
+                                        (p.version == own ? "" : " (Troupe " + own + ")"));
   app.footer(
-      "Each setting may also stand in the environment (--log-level as TROUPE_LOG_LEVEL) or in the\n"
-      "file, one a line (log-level = \"info\"). A flag goes before the environment, that before "
-      "the\n"
-      "file. SIGTERM and SIGINT hand leadership over and stop the node; SIGHUP does, too, unless "
-      "there\n"
-      "is a --log-file: that is opened again.\n"
-      "Exit codes: 0 stopped as asked, 2 bad setting, 3 the machine refuses (port in use, data\n"
-      "directory locked or not writable, wrong format version), 4 it can no longer keep its "
-      "promises\n"
-      "(a failed sync, or it holds data and the others know it with other data).");
+      "Each setting can also be an environment variable (--log-level as TROUPE_LOG_LEVEL) or a\n"
+      "line in the --config file (log-level = \"info\"). Flags override the environment, which\n"
+      "overrides the file. SIGTERM and SIGINT transfer leadership and stop the node. So does\n"
+      "SIGHUP, unless there is a --log-file, which it reopens.\n"
+      "Exit codes: 0 graceful shutdown, 2 invalid setting, 3 cannot start (port in use, data\n"
+      "directory locked, not writable or of another format version), 4 cannot continue safely\n"
+      "(a failed sync, or the other nodes know this node with different data).");
   app.get_formatter()->column_width(38);
   app.allow_extras();
 }
 
-/// --NODE_ID=1 as --node-id=1. What names no setting stays as it was typed.
-std::string usual_flag(const std::string& argument) {
+/// --NODE_ID=1 as --node-id=1. An argument that names no setting is left unchanged.
+std::string usual_flag(const program& p, const std::string& argument) {
   if (!argument.starts_with("--")) return argument;
   const auto end = std::min(argument.find('='), argument.size());
   const auto name = usual_spelling(std::string_view(argument).substr(2, end - 2));
-  if (name != "config" && find_setting(name) == nullptr) return argument;
+  if (name != "config" && find_setting(p, name) == nullptr) return argument;
   return "--" + name + argument.substr(end);
 }
 
-/// CLI11 knows the flags only: it would let the file go before the environment.
-raft::expected<given_settings, early_exit> read_flags(int argc, const char* const* argv) {
+/// CLI11 parses only the flags: it would let the file override the environment.
+raft::expected<given_settings, early_exit> read_flags(const program& p, int argc,
+                                                      const char* const* argv) {
   CLI::App app;
-  describe(app);
+  describe(p, app);
   std::map<std::string, std::string> texts;
-  for (const auto& s : all_settings()) add_option(app, s, texts[s.name]);
-  app.add_option("--config", texts["config"], "file with settings")->option_text("FILE");
+  for (const auto& s : p.settings) add_option(app, s, texts[s.name]);
+  app.add_option("--config", texts["config"], "settings file")->option_text("FILE");
   std::vector<std::string> arguments;
-  for (int i = argc - 1; i > 0; --i) arguments.push_back(usual_flag(argv[i]));
+  for (int i = argc - 1; i > 0; --i) arguments.push_back(usual_flag(p, argv[i]));
   try {
-    app.parse(std::move(arguments));  // from the last one to the first
+    app.parse(std::move(arguments));  // CLI11 expects them in reverse order
   } catch (const CLI::CallForHelp&) {
     return raft::unexpected<early_exit>({app.help(), 0});
   } catch (const CLI::CallForVersion& asked) {
     return raft::unexpected<early_exit>({std::string(asked.what()) + "\n", 0});
   } catch (const CLI::Error& failed) {
-    return refuse_setting(std::string(failed.what()) + "; see trouped --help");
+    return refuse_setting(std::string(failed.what()) + "; see " + p.name + " --help");
   }
   if (const auto rest = app.remaining(); !rest.empty()) {
     const auto name = rest.front().substr(0, rest.front().find('='));
-    return refuse_setting(name + ": there is no such flag" + hint(name, "--"));
+    return refuse_setting(name + ": unknown flag" + hint(p, name, "--"));
   }
   given_settings flags;
   for (const auto& [name, text] : texts) {
@@ -127,7 +127,7 @@ raft::expected<given_settings, early_exit> read_flags(int argc, const char* cons
 
 // ---- environment -------------------------------------------------------------------------------
 
-/// Files of variables may end their lines as on Windows, and some readers keep the quotes.
+/// An environment file may have Windows line endings, and some readers keep the quotes.
 std::string variable_text(std::string text, bool is_secret) {
   while (text.ends_with('\r') || text.ends_with('\n')) text.pop_back();
   const bool is_quoted =
@@ -135,25 +135,25 @@ std::string variable_text(std::string text, bool is_secret) {
   return is_quoted && !is_secret ? text.substr(1, text.size() - 2) : text;
 }
 
-void add_environment(given_settings& all, const std::string& name) {
+void add_environment(const program& p, given_settings& all, const std::string& name) {
   const auto variable = variable_of(name);
   const char* text = std::getenv(variable.c_str());
   if (text == nullptr || *text == '\0') return;
-  const auto* const known = find_setting(name);
+  const auto* const known = find_setting(p, name);
   const bool is_secret = known != nullptr && known->more.is_secret;
   all.found.try_emplace(name, given{variable_text(text, is_secret), variable});
 }
 
-/// Kubernetes tells each container where services are: one called troupe gives TROUPE_PORT.
+/// Kubernetes sets variables for each service: one named troupe results in TROUPE_PORT.
 bool is_of_kubernetes(std::string_view name, std::string_view text) {
   return name.find("_SERVICE_") != std::string_view::npos ||
          name.find("_PORT_") != std::string_view::npos ||
          text.find("://") != std::string_view::npos;
 }
 
-std::vector<std::string> strange_variables() {
+std::vector<std::string> strange_variables(const program& p) {
   constexpr std::string_view prefix = "TROUPE_";
-  // Of troupectl and of the project's own tests.
+  // Used by troupectl and by the project's tests.
   constexpr std::array others{"TROUPE_CONFIG", "TROUPE_ENDPOINTS", "TROUPE_TOKEN",
                               "TROUPE_PASSWORD", "TROUPE_BUILD"};
   std::vector<std::string> strange;
@@ -167,10 +167,10 @@ std::vector<std::string> strange_variables() {
       continue;
     }
     const auto usual = usual_spelling(name);
-    if (find_setting(usual) != nullptr && variable_of(usual) == name) continue;
-    const auto meant = nearest_name(usual, setting_names());
+    if (find_setting(p, usual) != nullptr && variable_of(usual) == name) continue;
+    const auto meant = nearest_name(usual, setting_names(p));
     if (meant.empty() && is_of_kubernetes(name, entry.substr(name.size()))) continue;
-    auto text = std::string(name) + " is no setting and has no effect";
+    auto text = std::string(name) + " is not a setting and has no effect";
     if (!meant.empty()) text += "; did you mean " + variable_of(meant) + "?";
     strange.push_back(std::move(text));
   }
@@ -182,7 +182,7 @@ std::vector<std::string> strange_variables() {
 raft::expected<std::string, std::string> bytes_of(const std::string& path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) {
-    return raft::unexpected<std::string>("is a directory; name the file in it");
+    return raft::unexpected<std::string>("is a directory; give a file");
   }
   std::ifstream file(path, std::ios::binary);
   std::string bytes;
@@ -192,13 +192,13 @@ raft::expected<std::string, std::string> bytes_of(const std::string& path) {
     bytes.append(part.data(), static_cast<std::size_t>(file.gcount()));
   }
   if (!file.is_open() || file.bad()) {
-    return raft::unexpected<std::string>("cannot be read; name a readable file");
+    return raft::unexpected<std::string>("cannot be read; give a readable file");
   }
   if (bytes.size() <= file_bytes_max) return bytes;
-  return raft::unexpected<std::string>("has more than 1 MiB; name a file with settings");
+  return raft::unexpected<std::string>("is larger than 1 MiB; give a settings file");
 }
 
-raft::expected<given_settings, early_exit> read_file(const given& config) {
+raft::expected<given_settings, early_exit> read_file(const program& p, const given& config) {
   const auto refuse_file = [&config](const std::string& reason) {
     return refuse_setting(config.where + " is \"" + config.text + "\": " + reason);
   };
@@ -222,16 +222,16 @@ raft::expected<given_settings, early_exit> read_file(const given& config) {
         section + line.name + " in " + config.text + ":" + std::to_string(line.number);
     const auto name = usual_spelling(line.name);
     if (!section.empty()) {
-      return refuse_setting(where + ": there is no such setting; write it above all [sections]");
+      return refuse_setting(where + ": unknown setting; write it above all [sections]");
     }
-    if (find_setting(name) == nullptr) {
-      return refuse_setting(where + ": there is no such setting" + hint(name, ""));
+    if (find_setting(p, name) == nullptr) {
+      return refuse_setting(where + ": unknown setting" + hint(p, name, ""));
     }
     const auto [before, is_first] = all.found.try_emplace(name, given{line.text, where});
     if (!is_first) {
-      // A list may go on in the next line, under the same name.
+      // A list may continue in the next line under the same name.
       if (name != "members" || previous != name) {
-        return refuse_setting(where + ": stands there twice; keep one");
+        return refuse_setting(where + ": is set twice; keep one");
       }
       before->second.text += "," + line.text;
     }
@@ -243,7 +243,7 @@ raft::expected<given_settings, early_exit> read_file(const given& config) {
 }  // namespace
 
 early_exit bad_setting(const std::string& reason) {
-  std::string line = "trouped: ";
+  std::string line;
   for (const char c : reason) {
     const bool prints = static_cast<unsigned char>(c) >= ' ' && c != '\x7F';
     line += prints ? c : '?';
@@ -251,15 +251,16 @@ early_exit bad_setting(const std::string& reason) {
   return {line + "\n", exit_bad_setting};
 }
 
-raft::expected<given_settings, early_exit> read_given_settings(int argc, const char* const* argv) {
-  auto all = read_flags(argc, argv);
+raft::expected<given_settings, early_exit> read_given_settings(const program& p, int argc,
+                                                               const char* const* argv) {
+  auto all = read_flags(p, argc, argv);
   if (!all) return all;
-  for (const auto& s : all_settings()) add_environment(*all, s.name);
-  add_environment(*all, "config");
-  all->strange_variables = strange_variables();
+  for (const auto& s : p.settings) add_environment(p, *all, s.name);
+  add_environment(p, *all, "config");
+  all->strange_variables = strange_variables(p);
   const auto config = all->found.find("config");
   if (config == all->found.end()) return all;
-  auto from_file = read_file(config->second);
+  auto from_file = read_file(p, config->second);
   if (!from_file) return from_file;
   all->found.merge(from_file->found);
   return all;

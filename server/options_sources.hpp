@@ -1,5 +1,5 @@
-// options_sources: the texts that an operator gave for settings, from flags, environment
-// and file, and where each stands. Knows the names of settings, not what their texts mean.
+// options_sources: collects the values of settings from flags, environment and file, each with its
+// source. Knows the names of settings, but does not parse their values.
 #pragma once
 
 #include <map>
@@ -11,7 +11,7 @@
 
 namespace troupe::apps {
 
-/// The text of a setting, and where it stands, as an operator would look for it.
+/// A setting's value, and its source as an error message names it.
 struct given {
   std::string text;
   std::string where;
@@ -19,14 +19,15 @@ struct given {
 
 struct given_settings {
   std::map<std::string, given, std::less<>> found;
-  /// Variables that look like settings and are none, each with what was probably meant.
+  /// Warnings about variables that look like settings but are not, with suggestions.
   std::vector<std::string> strange_variables;
 };
 
-/// "trouped: REASON", in one line whatever the operator typed.
+/// The reason as one line, whatever the operator typed.
 early_exit bad_setting(const std::string& reason);
 
-/// A flag goes before the environment, that before the file.
-raft::expected<given_settings, early_exit> read_given_settings(int argc, const char* const* argv);
+/// Flags override the environment, which overrides the file.
+raft::expected<given_settings, early_exit> read_given_settings(const program& p, int argc,
+                                                               const char* const* argv);
 
 }  // namespace troupe::apps

@@ -12,18 +12,9 @@ constexpr const char* node = "Node and cluster";
 constexpr const char* addresses = "Addresses";
 constexpr const char* leaders = "Leaders";
 constexpr const char* logs = "Raft log and snapshots";
-constexpr const char* services = "Services and configurations";
 constexpr const char* access = "Authentication";
 constexpr const char* encryption = "TLS";
 constexpr const char* process = "Process";
-
-/// Moves a parsed value into its field, a reason to the caller.
-template <class T, class Field>
-outcome store(parsed<T> value, Field& field) {
-  if (!value) return raft::unexpected<std::string>(value.error());
-  field = static_cast<Field>(*std::move(value));
-  return {};
-}
 
 template <auto Field>
 outcome number(const setting& self, o& options, const std::string& text) {
@@ -45,7 +36,7 @@ parsed<std::string> parse_words(const std::string& text) {
   if (text.empty()) return raft::unexpected<std::string>("must not be empty");
   // The system would open what stands before it.
   if (text.find('\0') != std::string::npos) {
-    return raft::unexpected<std::string>("must not hold a NUL byte");
+    return raft::unexpected<std::string>("must not contain a NUL byte");
   }
   return text;
 }
@@ -65,15 +56,15 @@ const setting settings[] = {
      "node-id",
      "N",
      nullptr,
-     "id of this node; never used again for another one",
+     "ID of this node; a removed ID may return with an empty data directory",
      number<&o::node_id>,
      {.least = 1, .most = node_id_max}},
-    {node, "cluster", "NAME", "troupe", "name of the cluster; nodes of other clusters are refused",
+    {node, "cluster", "NAME", "troupe", "cluster name; nodes with another name are rejected",
      [](auto&, auto& options, auto& text) {
        return store(parse_cluster_name(text), options.cluster);
      }},
     {node, "members", "LIST", nullptr,
-     "peer addresses of all nodes, this one included: 1=host:port,2=host:port,3=host:port",
+     "peer addresses of all nodes, including this one: 1=host:port,2=host:port,3=host:port",
      [](auto&, auto& options, auto& text) { return store(parse_members(text), options.members); }},
     {node, "join", "", "false",
      "never found a cluster: start without data and wait for \"troupectl member add\"",
@@ -81,7 +72,7 @@ const setting settings[] = {
     {node, "begin-incomplete", "", "false",
      "found a new cluster although a minority of --members does not respond",
      toggle<&o::begin_incomplete>},
-    {node, "data-dir", "DIR", nullptr, "directory of this node alone; made when it is missing",
+    {node, "data-dir", "DIR", nullptr, "data directory of this node; created if it is missing",
      words<&o::data_dir>},
     {node,
      "level-max",
@@ -95,36 +86,30 @@ const setting settings[] = {
      "listen",
      "HOST:PORT",
      "",
-     "where peers and native clients connect",
+     "listen address for peers and native clients",
      address<&o::listen>,
-     {.otherwise = "own address in --members"}},
-    {addresses, "http", "HOST:PORT", "127.0.0.1:8101", "where HTTP is served", address<&o::http>},
+     {.otherwise = "this node's address in --members"}},
+    {addresses, "http", "HOST:PORT", "127.0.0.1:8101", "listen address for HTTP",
+     address<&o::http>},
     {addresses,
      "http-advertise",
      "HOST:PORT",
      "",
-     "where others reach HTTP on this node",
+     "address at which clients and other nodes reach this node's HTTP port",
      address<&o::http_advertise>,
-     {.otherwise = "--http, with the own host of --members where that is a wildcard"}},
-    {addresses,
-     "grpc",
-     "HOST:PORT",
-     "",
-     "where clients of Nacos 2 and later connect; they look for it 1000 above the port of HTTP",
-     address<&o::grpc>,
-     {.otherwise = "--http, 1000 ports above; where that port is taken the node does without"}},
+     {.otherwise = "--http; a wildcard host is replaced by this node's host in --members"}},
     {addresses,
      "http-connections-max",
      "N",
      "20000",
-     "HTTP connections at a time",
+     "maximum number of HTTP connections",
      number<&o::http_connections_max>,
      {.least = 1, .most = 1'000'000}},
     {addresses,
      "client-connections-max",
      "N",
      "4096",
-     "connections of native clients at a time; the other nodes have places beside them",
+     "maximum number of native client connections; peers do not count",
      number<&o::client_connections_max>,
      {.least = 1, .most = 1'000'000}},
     {addresses, "insecure-listen", "", "false",
@@ -135,7 +120,7 @@ const setting settings[] = {
      "election-timeout-ms",
      "N",
      "1000",
-     "time without a heartbeat until followers elect another leader",
+     "time without a heartbeat after which followers start an election",
      number<&o::election_timeout_ms>,
      {.least = 100, .most = 60'000, .counted_in = unit::milliseconds}},
     {leaders,
@@ -149,94 +134,55 @@ const setting settings[] = {
      "election-priority",
      "N",
      "4",
-     "who leads first: 4 first, 1 last; each step below 4 waits one election timeout more",
+     "election priority, 4 is the highest; each step below 4 waits one more election timeout",
      number<&o::election_priority>,
      {.least = 1, .most = 4}},
     {leaders,
      "quiesce-after-ms",
      "N",
      "500",
-     "a group that was idle for this long sends no heartbeats until it has work; 0: never",
+     "idle time after which a group stops sending heartbeats; 0: never",
      number<&o::quiesce_after_ms>,
      {.least = 0, .most = 86'400'000, .counted_in = unit::milliseconds}},
     {leaders,
      "disk-stall-max-ms",
      "N",
      "1000",
-     "a node hands its groups over when one write to its log takes longer; 0: never",
+     "transfer leadership when one log write takes longer than this; 0: never",
      number<&o::disk_stall_max_ms>,
      {.least = 0, .most = 86'400'000, .counted_in = unit::milliseconds}},
     {leaders, "lease-reads", "", "false",
-     "leaders answer reads without asking the others while their lease lasts; needs clocks that "
-     "run "
-     "at the same rate, and the same setting on every node",
+     "serve reads under a leader lease, without a heartbeat round; needs clocks that run at the "
+     "same rate, and the same setting on every node",
      toggle<&o::lease_reads>},
 
     {logs,
      "log-entries-max",
      "N",
      "200000",
-     "the log of a group is cut when it has more entries, down to a twentieth of this",
+     "compact a group's log when it has more entries than this; 5% of this number are kept",
      number<&o::log_entries_max>,
      {.least = 1'000, .most = 1'000'000'000}},
     {logs,
      "log-mib-max",
      "N",
      "256",
-     "the log of a group is also cut when it takes more MiB",
+     "also compact a group's log when it is larger than this many MiB",
      number<&o::log_mib_max>,
      {.least = 1, .most = 65'536, .counted_in = unit::mib}},
     {logs,
      "snapshot-mib-per-second",
      "N",
      "64",
-     "how fast a snapshot is sent to a follower",
+     "rate limit for sending a snapshot to a follower",
      number<&o::snapshot_mib_per_second>,
      {.least = 1, .most = 65'536, .counted_in = unit::mib_per_second}},
 
-    {services,
-     "health-probes-max",
-     "N",
-     "512",
-     "health checks of instances under way at a time",
-     number<&o::health_probes_max>,
-     {.least = 1, .most = 16'384}},
-    {services,
-     "health-probes-per-host-max",
-     "N",
-     "64",
-     "health checks under way at a time to one host",
-     number<&o::health_probes_per_host_max>,
-     {.least = 1, .most = 16'384}},
-    {services,
-     "push-subscriptions-max",
-     "N",
-     "200000",
-     "pairs of client and service that are told of changes over UDP",
-     number<&o::push_subscriptions_max>,
-     {.least = 1, .most = 10'000'000}},
-    {services,
-     "ephemeral-grace-ms",
-     "N",
-     "60000",
-     "how long the ephemeral instances of a node stay that no other node hears any more; their "
-     "clients register elsewhere meanwhile",
-     number<&o::ephemeral_grace_ms>,
-     {.least = 1'000, .most = 3'600'000}},
-    {services,
-     "config-history-days",
-     "N",
-     "30",
-     "days that old versions of configurations are kept",
-     number<&o::config_history_days>,
-     {.least = 1, .most = 3'650, .counted_in = unit::days}},
-
-    {access, "auth", "", "false", "HTTP needs a user or a token; without it everybody may do all",
-     toggle<&o::auth>},
+    {access, "auth", "", "false",
+     "require a user or a token for HTTP; without it, every request is allowed", toggle<&o::auth>},
     {access, "auth-clients", "", "false",
-     "native clients at --listen need an administrator, too; clients of earlier versions cannot "
-     "say "
-     "who they are",
+     "require an administrator for native clients at --listen; clients of protocol 2 cannot send "
+     "credentials",
      toggle<&o::auth_clients>},
     {access,
      "auth-token-key",
@@ -249,14 +195,14 @@ const setting settings[] = {
      "auth-token-seconds",
      "N",
      "18000",
-     "seconds that an access token is valid",
+     "lifetime of an access token in seconds",
      number<&o::auth_token_seconds>,
      {.least = 60, .most = 31'536'000, .counted_in = unit::seconds}},
     {access,
      "auth-identity-key",
      "HEADER",
      "",
-     "HTTP header by which the nodes know each other",
+     "HTTP header with which nodes authenticate to each other",
      [](auto&, auto& options, auto& text) {
        return store(parse_header_name(text), options.auth_identity_key);
      },
@@ -273,7 +219,7 @@ const setting settings[] = {
      "tls-certificate",
      "FILE",
      "",
-     "certificate of this node, PEM; turns TLS on at all ports; reloaded when it changes",
+     "certificate of this node, PEM; enables TLS on all ports; reloaded when it changes",
      tls_path<&actors::tls_settings::certificate>,
      {.otherwise = "no TLS"}},
     {encryption,
@@ -287,12 +233,12 @@ const setting settings[] = {
      "tls-authority",
      "FILE",
      "",
-     "authorities that sign the certificates of nodes, PEM",
+     "CA certificates for the nodes' certificates, PEM",
      tls_path<&actors::tls_settings::authority>,
      {.otherwise = "none; TLS needs it"}},
     {encryption, "tls-mode", "MODE", "all",
-     "accept: ports take TLS and plain connections; dial: other nodes are dialed with TLS, too; "
-     "nodes: nodes need TLS; all: clients need it, too",
+     "accept: ports accept TLS and plain connections; dial: also connect to other nodes with TLS; "
+     "nodes: require TLS from nodes; all: require it from clients too",
      [](auto&, auto& options, auto& text) {
        return store(parse_choice(text, {"accept", "dial", "nodes", "all"}), options.tls.mode);
      }},
@@ -301,26 +247,25 @@ const setting settings[] = {
      "threads",
      "N",
      "0",
-     "threads for all sockets and actors; 0: half of the cores that it may use",
+     "threads for all sockets and actors; 0: half of the available cores",
      number<&o::threads>,
      {.least = 0, .most = 256}},
     {process,
      "client-memory-mib-max",
      "N",
      "0",
-     "MiB that requests of clients, and answers that they have not read, take together; beyond it "
-     "requests are overloaded; 0: a quarter of the memory of the machine or container",
+     "memory limit in MiB for client requests and unread responses; beyond it requests fail as "
+     "overloaded; 0: 25% of the machine's or container's memory",
      number<&o::client_memory_mib_max>,
      {.least = 0, .most = 1'048'576, .counted_in = unit::mib}},
-    {process, "log-level", "LEVEL", "info",
-     "least severe messages that are logged: trace, debug, info, warn or error",
+    {process, "log-level", "LEVEL", "info", "minimum log level: trace, debug, info, warn or error",
      [](auto&, auto& options, auto& text) {
        constexpr std::size_t warn = 3;
        auto level = parse_choice(text, {"trace", "debug", "info", "warn", "error"});
        if (!level && parse_choice(text, {"warning"})) level = warn;
        return store(std::move(level), options.log_level);
      }},
-    {process, "log-format", "text|json", "text", "form of messages, one a line",
+    {process, "log-format", "text|json", "text", "log format; one message per line",
      [](auto&, auto& options, auto& text) {
        return store(parse_choice(text, {"text", "json"}), options.log_format);
      }},
@@ -328,7 +273,7 @@ const setting settings[] = {
      "log-file",
      "FILE",
      "",
-     "file that messages are appended to",
+     "file to which log messages are appended",
      words<&o::log_file>,
      {.otherwise = "stderr"}},
 };
@@ -339,8 +284,8 @@ std::string range_of(const setting_details& more) {
 
 }  // namespace
 
-std::span<const setting> all_settings() {
-  return settings;
+std::vector<setting> server_settings() {
+  return {std::begin(settings), std::end(settings)};
 }
 
 std::string help_of(const setting& s) {

@@ -4,8 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "raft/expected.hpp"
 #include "server/options.hpp"
@@ -20,6 +21,7 @@ struct setting_details {
   unit counted_in = unit::none;
   const char* otherwise = "";  ///< what holds when it is not set and has no `fallback`
   bool is_secret = false;      ///< no complaint repeats it
+  bool listens = false;        ///< an address that needs protection beyond loopback
 };
 
 struct setting {
@@ -29,13 +31,30 @@ struct setting {
   const char* fallback;    ///< null: required; empty: none
   const char* help;
   /// The error is a reason that completes the sentence `--name is "text": …`.
-  raft::expected<void, std::string> (*assign)(const setting& self, trouped_options& options,
-                                              const std::string& text);
+  std::function<raft::expected<void, std::string>(const setting& self, trouped_options& options,
+                                                  const std::string& text)>
+      assign;
   setting_details more{};
 };
 
-/// Those of one section stand together.
-std::span<const setting> all_settings();
+/// The settings of every server, grouped by section.
+std::vector<setting> server_settings();
+
+/// What parse() needs to know about the program.
+struct program {
+  std::string name = "trouped";
+  std::string version{};      ///< empty: only Troupe's is shown
+  std::string description{};  ///< empty: a general one
+  std::vector<setting> settings = server_settings();
+};
+
+/// Moves a parsed value into its field, or returns the reason why there is none.
+template <class T, class Field>
+raft::expected<void, std::string> store(parsed<T> value, Field& field) {
+  if (!value) return raft::unexpected<std::string>(value.error());
+  field = static_cast<Field>(*std::move(value));
+  return {};
+}
 
 /// "what it is (1 to 256; default 5)"
 std::string help_of(const setting& s);

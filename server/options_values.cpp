@@ -168,11 +168,11 @@ std::optional<std::string> clash(const std::vector<member_address>& members,
                                  const member_address& added) {
   for (const auto& member : members) {
     if (member.id == added.id) {
-      return "id " + to_string(added.id) + " stands twice; give each member an id of its own";
+      return "id " + to_string(added.id) + " appears twice; give each member its own id";
     }
     if (member.address == added.address) {
-      return "address " + added.address + " stands twice, for " + to_string(member.id) + " and " +
-             to_string(added.id) + "; give each member an address of its own";
+      return "address " + added.address + " appears twice, for " + to_string(member.id) + " and " +
+             to_string(added.id) + "; give each member its own address";
     }
   }
   return std::nullopt;

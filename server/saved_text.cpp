@@ -15,7 +15,7 @@ encoding encoding_by_mark(std::string_view bytes) {
   return encoding::bytes;
 }
 
-/// Some editors leave the mark out. What people write begins with a letter or a sign of ASCII.
+/// Some editors omit the byte order mark. Typed text starts with an ASCII character.
 encoding guessed_encoding(std::string_view bytes) {
   if (bytes.size() < 2 || bytes.size() % 2 != 0) return encoding::bytes;
   if (bytes[0] != '\0' && bytes[1] == '\0') return encoding::utf16_little;

@@ -1,5 +1,5 @@
-// saved_text: the text of a file that a person saved, whichever editor and system it was. Knows
-// nothing of what stands in it.
+// saved_text: normalizes a text file from any editor or operating system. Independent of its
+// content.
 #pragma once
 
 #include <string>
@@ -7,11 +7,12 @@
 
 namespace troupe::apps {
 
-/// UTF-8 without a byte order mark, and with '\n' alone at the end of lines, from UTF-8 or UTF-16
-/// of either byte order. Other bytes stay as they are.
+/// Converts UTF-8, or UTF-16 of either byte order, to UTF-8 with '\n' line endings and no byte
+/// order mark. Other bytes are unchanged.
 std::string text_as_saved(std::string_view bytes);
 
-/// UTF-8 from UTF-16 that has a byte order mark; any other bytes as they are, line ends included.
+/// Converts UTF-16 with a byte order mark to UTF-8. Other input is unchanged, including line
+/// endings.
 std::string utf8_of(std::string_view bytes);
 
 }  // namespace troupe::apps

@@ -1,10 +1,11 @@
-#include "server/server.hpp"
+#include "troupe/server.hpp"
 
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 
 #include "actors/links/memory_budget.hpp"
@@ -17,15 +18,6 @@
 #include "http/access/client_check.hpp"
 #include "http/cluster/member_reports.hpp"
 #include "http/server.hpp"
-#include "nacos/config/config_history_trimmer.hpp"
-#include "nacos/config/config_table.hpp"
-#include "nacos/module/grpc_interface.hpp"
-#include "nacos/module/instance_sharing.hpp"
-#include "nacos/module/naming.hpp"
-#include "nacos/module/naming_duties.hpp"
-#include "nacos/state/configuration/configuration_items.hpp"
-#include "nacos/state/locks/locks.hpp"
-#include "nacos/state/namespaces.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/memory_share.hpp"
 #include "processors/accounts.hpp"
@@ -35,6 +27,7 @@
 #include "server/access.hpp"
 #include "server/descriptors.hpp"
 #include "server/logging.hpp"
+#include "server/module_host.hpp"
 #include "server/options.hpp"
 #include "server/shared_settings.hpp"
 #include "server/signals.hpp"
@@ -46,20 +39,21 @@ namespace troupe {
 
 namespace {
 
-/// Twice, with two seconds for the leaderships, stays below what docker stop waits: 10 s.
-constexpr std::chrono::milliseconds answers_patience{3'000};
-/// Clients that keep a connection are asked to leave within two seconds, and have two more.
-constexpr std::chrono::milliseconds clients_patience{4'500};
+/// Applied twice. With 2 s for transferring leadership, this stays below docker stop's 10 s.
+constexpr std::chrono::milliseconds response_timeout{3'000};
+/// Clients that keep a connection are asked to leave within 2 s, and have 2 s more.
+constexpr std::chrono::milliseconds client_timeout{4'500};
 
-int complain(const start_failure& f) {
-  std::fprintf(stderr, "trouped: --%s: %s\n", f.setting.c_str(), f.message.c_str());
-  return apps::exit_environment;
-}
+/// Why the server could not start.
+struct failed_start {
+  int exit_code;
+  std::string message;
+};
 
 std::shared_ptr<actors::memory_budget> client_memory_from(const apps::trouped_options& o) {
   const auto bytes = o.client_memory_mib_max > 0 ? std::uint64_t{o.client_memory_mib_max} << 20U
                                                  : persistence::client_memory_share();
-  actors::log_info("requests and answers of clients take at most {} MiB of memory", bytes >> 20U);
+  actors::log_info("client requests and responses may use up to {} MiB of memory", bytes >> 20U);
   return std::make_shared<actors::memory_budget>(bytes);
 }
 
@@ -98,17 +92,7 @@ http::server_options http_options_from(const apps::trouped_options& o) {
   h.data_directory = o.data_dir;
   h.connections_max = o.http_connections_max;
   h.agreed_wait = std::chrono::milliseconds(o.election_timeout_ms);
-  h.config_history_days = o.config_history_days;
   return h;
-}
-
-http::history_retention retention_from(const apps::trouped_options& o,
-                                       std::shared_ptr<const http::server_directory> servers) {
-  http::history_retention r;
-  r.kept = std::chrono::hours(24 * o.config_history_days);
-  // What one clock that is ahead takes for old must not be lost.
-  r.now_ms = [servers = std::move(servers)] { return servers->earliest_time(system_now_ms()); };
-  return r;
 }
 
 http::member_report_options reports_from(const apps::trouped_options& o,
@@ -119,38 +103,8 @@ http::member_report_options reports_from(const apps::trouped_options& o,
   if (o.auth) r.identity = {o.auth_identity_key, o.auth_identity_value};
   r.now_ms = system_now_ms;
   r.tls = cluster.tls;
-  r.connections = [clients = cluster.clients] { return clients->count(); };
+  r.connections = cluster.count_clients;
   return r;
-}
-
-apps::naming_duties_options duties_from(const apps::trouped_options& o) {
-  apps::naming_duties_options d;
-  d.node = o.node_id;
-  d.probes_max = std::min<std::size_t>(
-      o.health_probes_max,
-      persistence::descriptor_share(persistence::descriptor_use::health_checks));
-  d.probes_per_host_max = o.health_probes_per_host_max;
-  d.subscriptions_max = o.push_subscriptions_max;
-  return d;
-}
-
-std::shared_ptr<processor> configuration_of_node(
-    const apps::trouped_access& access, const std::shared_ptr<http::config_table>& configs,
-    const std::shared_ptr<http::server_directory>& servers) {
-  std::vector<processors::configuration::part_ptr> parts;
-  parts.push_back(std::make_unique<processors::configuration_items>(configs));
-  parts.push_back(std::make_unique<processors::namespaces>(access.namespaces));
-  parts.push_back(std::make_unique<processors::accounts>(access.accounts));
-  parts.push_back(std::make_unique<processors::server_list>(servers));
-  return std::make_shared<processors::configuration>(std::move(parts));
-}
-
-void add_processors(node& n, const http::naming_services& naming,
-                    const std::shared_ptr<processor>& configuration) {
-  n.add(std::make_shared<processors::key_value>());
-  apps::add_naming_processors(n, naming);
-  n.add(configuration);
-  n.add(std::make_shared<processors::lock_table>(), false);
 }
 
 using own_groups = std::vector<std::pair<std::string, server::group_maker>>;
@@ -181,111 +135,151 @@ own_groups with_versions(
   return all;
 }
 
-/// What was taken is answered before the connections are closed.
-void finish(node& running, http::server& web, apps::grpc_interface& grpc) {
-  const auto begin = std::chrono::steady_clock::now();
-  grpc.leave();
-  web.drain();
-  running.hand_over_leadership();
-  web.await_answers(answers_patience);
-  const auto passed = std::chrono::steady_clock::now() - begin;
-  grpc.await_leave(
-      std::chrono::duration_cast<std::chrono::milliseconds>(clients_patience - passed));
-  running.finish_requests(answers_patience);
-}
-
-int serve(const apps::trouped_options& options, const apps::trouped_access& access,
-          const apps::signals& signals, const own_groups& groups,
-          const std::map<std::string, text_form>& forms) {
-  const auto tls = apps::start_tls(options.tls);
-  if (!tls) {
-    std::fprintf(stderr, "trouped: %s\n", tls.error().c_str());
-    return apps::exit_environment;
-  }
-  const auto client_memory = client_memory_from(options);
-  auto of_node = node_options_from(options);
-  of_node.tls = tls->context;
-  of_node.client_memory = client_memory;
-  if (options.auth_clients) of_node.check_client = http::administrators_only(access.services.who);
-  auto opened = node::open(std::move(of_node));
-  if (!opened) return complain(opened.error());
-  const std::shared_ptr<node> running = std::move(*opened);
-  auto naming = apps::naming_services_of_node(
-      running, options.node_id, std::chrono::milliseconds(options.ephemeral_grace_ms));
-  const auto configs = std::make_shared<http::config_table>();
-  apps::naming_duties duties(running, naming, duties_from(options));
-  naming.subscriptions = duties.subscriptions();
-  naming.health = duties.health();
-  if (const auto& why = duties.push_failure(); !why.empty()) {
-    actors::log_warning("changes of services are not pushed, clients poll: {}", why);
-  }
-  const auto servers = std::make_shared<http::server_directory>();
-  const http::cluster_services cluster{
-      servers, options.http_advertise, system_now_ms, {}, tls->context};
+http::server_parts http_parts_of(const std::shared_ptr<node>& running,
+                                 const apps::trouped_options& options,
+                                 const apps::trouped_access& access, const actors::tls_ptr& tls) {
   http::server_parts parts{
-      naming,
       access.services,
-      configs,
-      cluster,
-      [running](const std::string& group) { return running->takes_part_in(group); },
-      [running] { return running->inside().facts->nodes->rejection_messages(); }};
-  parts.forms = forms;
+      {std::make_shared<http::server_directory>(), options.http_advertise, system_now_ms, {}, tls}};
+  parts.conflicts = [running] { return running->inside().facts->nodes->rejection_messages(); };
   parts.rejections = [running] { return running->inside().facts->nodes->rejections(); };
-  groups::serve_polls(*running);
   parts.cluster.poll_nodes = [running](auto done) {
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));
   };
-  apps::grpc_interface grpc(running, parts, client_memory, options);
-  parts.naming.clients = parts.cluster.clients = grpc.clients();
-  add_processors(*running, naming, configuration_of_node(access, configs, servers));
+  return parts;
+}
 
-  auto of_http = http_options_from(options);
-  of_http.tls = tls->context;
-  of_http.client_memory = client_memory;
-  auto effective = options;
+http::shared_settings shared_settings_of(node& running, apps::trouped_options options,
+                                         const apps::trouped_access& access) {
   // A data directory that is at a higher level overrides the flag.
-  effective.level_max = running->inside().options.level_max;
+  options.level_max = running.inside().options.level_max;
   const auto& token_key = access.services.who->settings().key;
-  of_http.shared = apps::shared_settings_of(effective, token_key ? token_key->bytes() : "");
-  http::server web(running->io(), std::move(of_http), running, parts);
-  auto started = add_own_groups(*running, groups);
-  if (started) running->finish_adding();
-  if (started) started = web.start();
-  if (started) started = grpc.start();
-  if (!started) {
-    std::fprintf(stderr, "trouped: %s\n", started.error().message.c_str());
-    duties.stop();
-    web.stop();
-    apps::stop_or_exit(*running, apps::exit_environment);
-    return apps::exit_environment;
-  }
-  auto sharing = std::make_unique<apps::instance_sharing>(running, naming);
-  const auto trimmer =
-      http::config_history_trimmer::start(running->io(), running, retention_from(options, servers));
-  const auto reports = http::member_reports::open(running->io(), running, servers,
-                                                  reports_from(options, parts.cluster));
-  actors::log_info("node {} of cluster {}: peers and clients at {}, HTTP at {}, {}, data in {}",
-                   to_string(options.node_id), options.cluster, options.listen, options.http,
-                   grpc.where(), options.data_dir);
+  return apps::shared_settings_of(options, token_key ? token_key->bytes() : "");
+}
+
+/// The group that stores accounts and HTTP addresses, and whatever the modules have added to it.
+std::shared_ptr<processor> accounts_group(apps::server_assembly& server,
+                                          const apps::trouped_access& access) {
+  auto parts = std::move(server.configuration_parts);
+  parts.push_back(std::make_unique<processors::accounts>(access.accounts));
+  parts.push_back(std::make_unique<processors::server_list>(server.http.cluster.servers));
+  return std::make_shared<processors::configuration>(std::move(parts));
+}
+
+/// Completes the accepted requests before connections are closed.
+void finish(const apps::server_assembly& server, http::server& web, apps::module_host& modules) {
+  modules.drain();
+  const auto deadline = std::chrono::steady_clock::now() + client_timeout;
+  web.drain();
+  server.running->hand_over_leadership();
+  web.await_answers(response_timeout);
+  for (const auto& wait : server.client_waits) wait(deadline);
+  server.running->finish_requests(response_timeout);
+}
+
+void serve_until_signal(const apps::server_assembly& server, http::server& web,
+                        apps::module_host& modules, const apps::signals& signals) {
+  const auto& options = server.options;
+  const auto& cluster = server.http.cluster;
+  const auto reports = http::member_reports::open(server.running->io(), server.running,
+                                                  cluster.servers, reports_from(options, cluster));
+  std::string ports = "HTTP at " + options.http;
+  for (const auto& port : server.ports) ports += ", " + port();
+  actors::log_info("node {} of cluster {}: peers and clients at {}, {}, data in {}",
+                   to_string(options.node_id), options.cluster, options.listen, ports,
+                   options.data_dir);
   // Not when groups have leaders: the first node of three would wait for the others to be started.
   apps::tell_supervisor("READY=1");
   const int signal = signals.wait_for_end();
   apps::tell_supervisor("STOPPING=1");
-  actors::log_info("signal {}: handing leadership over and stopping", signal);
-  naming.shared->leave();
-  finish(*running, web, grpc);
+  actors::log_info("signal {}: transferring leadership and stopping", signal);
+  finish(server, web, modules);
   reports->stop();
-  trimmer->stop();
-  sharing.reset();
-  duties.stop();
-  grpc.stop();
-  web.stop();
-  apps::stop_or_exit(*running, 0);
-  return 0;
+}
+
+/// What the program has added to the server.
+struct additions {
+  const std::string& program_name;
+  bool has_nacos;
+  apps::module_host& modules;
+  own_groups groups;
+  const std::map<std::string, text_form>& forms;
+};
+
+int report(const std::string& program_name, const failed_start& failure) {
+  std::fprintf(stderr, "%s: %s\n", program_name.c_str(), failure.message.c_str());
+  return failure.exit_code;
+}
+
+/// Adds all groups and opens the ports. `web` is created once the modules have their routes.
+std::optional<failed_start> start(apps::server_assembly& server, std::optional<http::server>& web,
+                                  const apps::trouped_access& access, const additions& own) {
+  auto& running = *server.running;
+  groups::serve_polls(running);
+  running.add(std::make_shared<processors::key_value>());
+  if (const auto failed = own.modules.setup(server); failed.code != error_code::ok) {
+    const bool is_setting = failed.code == error_code::invalid_argument;
+    return failed_start{is_setting ? apps::exit_bad_setting : apps::exit_environment,
+                        failed.message};
+  }
+  auto failed = running.add(accounts_group(server, access));
+  if (failed.code != error_code::ok) return failed_start{apps::exit_environment, failed.message};
+  web.emplace(running.io(), server.http_options, server.running, server.http);
+  auto started = add_own_groups(running, own.groups);
+  if (started) running.finish_adding();
+  if (started) started = web->start();
+  failed = started ? own.modules.start() : started.error();
+  if (failed.code != error_code::ok) return failed_start{apps::exit_environment, failed.message};
+  return std::nullopt;
+}
+
+int serve(const apps::trouped_options& options, const apps::trouped_access& access,
+          const apps::signals& signals, const additions& own) {
+  const auto tls = apps::start_tls(options.tls);
+  if (!tls) return report(own.program_name, {apps::exit_environment, tls.error()});
+  const auto client_memory = client_memory_from(options);
+  auto of_node = node_options_from(options);
+  of_node.tls = tls->context;
+  of_node.client_memory = client_memory;
+  // One processor applies both accounts and configurations, so mixed nodes would diverge.
+  if (!own.has_nacos) of_node.variant = "without Nacos";
+  if (options.auth_clients) of_node.check_client = http::administrators_only(access.services.who);
+  auto opened = node::open(std::move(of_node));
+  if (!opened) {
+    const auto& why = opened.error();
+    return report(own.program_name,
+                  {apps::exit_environment, "--" + why.setting + ": " + why.message});
+  }
+  const std::shared_ptr<node> running = std::move(*opened);
+  apps::server_assembly server{options, running, http_options_from(options),
+                               http_parts_of(running, options, access, tls->context)};
+  server.http.forms = own.forms;
+  server.http_options.tls = tls->context;
+  server.http_options.client_memory = client_memory;
+  server.http_options.shared = shared_settings_of(*running, options, access);
+
+  std::optional<http::server> web;
+  const auto failure = start(server, web, access, own);
+  const int code = failure ? report(own.program_name, *failure) : 0;
+  if (!failure) serve_until_signal(server, *web, own.modules, signals);
+  if (web) web->stop();
+  own.modules.stop();
+  apps::stop_or_exit(*running, code);
+  return code;
 }
 
 }  // namespace
+
+server& server::add_module(std::shared_ptr<server_module> module) {
+  modules_.push_back(std::move(module));
+  return *this;
+}
+
+server& server::describe(program_info program) {
+  program_ = std::move(program);
+  return *this;
+}
 
 server& server::add(std::shared_ptr<processor> p, std::optional<text_form> form) {
   auto name = p->group();
@@ -305,7 +299,15 @@ server& server::versions(std::string group, std::uint32_t lowest, std::uint32_t 
 }
 
 int server::run(int argc, const char* const* argv) const {
-  const auto options = apps::parse(argc, argv);
+  apps::program program{program_.name, program_.version, program_.description};
+  if (program.name.empty()) {
+    program.name = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : "server";
+  }
+  apps::module_host modules(modules_);
+  if (const auto failed = modules.declare(program.settings); failed.code != error_code::ok) {
+    return report(program.name, {apps::exit_environment, failed.message});
+  }
+  const auto options = apps::parse(argc, argv, program);
   if (!options) {
     const auto& early = options.error();
     std::fputs(early.text.c_str(), early.exit_code == 0 ? stdout : stderr);
@@ -313,18 +315,16 @@ int server::run(int argc, const char* const* argv) const {
   }
   const apps::signals signals(!options->log_file.empty());
   if (const auto failed = apps::start_logging(*options); !failed.empty()) {
-    std::fprintf(stderr, "trouped: --log-file: %s\n", failed.c_str());
-    return apps::exit_environment;
+    return report(program.name, {apps::exit_environment, "--log-file: " + failed});
   }
   for (const auto& said : options->strange_variables) actors::log_warning("{}", said);
   const auto access = apps::access_from(*options);
-  if (!access) {
-    std::fprintf(stderr, "trouped: %s\n", access.error().c_str());
-    return apps::exit_bad_setting;
-  }
+  if (!access) return report(program.name, {apps::exit_bad_setting, access.error()});
   apps::warn_about_access(*options);
   apps::raise_descriptor_limit(*options);
-  const int code = serve(*options, *access, signals, with_versions(groups_, versions_), forms_);
+  const int code =
+      serve(*options, *access, signals,
+            {program.name, has_nacos_, modules, with_versions(groups_, versions_), forms_});
   spdlog::shutdown();
   return code;
 }

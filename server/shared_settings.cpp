@@ -46,8 +46,6 @@ http::shared_settings shared_settings_of(const trouped_options& options,
       {"election-timeout-ms", std::to_string(options.election_timeout_ms)},
       {"heartbeat-ms", std::to_string(options.heartbeat_ms)},
       {"lease-reads", toggle(options.lease_reads)},
-      {"ephemeral-grace-ms", std::to_string(options.ephemeral_grace_ms)},
-      {"config-history-days", std::to_string(options.config_history_days)},
       {"tls-mode", tls_mode_of(options.tls)},
       {"auth", toggle(options.auth)},
   };

@@ -29,7 +29,7 @@ int signals::wait_for_end() const {
     sigwait(&awaited_, &signal);
     if (signal != SIGHUP || !has_log_file_) return signal;
     reopen_log();
-    actors::log_info("the log file was opened again");
+    actors::log_info("reopened the log file");
   }
 }
 

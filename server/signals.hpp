@@ -1,4 +1,4 @@
-// signals: what the server does when it is signalled. Knows nothing of how it ends.
+// signals: the server's signal handling. Independent of the shutdown itself.
 #pragma once
 
 #include <csignal>
@@ -7,12 +7,12 @@ namespace troupe::apps {
 
 class signals {
  public:
-  /// To be made before any thread starts: only then does none of them take a signal. SIGHUP opens
-  /// the log file again where there is one, else it ends the server like SIGTERM and SIGINT, unless
-  /// whoever started it had it ignored, as nohup does.
+  /// Create it before any thread starts, so that no other thread receives the signals. SIGHUP
+  /// reopens the log file if there is one. Otherwise it stops the server like SIGTERM and SIGINT,
+  /// unless the parent process ignored it, as nohup does.
   explicit signals(bool has_log_file);
 
-  /// The signal that ends the server.
+  /// Blocks until a signal stops the server, and returns it.
   [[nodiscard]] int wait_for_end() const;
 
  private:

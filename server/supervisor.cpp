@@ -24,8 +24,7 @@ void tell_supervisor(std::string_view state) {
   const int out = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (out < 0 || ::sendto(out, state.data(), state.size(), 0, reinterpret_cast<sockaddr*>(&to),
                           static_cast<socklen_t>(size)) < 0) {
-    actors::log_warning("NOTIFY_SOCKET {} cannot be told {}: {}", name, state,
-                        std::strerror(errno));
+    actors::log_warning("NOTIFY_SOCKET {}: cannot send {}: {}", name, state, std::strerror(errno));
   }
   if (out >= 0) ::close(out);
 }

@@ -19,8 +19,8 @@ std::string with_flag(const actors::tls_file_failure& failed) {
   return "--" + failed.setting + ": " + failed.message;
 }
 
-/// Compares what the files hold: times and notifications miss a link that is turned to another
-/// directory, which is how Kubernetes replaces a secret.
+/// Compares the files' contents. Timestamps and notifications miss a symbolic link that is switched
+/// to another directory, which is how Kubernetes replaces a secret.
 class certificate_watch {
  public:
   explicit certificate_watch(std::shared_ptr<actors::tls_context> tls) : tls_(std::move(tls)) {
@@ -47,7 +47,7 @@ class certificate_watch {
     if (changed.has_value() && *changed) tell_of_loading();
     const auto why = changed.has_value() ? std::string() : with_flag(changed.error());
     in_a_row_ = why == std::exchange(failure_, why) ? in_a_row_ + 1 : 1;
-    // The first look may have come between the key and the certificate.
+    // The first check may have run between the updates of key and certificate.
     if (!why.empty() && in_a_row_ == 2) {
       actors::log_warning("TLS: the previous certificate stays in use: {}", why);
     }
@@ -74,7 +74,7 @@ class certificate_watch {
   }
 
   std::shared_ptr<actors::tls_context> tls_;
-  std::string failure_;  ///< of the last look
+  std::string failure_;  ///< of the last check
   std::uint64_t in_a_row_ = 0;
   std::time_t warned_at_s_ = 0;
 };

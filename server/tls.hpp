@@ -1,5 +1,5 @@
-// tls: the server's certificate: loaded at the start, and again when its files change.
-// Knows nothing of ports.
+// tls: loads the server's certificate at start, and again when its files change. Independent of
+// ports.
 #pragma once
 
 #include <string>

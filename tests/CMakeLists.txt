@@ -1,4 +1,4 @@
-# What programs should no longer call still has to do its work.
+# Deprecated functions must still work.
 add_compile_options(-Wno-deprecated-declarations)
 
 set(TROUPE_TOGETHER_MAX 12)  # tests are long, and each assertion is code
@@ -13,8 +13,8 @@ target_link_libraries(catch_main PUBLIC Catch2::Catch2)
 target_compile_definitions(catch_main PRIVATE CATCH_CONFIG_MAIN)
 target_compile_options(catch_main PRIVATE -O0)
 
-# troupe_tests(FOLDER [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the tests
-# of one folder, with what it borrows from others. Its own code is optimized only where it COUNTS_MUCH: that would double the time to compile it.
+# troupe_tests(FOLDER [COUNTS_MUCH] [WITH sources...] DEPENDS targets...): one executable for the
+# tests of a folder. It is optimized only with COUNTS_MUCH, which doubles the compile time.
 function(troupe_tests folder)
   string(REPLACE "/" "_" name ${folder})
   cmake_parse_arguments(arg "COUNTS_MUCH" "" "DEPENDS;WITH;WITHOUT" ${ARGN})
@@ -36,7 +36,7 @@ function(troupe_tests folder)
   catch_discover_tests(${name}_tests TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST)
 endfunction()
 
-# What plays interaction scripts, and what it checks them by.
+# The runner of interaction scripts, and the invariants that it checks.
 set(raft_script_main "${CMAKE_CURRENT_SOURCE_DIR}/raft/script/raft_script.cpp")
 file(GLOB raft_script_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/raft/script/*.cpp"
@@ -89,7 +89,7 @@ if(TROUPE_APPS)
   troupe_compile_together(troupe_simulate_copies ${copies_main} nacos/copies/world.cpp)
   target_compile_options(troupe_simulate_copies PRIVATE -Wall -Wextra)
   target_link_libraries(troupe_simulate_copies PRIVATE troupe::naming)
-  add_test(NAME "copies: 200 seeds end with the same instances on all nodes"
+  add_test(NAME "copies: 200 seeds converge on the same instances on all nodes"
            COMMAND troupe_simulate_copies --seeds 1..200)
   # The HTTP server with the Nacos routes, in front of a fake cluster.
   set(test_server_sources http/fake_cluster.cpp http/http_client.cpp http/running_server.cpp)
@@ -106,11 +106,14 @@ if(TROUPE_APPS)
                     OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
   troupe_use_precompiled(json_tests test_server http_tests nacos_http_tests nacos_grpc_tests)
   troupe_use_precompiled(actor_tests nacos_naming_tests)
-  troupe_tests(server DEPENDS trouped_options)
+  troupe_tests(server DEPENDS troupe_nacos_settings)
   troupe_tests(apps DEPENDS troupectl_commands)
   add_executable(faulty_server process/faulty_server.cpp)
   target_link_libraries(faulty_server PRIVATE troupe::server)
   target_compile_options(faulty_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  add_executable(module_server process/module_server.cpp)
+  target_link_libraries(module_server PRIVATE troupe::server_core)
+  target_compile_options(module_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
   add_executable(orders_server process/orders_server.cpp)
   target_link_libraries(orders_server PRIVATE troupe::server)
 endif()
@@ -120,7 +123,7 @@ endif()
 
 find_package(Python3 COMPONENTS Interpreter)
 if(Python3_FOUND)
-  add_test(NAME "tidy: the check finds what it is for"
+  add_test(NAME "tidy: the check detects violations"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
   add_test(NAME "tidy: the house style holds"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py)
@@ -128,7 +131,7 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/pages.py)
   add_test(NAME "docs: what comments cite is there"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/nacos/citations_test.py)
-  add_test(NAME "docs: the check of references finds what it is for"
+  add_test(NAME "docs: the reference check detects broken links"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references_test.py)
   add_test(NAME "docs: what the pages refer to exists"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references.py)
@@ -140,16 +143,16 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/snippets.py)
   if(TROUPE_APPS)
     add_executable(print_settings docs/print_settings.cpp)
-    target_link_libraries(print_settings PRIVATE trouped_options)
+    target_link_libraries(print_settings PRIVATE troupe_nacos_settings)
     add_test(NAME "docs: the page of settings shows those of trouped"
              COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/settings_page.py
                      $<TARGET_FILE:print_settings>)
   endif()
-  add_test(NAME "bench: a report says of each target what was measured, and no more"
+  add_test(NAME "bench: a report states only what was measured"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench/report_test.py)
 endif()
 
-# Not the tests of a folder but a judge: simulations and process tests link it or run its tool.
+# A checker, not a test: simulations and process tests link it or run its tool.
 find_package(nlohmann_json 3.11 REQUIRED)
 add_library(troupe_linearizability STATIC
   linearizability/checker.cpp
@@ -189,12 +192,12 @@ add_executable(troupe_simulate ${simulation_sources})
 troupe_compile_together(troupe_simulate ${simulation_sources})
 target_compile_options(troupe_simulate PRIVATE -Wall -Wextra)
 target_link_libraries(troupe_simulate PRIVATE troupe::persistence)
-add_test(NAME "simulation: 2000 seeds keep what Raft and the clients were promised"
+add_test(NAME "simulation: 2000 seeds keep Raft's invariants and the clients' guarantees"
          COMMAND troupe_simulate --seeds 1..2000)
 add_test(NAME "simulation: the same seed gives the same trace"
          COMMAND troupe_simulate --seeds 1..100 --twice)
 
-# The same with planted defects (mutation/defects.py), to see that they are found.
+# The same with planted bugs (mutation/defects.py), to verify that they are found.
 if(Python3_FOUND)
   set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted")
   file(GLOB planted_raft RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS

@@ -87,6 +87,10 @@ struct node_options {
   /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
   /// to date. Otherwise it is treated as moved. troupe::server sets this.
   bool refuses_old_copies = false;
+  /// Distinguishes programs that must not share a cluster although they use the same group names.
+  /// It is recorded in the data directory, and nodes with another variant are rejected. Clients do
+  /// not give it. troupe::server sets it to "without Nacos" or leaves it empty.
+  std::string variant{};
 };
 
 /// Why node::open() failed.

@@ -14,6 +14,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
+#include "codec/cluster_name.hpp"
 #include "codec/group_name.hpp"
 #include "persistence/descriptor_share.hpp"
 
@@ -280,7 +281,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
              std::to_string(codec::protocol_version);
     }
     const bool is_node = !said.node.is_none();
-    if ((is_node || !said.cluster.empty()) && said.cluster != us.cluster) {
+    const bool suits_client =
+        said.cluster.empty() || said.cluster == codec::without_variant(us.cluster);
+    if (said.cluster != us.cluster && (is_node || !suits_client)) {
       return "this is cluster '" + us.cluster + "', not '" + said.cluster + "'";
     }
     if (!said.target.is_none() && said.target != us.node) {

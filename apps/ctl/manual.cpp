@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "nacos/module/settings.hpp"
 #include "server/options_table.hpp"
 
 namespace troupe::apps {
@@ -90,7 +91,12 @@ std::string server_manual_page(const std::string& version) {
           "--log-level warn, TROUPE_LOG_LEVEL=warn, log-level = warn.") +
       "\n";
   std::string section;
-  for (const auto& setting : all_settings()) {
+  auto settings = server_settings();
+#ifdef TROUPE_NACOS
+  nacos_settings of_nacos;
+  for (auto& setting : of_nacos.table()) settings.push_back(std::move(setting));
+#endif
+  for (const auto& setting : settings) {
     if (section != setting.section) {
       section = setting.section;
       page += ".SH " + roff(capitals(section)) + "\n";

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
 project(own_cluster LANGUAGES CXX)
-find_package(troupe 0.1 REQUIRED COMPONENTS server)
+find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
 add_executable(own_cluster main.cpp)
-target_link_libraries(own_cluster PRIVATE troupe::server)
+target_link_libraries(own_cluster PRIVATE troupe::server_core)

@@ -1,10 +1,11 @@
-// The processors of the other examples as a server of one's own: it takes the settings of trouped,
-// and troupectl and the console work with it.
+// The processors of the other examples as a server of your own, without Nacos. It has trouped's
+// general settings, and works with troupectl and the console. A module adds a flag and a route.
 //
-//   own_cluster --node-id 1 --members 1=127.0.0.1:7101 --http 127.0.0.1:8101 --data-dir data
+//   own_cluster --node-id 1 --members 1=127.0.0.1:7101 --data-dir data --visit-weight 10
 //   troupectl group call counter 5
-#include <troupe/apps/server.hpp>
-#include <troupe/processors/string_list.hpp>
+//   curl -X POST 127.0.0.1:8101/visits
+#include <troupe/builtin.hpp>
+#include <troupe/server.hpp>
 
 #include "../actor_processor/words.hpp"
 #include "../counter/counter.hpp"
@@ -34,11 +35,34 @@ troupe::text_form lists_as_text() {
   return form;
 }
 
+class visits : public troupe::server_module {
+ public:
+  std::string name() const override { return "visits"; }
+
+  void declare(troupe::module_settings& settings) override {
+    settings.add("visit-weight", weight_, "what a visit adds to the counter", 1, 100);
+  }
+
+  troupe::error setup(troupe::module_context& context) override {
+    const auto count = [this, sum = context.group("counter")](const troupe::http_call& call) {
+      sum.propose(troupe::raft::bytes(std::to_string(weight_)), {}, [call](const auto& r) {
+        r ? call.respond(200, std::string(r->data.view()) + "\n") : call.respond(r.error());
+      });
+    };
+    context.route("POST", "/visits", count, troupe::route_access::everyone);
+    return {};
+  }
+
+ private:
+  std::uint64_t weight_ = 1;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
   using troupe::text_form;
-  troupe::server server;
+  troupe::server server(troupe::without_nacos);
+  server.add_module(std::make_shared<visits>());
   server.add(std::make_shared<counter>(), text_form{.help = "a number to add", .state_query = ""});
   server.add("words", word_count::add_to, text_form{.help = "command: a line; query: a word"});
   server.add(std::make_shared<troupe::processors::string_list>(), lists_as_text());

@@ -54,7 +54,7 @@ class backup_exports {
   std::mutex guard_;
   std::uint64_t last_name_ = 0;
   std::map<std::string, std::shared_ptr<exported_state>> copies_;
-  naming::blocking_work making_{1, 2 * copies_max};  ///< destroyed first
+  actors::blocking_work making_{1, 2 * copies_max};  ///< destroyed first
 };
 
 }  // namespace troupe::groups

@@ -45,9 +45,10 @@ raft::expected<token_key, std::string> token_key::parse(std::string_view base64)
   auto bytes = base64_decode(base64);
   if (!bytes) return raft::unexpected<std::string>("is not Base64");
   if (bytes->size() < key_bytes_min) {
-    return raft::unexpected<std::string>("holds " + std::to_string(bytes->size()) +
-                                         " bytes behind Base64, at least 32 are needed; "
-                                         "\"openssl rand -base64 64\" makes a good one");
+    return raft::unexpected<std::string>(
+        "holds " + std::to_string(bytes->size()) +
+        " bytes after Base64 decoding, but at least 32 are needed; "
+        "\"openssl rand -base64 64\" generates one");
   }
   return token_key(std::move(*bytes));
 }

@@ -59,7 +59,7 @@ std::optional<response> check_password(std::string_view param, std::string_view 
   if (fits) return std::nullopt;
   return caused_by(400, std::string(param) + ": must have 1 to " +
                             std::to_string(password_bytes_max) +
-                            " bytes, none of them NUL: bcrypt looks at no more");
+                            " bytes, none of them NUL: bcrypt ignores the rest");
 }
 
 std::string random_password() {
@@ -205,7 +205,8 @@ void account_api::propose_user(const exchange_ptr& call, std::string_view verb,
         if (!hash) return call->respond(caused_by(500, "the password cannot be hashed"));
         self->propose(call, auth::user_command{verb, user, *hash}, done);
       });
-  if (!taken) call->respond(caused_by(503, "too many passwords wait to be hashed; try again"));
+  if (!taken)
+    call->respond(caused_by(503, "too many passwords are waiting to be hashed; try again"));
 }
 
 void account_api::add_user(const exchange_ptr& call, const naming_parameters& p) {
@@ -215,7 +216,8 @@ void account_api::add_user(const exchange_ptr& call, const naming_parameters& p)
   if (auto bad = check_password("password", password)) return call->respond(*bad);
   if (user == first_administrator && !accounts_->find(user)) {
     return call->respond(rest_result(
-        409, "nacos is the administrator: POST /nacos/v1/auth/users/admin makes him", nullptr));
+        409, "nacos is the administrator: create it with POST /nacos/v1/auth/users/admin",
+        nullptr));
   }
   // The log decides; this spares the work of hashing.
   if (accounts_->find(user)) {
@@ -236,7 +238,8 @@ void account_api::change_password(const exchange_ptr& call, const naming_paramet
 void account_api::change_own_password(const exchange_ptr& call, const naming_parameters& p) {
   const auto user = call->user();
   if (user.empty()) {
-    return call->respond(rest_result(401, "nobody signs in while authentication is off", nullptr));
+    return call->respond(
+        rest_result(401, "authentication is off, so no user is signed in", nullptr));
   }
   const std::string password(*p.as_sent("newPassword"));
   if (auto bad = check_password("newPassword", password)) return call->respond(*bad);
@@ -248,7 +251,7 @@ void account_api::change_own_password(const exchange_ptr& call, const naming_par
                                     rest_result_ok("update user ok!"));
         }
         const auto& why = who.error();
-        call->respond(why.status == 403 ? caused_by(400, "oldPassword: is not the password")
+        call->respond(why.status == 403 ? caused_by(400, "oldPassword: is incorrect")
                                         : plain_text(why.status, why.text));
       },
       call->request().remote);
@@ -261,7 +264,7 @@ void account_api::import_user(const exchange_ptr& call, const naming_parameters&
   if (auto bad = check_name("username", user, auth::user_bytes_max)) return call->respond(*bad);
   // Each step of the cost doubles the time for which a sign-in holds a thread: 14 is a second.
   if (!auth::is_bcrypt(hash) || !parse_number(hash.substr(4, 2), 4, 14)) {
-    return call->respond(caused_by(400, "hash: must be one of bcrypt, with a cost from 4 to 14"));
+    return call->respond(caused_by(400, "hash: must be a bcrypt hash with a cost from 4 to 14"));
   }
   const auto verb = p.find("role") == auth::admin_role ? auth::verb_user_admin
                     : accounts_->find(user)            ? auth::verb_user_update

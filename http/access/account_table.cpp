@@ -4,12 +4,13 @@
 #include <array>
 #include <mutex>
 
-#include "nacos/state/configuration/namespace_messages.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
 
 namespace {
+
+constexpr std::string_view default_namespace = "public";
 
 namespace auth = processors::auth;
 using processors::matches_wildcard;
@@ -30,7 +31,7 @@ std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
   for (const auto kind : kinds) last = std::min(last, text.find(kind));
   if (first == std::string_view::npos || last <= first) return std::nullopt;
   const auto id = text.substr(0, first);
-  return resource_pattern{std::string(id.empty() ? processors::spaces::default_id : id),
+  return resource_pattern{std::string(id.empty() ? default_namespace : id),
                           std::string(text.substr(first + 1, last - first - 1)),
                           std::string(text.substr(last + 1))};
 }

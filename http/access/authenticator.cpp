@@ -125,7 +125,7 @@ void authenticator::compare(const asked& what, bool is_known, const std::string&
         answer(what, is_right ? user_or_denial(who) : deny(unknown_user()));
       });
   if (!taken) {
-    answer(what, later("too many passwords wait to be checked; try again, or use a token"));
+    answer(what, later("too many passwords are waiting to be checked; try again, or use a token"));
   }
 }
 

@@ -6,7 +6,7 @@ namespace troupe::http {
 
 namespace {
 
-/// As HTTP refuses: whoever may try again is told so.
+/// As over HTTP, a temporary failure is reported as retriable.
 error told(const denial& why) {
   const bool may_retry = why.status != 403;
   return {may_retry ? error_code::overloaded : error_code::refused, why.text, {}};
@@ -24,7 +24,7 @@ actors::client_check administrators_only(std::shared_ptr<authenticator> who) {
     };
     if (said.secret.empty()) {
       return judge(raft::unexpected(
-          denial{403, "clients have to say who they are: a user and a password, or a token"}));
+          denial{403, "clients must authenticate with a user and password, or a token"}));
     }
     if (said.user.empty()) return judge(who->by_token(said.secret));
     who->by_password(said.user, said.secret, std::move(judge), address);

@@ -1,5 +1,5 @@
-// client_check: who of the native clients may come: administrators, as they may touch every group,
-// and as /kv and /admin ask for them, too. Knows nothing of sockets and of what clients send.
+// client_check: admits only administrators as native clients, because such a client can access
+// every group, like /kv and /admin. Independent of sockets and requests.
 #pragma once
 
 #include <memory>

@@ -22,7 +22,7 @@ std::string_view without_port(std::string_view host) {
   return has_port(host) ? host.substr(0, host.rfind(':')) : host;
 }
 
-/// Proxies pass on a host with its port, without it, or with one that the browser leaves out.
+/// A proxy may forward the host with its port, without it, or with one that the browser omits.
 bool is_same(std::string_view origin, std::string_view host) {
   const bool both = has_port(origin) && has_port(host);
   return !host.empty() && (both ? equal_ignoring_case(origin, host)
@@ -33,7 +33,7 @@ bool is_same(std::string_view origin, std::string_view host) {
 
 bool is_sent_by_foreign_page(const request& r) {
   if (r.method == "GET" || r.method == "HEAD") return false;
-  // No page adds such a header to what it sends elsewhere.
+  // A page cannot add such a header to a cross-origin request.
   if (r.header("accessToken") || r.header("X-Requested-With")) return false;
   if (const auto from = r.header("Sec-Fetch-Site")) {
     return *from != "same-origin" && *from != "none";
@@ -47,8 +47,8 @@ bool is_sent_by_foreign_page(const request& r) {
 }
 
 response refuse_page(const request& r) {
-  const auto why = "a page of " + std::string(r.header("Origin").value_or("another origin")) +
-                   " may change nothing here; a proxy in between has to pass on the header Host";
+  const auto why = "a page from " + std::string(r.header("Origin").value_or("another origin")) +
+                   " may not make changes here; a proxy must forward the Host header";
   return r.path.starts_with("/nacos/") ? plain_text(403, why) : answer_of(403, "forbidden", why);
 }
 

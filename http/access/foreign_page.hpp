@@ -1,13 +1,13 @@
-// foreign_page: whether a page of somebody else's makes a browser send a request: it reaches ports
-// that its owner does not, such as those on loopback. Knows nothing of users and of what is asked.
+// foreign_page: detects cross-site requests. A browser can reach ports that the page's owner
+// cannot, such as those on loopback. Independent of users and routes.
 #pragma once
 
 #include "http/wire/exchange.hpp"
 
 namespace troupe::http {
 
-/// Of requests that change something; what is read no foreign page gets to see. Programs do not say
-/// who sends them, browsers do.
+/// Only for requests that change something: a foreign page cannot see the response to a read.
+/// Browsers report the origin; other programs do not.
 bool is_sent_by_foreign_page(const request& r);
 response refuse_page(const request& r);
 

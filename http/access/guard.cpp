@@ -4,6 +4,7 @@
 #include <array>
 #include <ctime>
 
+#include "http/access/foreign_page.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
@@ -41,8 +42,11 @@ request without_body(request r) {
 
 form_ptr whole_form(const exchange& call, const access_need& need) {
   auto form = call.form();
-  // What only administrators may do has bodies of any bytes, which curl calls forms.
-  if (form || need.what != access_class::administrator) return form;
+  // Where access does not depend on parameters, bodies have any bytes, which curl calls forms.
+  const bool is_opaque =
+      need.what == access_class::administrator ||
+      (need.what == access_class::signed_in && !begins_with(call.request().path, "/nacos"));
+  if (form || !is_opaque) return form;
   return read_form(without_body(call.request()));
 }
 
@@ -78,18 +82,41 @@ struct guard::asked {
   std::function<void()> pass;
 };
 
-void guard::admit(const exchange_ptr& call, std::function<void()> pass) const {
+gate guard::gate_for(access_class what) const {
+  return [this, what](const exchange_ptr& call, std::function<void()> pass) {
+    if (is_sent_by_foreign_page(call->request()))
+      return call->respond(refuse_page(call->request()));
+    admit(call, {what, mode_of(call->request().method)}, std::move(pass));
+  };
+}
+
+void guard::permit(const exchange_ptr& call, access_mode how,
+                   std::function<std::vector<resource>()> touched,
+                   std::function<void()> pass) const {
+  if (!who_->settings().enabled || who_->is_server(call->request())) return pass();
+  const auto form = call->form();
+  if (!form) return call->respond(plain_text(400, std::string(bad_escape)));
+  identify(
+      call, *form,
+      [this, call, how, touched = std::move(touched), pass = std::move(pass)](const auto& user) {
+        const bool is_permitted =
+            who_->accounts().is_administrator(user) || permits_all(user, touched(), how);
+        conclude(call, user, is_permitted, pass);
+      });
+}
+
+void guard::admit(const exchange_ptr& call, const access_need& need,
+                  std::function<void()> pass) const {
   const auto& r = call->request();
   if (!who_->settings().enabled) return pass();
-  const auto need = need_of(r);
   if (who_->is_server(r)) return pass();
   const bool is_small = lets_strangers_send(r.path.size() + r.query.size() + r.body.size());
   if (need.what == access_class::open) {
     if (is_small) return pass();
     return call->respond(
         answer_of({error_code::too_large,
-                   "path, query and body have more than " + std::to_string(stranger_bytes_max) +
-                       " bytes, the limit where no token is needed",
+                   "path, query and body exceed " + std::to_string(stranger_bytes_max) +
+                       " bytes, the limit for unauthenticated requests",
                    {}}));
   }
   const auto said = is_small ? whole_form(*call, need) : credentials_in(r);
@@ -113,24 +140,32 @@ void guard::identify(const exchange_ptr& call, const parameters& form,
 
 void guard::judge(const asked& a, const std::string& user) const {
   if (!a.form) return a.call->respond(plain_text(400, std::string(bad_escape)));
-  if (!may(user, a)) {
-    return a.call->respond(refusal_(a.call->request(), {403, "authorization failed!"}));
-  }
-  a.call->set_user(user);
-  a.pass();
+  conclude(a.call, user, may(user, a), a.pass);
+}
+
+void guard::conclude(const exchange_ptr& call, const std::string& user, bool is_permitted,
+                     const std::function<void()>& pass) const {
+  if (!is_permitted)
+    return call->respond(refusal_(call->request(), {403, "authorization failed!"}));
+  call->set_user(user);
+  pass();
 }
 
 bool guard::may(const std::string& user, const asked& a) const {
   const auto& accounts = who_->accounts();
-  const auto& [what, how] = a.need;
+  const auto& [what, how, touched] = a.need;
   if (what == access_class::signed_in || accounts.is_administrator(user)) return true;
   if (what == access_class::own_account) {
     return naming_parameters(a.form).find("username") == user;
   }
   if (what == access_class::administrator) return false;
-  const auto touched = resources_of(what, a.call->request(), a.form);
-  return std::all_of(touched.begin(), touched.end(), [&, how = how](const resource& each) {
-    return accounts.permits(user, each, how);
+  return permits_all(user, touched(a.call->request(), a.form), how);
+}
+
+bool guard::permits_all(const std::string& user, const std::vector<resource>& touched,
+                        access_mode how) const {
+  return std::all_of(touched.begin(), touched.end(), [&](const resource& each) {
+    return who_->accounts().permits(user, each, how);
   });
 }
 

@@ -8,7 +8,7 @@
 
 #include "http/access/access_rules.hpp"
 #include "http/access/authenticator.hpp"
-#include "http/wire/exchange.hpp"
+#include "http/wire/router.hpp"
 
 namespace troupe::http {
 
@@ -23,7 +23,13 @@ class guard {
       : who_(std::move(who)), refusal_(std::move(refusal)) {}
 
   /// Calls `pass` at once or later on the connection's strand; or answers with a refusal.
-  void admit(const exchange_ptr& call, std::function<void()> pass) const;
+  void admit(const exchange_ptr& call, const access_need& need, std::function<void()> pass) const;
+  /// The same for a request whose resources the caller knows.
+  void permit(const exchange_ptr& call, access_mode how,
+              std::function<std::vector<resource>()> touched, std::function<void()> pass) const;
+  /// For a route that states its own requirement. Also rejects writes from foreign pages.
+  [[nodiscard]] gate gate_for(access_class what) const;
+  [[nodiscard]] bool is_enabled() const { return who_->settings().enabled; }
 
   /// Whether so many bytes may be parsed before their sender is known.
   [[nodiscard]] bool lets_strangers_send(std::size_t bytes) const {
@@ -38,6 +44,10 @@ class guard {
   struct asked;
   void judge(const asked& a, const std::string& user) const;
   [[nodiscard]] bool may(const std::string& user, const asked& a) const;
+  [[nodiscard]] bool permits_all(const std::string& user, const std::vector<resource>& touched,
+                                 access_mode how) const;
+  void conclude(const exchange_ptr& call, const std::string& user, bool is_permitted,
+                const std::function<void()>& pass) const;
 
   std::shared_ptr<authenticator> who_;
   wording refusal_;

@@ -7,7 +7,7 @@ namespace troupe::http {
 
 namespace {
 
-/// Whoever has one address of IPv6 has all of its /64.
+/// A host with one IPv6 address usually has the whole /64.
 std::string network_of(std::string_view address) {
   boost::system::error_code no_address;
   const auto ip = boost::asio::ip::make_address(std::string(address), no_address);
@@ -37,7 +37,7 @@ void attempts_by_name::take_back(const std::string& name) {
 
 void attempts_by_name::forget_some(time_point now) {
   std::erase_if(clear_at_, [now](const auto& each) { return each.second <= now; });
-  // Half of them at a time, so that a flood of names does not have all looked through for each.
+  // Drop half at once, so that a flood of names does not cause a full scan for each.
   while (clear_at_.size() > names_max_ / 2) clear_at_.erase(clear_at_.begin());
 }
 

@@ -1,10 +1,9 @@
-// password_attempts: who may have one more password checked, which takes a core tens of
-// milliseconds. Told the time; knows nothing of passwords and requests.
+// password_attempts: rate limits for password checks, each of which takes tens of milliseconds. The
+// caller supplies the time. Independent of passwords and requests.
 //
-// Wrong passwords count against the address that they come from, and against the user whom they
-// name: so neither one who tries many, nor many who try one, keep the others from signing in.
-// Whoever was right once from an address has a limit of his own there, whatever others try under
-// his name.
+// A wrong password counts against both its source address and the user, which limits one address
+// that tries many users as well as many addresses that try one. A user has a separate limit at each
+// address they signed in from before, whatever others try under that name.
 #pragma once
 
 #include <chrono>
@@ -16,13 +15,13 @@
 
 namespace troupe::http {
 
-/// So many at once, and then one for each `interval` that passes.
+/// A burst of attempts, and then one per `interval`.
 struct attempt_rate {
   std::size_t at_once = 0;
   std::chrono::milliseconds interval{};
 };
 
-/// The same rate for each of many names. Holds the `names_max` that were last heard of, about.
+/// The same rate for each of many names. Keeps about `names_max` of them.
 class attempts_by_name {
  public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -42,7 +41,7 @@ class attempts_by_name {
   std::unordered_map<std::string, time_point> clear_at_;
 };
 
-/// Any thread.
+/// Thread-safe.
 class password_attempts {
  public:
   using time_point = attempts_by_name::time_point;
@@ -51,13 +50,13 @@ class password_attempts {
     attempt_rate of_address{50, std::chrono::seconds(2)};
     attempt_rate of_user{50, std::chrono::seconds(1)};
     std::size_t names_max = 10'000;
-    std::chrono::hours known_for{24 * 7};  ///< after a right password, the user at that address
+    std::chrono::hours known_for{24 * 7};  ///< per user and address, after a success
   };
 
   explicit password_attempts(const settings& s);
   password_attempts() : password_attempts(settings{}) {}
 
-  /// Counts one attempt as wrong until succeeded() says otherwise. False: there were too many.
+  /// Counts an attempt as failed until succeeded() is called. False if the limit is reached.
   [[nodiscard]] bool begin(std::string_view user, std::string_view address, time_point now);
   void succeeded(std::string_view user, std::string_view address, time_point now);
 
@@ -67,7 +66,7 @@ class password_attempts {
   std::mutex guard_;
   attempts_by_name addresses_;
   attempts_by_name users_;
-  attempts_by_name acquaintances_;  ///< users at addresses where they were right before
+  attempts_by_name acquaintances_;  ///< users at addresses they signed in from before
   std::unordered_map<std::string, time_point> known_until_;
 };
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "actors/blocking_work.hpp"
 #include "actors/contained.hpp"
 
 namespace troupe::http {
@@ -33,20 +34,22 @@ bool fits(const std::string& password) {
 
 }  // namespace
 
-password_hasher::password_hasher(settings s) : settings_(s) {
-  for (std::size_t i = 0; i < settings_.threads; ++i) threads_.emplace_back([this] { run(); });
+password_hasher::password_hasher(settings s)
+    : settings_(s), work_(std::make_unique<actors::blocking_work>(s.threads, s.waiting_max)) {}
+
+password_hasher::~password_hasher() {
+  stop();
 }
 
 void password_hasher::stop() {
-  std::deque<std::function<void()>> dropped;
-  {
-    const std::lock_guard lock(guard_);
-    stopping_ = true;
-    dropped.swap(waiting_);
-  }
-  changed_.notify_all();
-  for (auto& t : threads_) t.join();
-  threads_.clear();
+  std::unique_lock lock(guard_);
+  const auto ended = std::move(work_);
+  lock.unlock();  // a running job may enqueue another
+}
+
+void password_hasher::show_in(actors::queue_table& queues) const {
+  const std::lock_guard lock(guard_);
+  if (work_) work_->show_in(queues, "passwords");
 }
 
 bool password_hasher::hash(std::string password,
@@ -73,34 +76,13 @@ bool password_hasher::compare(std::string password, std::string hash, std::funct
 }
 
 bool password_hasher::enqueue(std::function<void()> work) {
-  {
-    const std::lock_guard lock(guard_);
-    if (stopping_ || waiting_.size() >= settings_.waiting_max) return false;
-    waiting_.push_back(std::move(work));
-    *length_ = waiting_.size();
-  }
-  changed_.notify_one();
-  return true;
-}
-
-void password_hasher::run() {
-  // After everything else that the cores have to do: who has a token does not wait for passwords.
-  setpriority(PRIO_PROCESS, 0, nice_of_hashing);
-  std::unique_lock lock(guard_);
-  while (true) {
-    changed_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
-    if (stopping_) return;
-    auto work = std::move(waiting_.front());
-    waiting_.pop_front();
-    *length_ = waiting_.size();
-    lock.unlock();
-    // Who waits for it hears that the request was dropped.
-    actors::contained("a password check", [&work] {
-      work();
-      work = {};
-    });
-    lock.lock();
-  }
+  std::function<void()> job = [work = std::move(work)] {
+    // After everything else that the cores have to do: who has a token does not wait for passwords.
+    setpriority(PRIO_PROCESS, 0, nice_of_hashing);
+    actors::contained("a password check", work);
+  };
+  const std::lock_guard lock(guard_);
+  return work_ && work_->post(job);  // a copy: a rejected job is destroyed outside the lock
 }
 
 }  // namespace troupe::http

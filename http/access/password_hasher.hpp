@@ -3,25 +3,26 @@
 // requests. nacos-interfaces#authentication.
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
-#include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
-#include <vector>
 
 #include "actors/queue_table.hpp"
+
+namespace troupe::actors {
+class blocking_work;
+}
 
 namespace troupe::http {
 
 /// bcrypt looks at no more: a longer password would be cut in silence.
 constexpr std::size_t password_bytes_max = 72;
 
-/// Any thread. Bound: `waiting_max` passwords wait; more are refused.
+/// Any thread. Bound: `waiting_max` passwords wait or are checked; more are refused.
 class password_hasher {
  public:
   struct settings {
@@ -33,7 +34,7 @@ class password_hasher {
 
   explicit password_hasher(settings s);
   password_hasher() : password_hasher(settings{}) {}
-  ~password_hasher() { stop(); }
+  ~password_hasher();
   password_hasher(const password_hasher&) = delete;
   password_hasher& operator=(const password_hasher&) = delete;
 
@@ -49,21 +50,14 @@ class password_hasher {
   [[nodiscard]] bool compare(std::string password, std::string hash, std::function<bool()> known,
                              std::function<void(bool)> done);
 
-  void show_in(actors::queue_table& queues) const {
-    queues.add("passwords", settings_.waiting_max, length_);
-  }
+  void show_in(actors::queue_table& queues) const;
 
  private:
   bool enqueue(std::function<void()> work);
-  void run();
 
   settings settings_;
-  std::mutex guard_;
-  std::condition_variable changed_;
-  std::deque<std::function<void()>> waiting_;
-  const actors::queue_length length_ = std::make_shared<std::atomic<std::size_t>>(0);
-  bool stopping_ = false;
-  std::vector<std::thread> threads_;
+  mutable std::mutex guard_;
+  std::unique_ptr<actors::blocking_work> work_;  ///< null after stop()
 };
 
 }  // namespace troupe::http

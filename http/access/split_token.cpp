@@ -6,7 +6,7 @@ namespace troupe::http {
 
 namespace {
 
-/// Half of the shortest signature, HS256's 43 characters: each part lacks over 120 bits.
+/// Half of the shortest signature, HS256's 43 characters: each part is missing over 120 bits.
 constexpr std::size_t end_characters = 22;
 constexpr char front_mark = '~';
 

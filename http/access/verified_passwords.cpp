@@ -11,7 +11,7 @@ namespace troupe::http {
 verified_passwords::verified_passwords(std::chrono::milliseconds lifetime, std::size_t entries_max)
     : lifetime_(lifetime), entries_max_(entries_max) {
   if (RAND_bytes(secret_.data(), static_cast<int>(secret_.size())) != 1) {
-    codec::broken_invariant("the system gives no random numbers");
+    codec::broken_invariant("the system provides no random numbers");
   }
 }
 

@@ -91,7 +91,7 @@ void transfer(const exchange_ptr& call, cluster_view& view, const std::string& g
   const auto to = read_target(call->request().body);
   if (!to) {
     return call->respond(invalid_argument(
-        "body: is not {\"to\":\"…\"} with a node id or a peer address (host:port)"));
+        "body: must be {\"to\":\"…\"} with a node id or a peer address (host:port)"));
   }
   view.transfer(group, *to, answer_with(call, {{"accepted", true}}));
 }

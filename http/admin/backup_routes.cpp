@@ -22,7 +22,7 @@ using groups::restore_progress;
 using groups::wanted_restore;
 using json = nlohmann::ordered_json;
 
-/// Whoever fetched a copy may never come back.
+/// The client that requested an export may never return.
 void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<backup_exports>& copies) {
   const auto held = copies.lock();
   if (!held) {
@@ -37,7 +37,7 @@ void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<backup_expor
   });
 }
 
-/// Of the query: the body may be any bytes.
+/// Read from the query string, because the body may contain any bytes.
 std::optional<std::uint64_t> number_in(const exchange_ptr& call, std::string_view name) {
   parameters query;
   const auto text =
@@ -48,7 +48,7 @@ std::optional<std::uint64_t> number_in(const exchange_ptr& call, std::string_vie
 void send_part(const exchange_ptr& call, backup_exports& copies, const std::string& name) {
   const auto number = number_in(call, "part");
   if (!number) {
-    return call->respond(invalid_argument("part: is missing, or no number"));
+    return call->respond(invalid_argument("part: missing or not a number"));
   }
   auto part = copies.part(name, *number);
   call->respond(part ? response{200, *std::move(part), "application/octet-stream", {}}
@@ -86,7 +86,7 @@ void begin_restore(const exchange_ptr& call, groups::restorer& restorer) {
   const auto wanted = read_wanted(call->request().body);
   if (!wanted) {
     return call->respond(
-        invalid_argument("body: is not {\"backup\":\"…\",\"groups\":[\"…\"],\"replace\":false}"));
+        invalid_argument("body: must be {\"backup\":\"…\",\"groups\":[\"…\"],\"replace\":false}"));
   }
   const auto begun = restorer.begin(*wanted);
   if (!begun) return call->respond(answer_of(begun.error()));
@@ -106,7 +106,7 @@ void answer(const exchange_ptr& call, const error& e) {
   call->respond(e.code == error_code::ok ? json_answer({{"taken", true}}) : answer_of(e));
 }
 
-/// Disks may take their time.
+/// Runs disk work on a worker thread.
 template <class Work>
 handler aside(const Work& work) {
   return [work](const exchange_ptr& call, const std::string& captured) {
@@ -160,14 +160,14 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   routes.add("PUT", "/admin/v1/restore/backup", aside([restorer](const auto& call, const auto&) {
                const auto offset = number_in(call, "offset");
                if (!offset) {
-                 return call->respond(invalid_argument("offset: is missing, or no number"));
+                 return call->respond(invalid_argument("offset: missing or not a number"));
                }
                answer(call, restorer->take(*offset, call->request().body));
              }));
   routes.add("POST", "/admin/v1/restore/commit", aside([restorer](const auto& call, const auto&) {
                answer(call, restorer->commit());
              }));
-  // Open to everybody: with the accounts of the backup whoever asked may be unknown by now.
+  // Needs no authentication: the restored accounts may no longer include the caller.
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });

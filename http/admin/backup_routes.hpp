@@ -1,4 +1,4 @@
-// backup_routes: backup and restore, where the server has a real node behind it. docs/backup.md.
+// backup_routes: backup and restore, if the server has a real node. docs/backup.md.
 #pragma once
 
 #include <functional>
@@ -12,8 +12,8 @@ class io_context;
 
 namespace troupe::http {
 
-/// Goes on with a restore that the node's last life left unfinished. What is returned ends that for
-/// now, and is to be called before the node stops; empty where there are no routes.
+/// Resumes a restore that was unfinished when the node last stopped. Call the returned function
+/// before the node stops; it is empty if no routes were added.
 std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
                                         boost::asio::io_context& io);
 

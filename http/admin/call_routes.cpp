@@ -7,13 +7,13 @@ namespace troupe::http {
 
 namespace {
 
-/// A text is read on a thread that serves sockets.
+/// The text is parsed on a socket thread.
 constexpr std::size_t typed_bytes_max = 1U << 20U;
 
 or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
                                        const decltype(text_form::read_command)& read) {
   if (text.size() > typed_bytes_max) {
-    const auto why = "the text has more than " + std::to_string(typed_bytes_max) + " bytes";
+    const auto why = "the text is larger than " + std::to_string(typed_bytes_max) + " bytes";
     return raft::unexpected(answer_of({error_code::too_large, why, {}}));
   }
   auto bytes = read ? read(text) : text_form::typed(std::string(text));
@@ -21,13 +21,13 @@ or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
   return raft::bytes(std::move(*bytes));
 }
 
-/// A command has been applied by now: an error would make its sender repeat it.
+/// The command has been applied already, so an error would make the client repeat it.
 std::string text_of_answer(std::string_view answer,
                            const decltype(text_form::show_query_answer)& show) {
   try {
     return show ? show(answer) : std::string(answer);
   } catch (const std::exception& failed) {
-    return std::string("done, but the answer cannot be shown: ") + failed.what();
+    return std::string("applied, but the response cannot be shown: ") + failed.what();
   }
 }
 
@@ -86,7 +86,7 @@ void add_call_routes(router& routes, const view_ptr& view, std::map<std::string,
       const auto found = known->find(name);
       if (found != known->end()) return go(call, view->group(name), found->second);
       call->respond(answer_of({error_code::unknown_group,
-                               "there is no group " + name + " that takes commands as text",
+                               "there is no group " + name + " that accepts commands as text",
                                {}}));
     };
   };

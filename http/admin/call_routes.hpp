@@ -1,5 +1,5 @@
-// call_routes: commands and queries as text, for the groups whose processors say how they are
-// typed. docs/http/cluster.md. Knows nothing of what the texts mean.
+// call_routes: commands and queries as text, for groups that have a text form.
+// docs/http/cluster.md. Independent of what the texts mean.
 #pragma once
 
 #include <map>
@@ -10,8 +10,8 @@
 
 namespace troupe::http {
 
-/// `forms`: by the name of the group. No other group can be called: its commands are checked and
-/// stamped by routes of their own.
+/// `forms` is keyed by group name. No other group can be called: its own routes validate and stamp
+/// its commands.
 void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms);
 
 }  // namespace troupe::http

@@ -1,5 +1,5 @@
-// conflict_routes: which nodes are refused at present, and why. docs/http/cluster.md. Knows nothing
-// of who refuses them.
+// conflict_routes: lists the nodes that are currently rejected, and why. docs/http/cluster.md.
+// Independent of the handshake rules.
 #pragma once
 
 #include <chrono>

@@ -51,7 +51,7 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
         "POST", route.path, [running, &route](const exchange_ptr& call, const std::string& group) {
           const auto wanted = control_in(call->request().body, route);
           if (!wanted) {
-            return call->respond(invalid_argument(std::string("body: is not ") + route.form));
+            return call->respond(invalid_argument(std::string("body: must be ") + route.form));
           }
           control_group(*running, group, *wanted, [call](const error& e) {
             call->respond(e.code == error_code::ok ? json_answer({{"accepted", true}})

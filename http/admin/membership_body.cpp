@@ -80,7 +80,8 @@ understood<raft::node_id> read_id(const read_json& change) {
 understood<std::string> read_address(const read_json& change, const op& wanted) {
   if (!wanted.adds) {
     if (!change.contains("address")) return std::string();
-    return because(".address: belongs to \"add\"; a member that moved announces its address");
+    return because(
+        ".address: is only valid with \"add\"; a member that moved announces its address");
   }
   const auto text = change.value("address", read_json());
   if (text.is_string()) {
@@ -96,7 +97,7 @@ understood<std::string> read_address(const read_json& change, const op& wanted) 
 understood<bool> read_voter(const read_json& change, const op& wanted) {
   if (!change.contains("voter")) return false;
   const auto& voter = change["voter"];
-  if (!wanted.adds) return because(".voter: belongs to \"add\"");
+  if (!wanted.adds) return because(".voter: is only valid with \"add\"");
   if (!voter.is_boolean()) return because(".voter: is " + shown(voter) + ", not true or false");
   return voter.get<bool>();
 }
@@ -129,7 +130,7 @@ understood<joint_transition> read_transition(const read_json& body) {
 understood<std::vector<wanted_change>> read_changes(const read_json& elements) {
   if (elements.size() > codec::members_max) {
     return because("changes: has " + std::to_string(elements.size()) + " elements, at most " +
-                   std::to_string(codec::members_max) + " are taken");
+                   std::to_string(codec::members_max) + " are allowed");
   }
   std::vector<wanted_change> changes;
   std::set<raft::node_id> seen;
@@ -139,7 +140,7 @@ understood<std::vector<wanted_change>> read_changes(const read_json& elements) {
     if (!change) return because(where + change.error());
     if (!seen.insert(change->id).second) {
       return because(where + ".id: " + to_string(change->id) +
-                     " stands twice; one change a member");
+                     " appears twice; give one change per member");
     }
     changes.push_back(std::move(*change));
   }
@@ -151,11 +152,11 @@ understood<std::vector<wanted_change>> read_changes(const read_json& elements) {
 understood<codec::membership_request> read_membership(std::string_view body) {
   if (body.size() > body_bytes_max) {
     return because("body: has " + std::to_string(body.size()) + " bytes, at most " +
-                   std::to_string(body_bytes_max) + " are taken");
+                   std::to_string(body_bytes_max) + " are allowed");
   }
   const auto all = parse_json(body);
   if (!all.is_object() || !all.contains("changes") || !all["changes"].is_array()) {
-    return because("body: is not {\"changes\":[…]}");
+    return because("body: must be {\"changes\":[…]}");
   }
   if (auto stray = stray_field(all, "body", {"changes", "transition"})) {
     return because(std::move(*stray));

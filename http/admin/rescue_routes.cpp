@@ -37,7 +37,7 @@ response rescue_answer(const rescue_result& view) {
                       {"plan", view->plan}});
 }
 
-/// Empty when the body names none.
+/// Empty if the body names no plan.
 std::string rescue_plan_in(std::string_view body) {
   const auto read = parse_json(body);
   const bool fits = read.is_object() && read.contains("plan") && read["plan"].is_string();
@@ -57,7 +57,7 @@ void add_rescue_routes(router& routes, const std::shared_ptr<node>& running) {
   routes.add("POST", path, [ask](const exchange_ptr& call, const std::string& group) {
     auto plan = rescue_plan_in(call->request().body);
     if (plan.empty()) {
-      return call->respond(invalid_argument("body: is not {\"plan\":\"…\"}, as GET shows it"));
+      return call->respond(invalid_argument("body: must be {\"plan\":\"…\"}, as GET shows it"));
     }
     ask(call, group, std::move(plan));
   });

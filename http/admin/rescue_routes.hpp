@@ -1,5 +1,5 @@
-// rescue_routes: what is left of a group that has lost its quorum, and going on with that. Knows
-// one node only. docs/rescue.md.
+// rescue_routes: shows what is left of a group that has lost its quorum, and restarts it from that.
+// Acts on this node only. docs/rescue.md.
 #pragma once
 
 #include <memory>

@@ -96,7 +96,7 @@ void ask_own_view(const std::shared_ptr<cluster_view>& view, const cluster_servi
   view->status([view, cluster, done = std::move(done)](node_status status) {
     view->readiness([cluster, done, status = std::move(status)](const auto& reasons) {
       done({status, reasons.empty(), cluster.now_ms(), cluster.http_address,
-            cluster.clients ? std::optional(cluster.clients->count()) : std::nullopt});
+            cluster.count_clients ? std::optional(cluster.count_clients()) : std::nullopt});
     });
   });
 }

@@ -19,7 +19,7 @@ using json = nlohmann::ordered_json;
 /// What one server says of its groups: a few hundred bytes a group.
 constexpr std::size_t raft_metadata_bytes_max = 1U << 20U;
 constexpr const char* no_lookup =
-    "lookup: members are what the Raft groups have agreed on; there is no list to look up";
+    "lookup: membership is stored in the Raft groups; there is no list to look up";
 constexpr const char* no_leaving =
     "a node leaves by being removed from its groups: troupectl member remove";
 
@@ -123,9 +123,9 @@ void cluster_api::add_v1(router& routes) {
       return call->respond(plain_text(400, too_deep_text("body")));
     }
     const bool taken = self_ptr->take_report(parse_json<json>(call->request().body));
-    call->respond(taken
-                      ? rest_result_ok(true)
-                      : rest_result(400, "body: is no record of a member of this cluster", false));
+    call->respond(
+        taken ? rest_result_ok(true)
+              : rest_result(400, "body: does not describe a member of this cluster", false));
   });
   routes.add("POST", base + "/switch/lookup", [](const exchange_ptr& call, const std::string&) {
     call->respond(rest_result(400, no_lookup, nullptr));
@@ -166,9 +166,10 @@ void cluster_api::add_v2(router& routes) {
                            std::all_of(body.begin(), body.end(), [&](const json& member) {
                              return self_ptr->take_report(member);
                            });
-    call->respond(all_taken ? result_ok(true)
-                            : result_error(400, nacos_code::node_info_error,
-                                           "body: holds what is no member of this cluster"));
+    call->respond(all_taken
+                      ? result_ok(true)
+                      : result_error(400, nacos_code::node_info_error,
+                                     "body: lists a node that is not a member of this cluster"));
   });
   routes.add("PUT", base + "/lookup", [](const exchange_ptr& call, const std::string&) {
     call->respond(result_error(400, nacos_code::parameter_validate_error, no_lookup));

@@ -11,7 +11,6 @@
 #include "actors/tls/settings.hpp"
 #include "groups/requests/node_poll.hpp"
 #include "http/cluster/server_directory.hpp"
-#include "nacos/naming/connected_clients.hpp"
 
 namespace troupe::http {
 
@@ -22,8 +21,8 @@ struct cluster_services {
   std::shared_ptr<server_directory> servers;  ///< never null
   std::string http_address;                   ///< host:port at which others reach this node
   std::function<std::uint64_t()> now_ms;
-  /// Null: no client keeps a connection.
-  std::shared_ptr<connected_clients> clients;
+  /// The clients that keep a connection; empty: not counted.
+  std::function<std::size_t()> count_clients;
   actors::tls_ptr tls{};     ///< of this node; null: no TLS
   node_poller poll_nodes{};  ///< empty: all nodes count as responding
 };

@@ -1,5 +1,5 @@
-// boolean_words: yes and no in all the words that clients of Nacos have for them. Knows nothing of
-// what is asked.
+// boolean_words: parses every spelling of true and false that Nacos clients use. Independent of the
+// request.
 #pragma once
 
 #include <initializer_list>
@@ -11,7 +11,7 @@
 
 namespace troupe::http {
 
-/// Nothing when it is none of the words.
+/// Empty if the text is none of them.
 inline std::optional<bool> read_boolean(std::string_view text) {
   for (const std::string_view word : {"true", "1", "t", "yes", "y", "on"}) {
     if (equal_ignoring_case(text, word)) return true;
@@ -22,8 +22,8 @@ inline std::optional<bool> read_boolean(std::string_view text) {
   return std::nullopt;
 }
 
-/// What is wrong with the first of the parameters that is neither blank nor one of the words: a
-/// default in place of what was meant would go unseen.
+/// The error for the first parameter that is neither blank nor a boolean. Using a default instead
+/// would hide the mistake.
 inline std::optional<std::string> wrong_boolean(const parameters& p,
                                                 std::initializer_list<std::string_view> names) {
   for (const auto name : names) {

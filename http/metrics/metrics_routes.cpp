@@ -1,4 +1,4 @@
-// What Prometheus scrapes: /metrics, and Nacos's own address for it. nacos-interfaces#metrics. Only
+// What Prometheus scrapes: /metrics. nacos-interfaces#metrics. Only
 // figures that exist are told: no zero stands for what nobody counts.
 #include <prometheus/text_serializer.h>
 
@@ -9,47 +9,18 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/system_clock.hpp"
 #include "actors/tls/context.hpp"
+#include "http/metrics/families.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
-#include "nacos/config/config_table.hpp"
-#include "nacos/state/persistent_instances.hpp"
 #include "persistence/free_space.hpp"
 
 namespace troupe::http {
 
 namespace {
 
-using prometheus::ClientMetric;
-using prometheus::MetricFamily;
-
-using labels = std::vector<ClientMetric::Label>;
-
-void add(MetricFamily& family, labels with, double value) {
-  ClientMetric m;
-  m.label = std::move(with);
-  m.gauge.value = value;
-  family.metric.push_back(std::move(m));
-}
-
-MetricFamily gauges(std::string name, std::string help) {
-  MetricFamily f;
-  f.name = std::move(name);
-  f.help = std::move(help);
-  f.type = prometheus::MetricType::Gauge;
-  return f;
-}
-
-MetricFamily one_gauge(std::string name, std::string help, double value, labels with = {}) {
-  auto f = gauges(std::move(name), std::move(help));
-  add(f, std::move(with), value);
-  return f;
-}
-
-double number(std::uint64_t value) {
-  return static_cast<double>(value);
-}
+using namespace metrics;
 
 /// Prometheus counts up: each bucket holds what those below it do.
 ClientMetric::Histogram histogram_of(const actors::latencies& took) {
@@ -67,7 +38,7 @@ ClientMetric::Histogram histogram_of(const actors::latencies& took) {
 MetricFamily write_stages_of(const node_status& node) {
   MetricFamily f;
   f.name = "troupe_write_stage_seconds";
-  f.help = "How long writes were in each stage on this node";
+  f.help = "Time that writes spent in each stage on this node";
   f.type = prometheus::MetricType::Histogram;
   for (const auto& s : node.write_stages) {
     ClientMetric m;
@@ -81,7 +52,7 @@ MetricFamily write_stages_of(const node_status& node) {
 MetricFamily made_way_of(const node_status& node) {
   MetricFamily f;
   f.name = "troupe_leaderships_made_way_total";
-  f.help = "Leaderships that this node gave away because the disk of its log hung";
+  f.help = "Leadership transfers from this node because a log write stalled";
   f.type = prometheus::MetricType::Counter;
   f.metric.emplace_back().counter.value = number(node.made_way);
   return f;
@@ -95,19 +66,19 @@ struct group_figure {
 };
 
 constexpr group_figure group_figures[] = {
-    {"troupe_group_available", "1 while the group's member on this node runs",
+    {"troupe_group_available", "1 while the group's replica on this node is running",
      [](const group_status& g) { return g.available ? 1.0 : 0.0; }},
     {"troupe_group_leader", "1 when this node leads the group",
      [](const group_status& g) { return g.core.soft.role == raft::role::leader ? 1.0 : 0.0; }},
     {"troupe_group_leader_known", "1 when the group's leader is known here",
      [](const group_status& g) { return g.core.soft.leader.is_none() ? 0.0 : 1.0; }},
-    {"troupe_group_leaderless_seconds", "For how long this node has known no leader of the group",
+    {"troupe_group_leaderless_seconds", "Time for which this node has known no leader of the group",
      [](const group_status& g) { return std::chrono::duration<double>(g.leaderless).count(); }},
-    {"troupe_group_replicas_differ", "1 when another node holds other data at the same entry",
+    {"troupe_group_replicas_differ", "1 when another node has different data at the same entry",
      [](const group_status& g) { return g.replicas_differ ? 1.0 : 0.0; }},
     {"troupe_group_term", "Term of the group",
      [](const group_status& g) { return number(g.core.soft.term.value()); }},
-    {"troupe_group_first_log_index", "First entry that the log holds",
+    {"troupe_group_first_log_index", "First entry in the log",
      [](const group_status& g) { return number(g.core.first.value()); }},
     {"troupe_group_last_log_index", "Last entry of the log",
      [](const group_status& g) { return number(g.core.last.value()); }},
@@ -117,12 +88,12 @@ constexpr group_figure group_figures[] = {
      [](const group_status& g) { return number(g.core.commit.value()); }},
     {"troupe_group_applied_index", "Last applied entry",
      [](const group_status& g) { return number(g.core.applied.value()); }},
-    {"troupe_group_pending_proposals", "Proposals that wait for their answer",
+    {"troupe_group_pending_proposals", "Proposals that are waiting for a result",
      [](const group_status& g) { return number(g.pending_proposals); }},
-    {"troupe_group_pending_proposals_max", "Proposals that may wait; more are refused",
+    {"troupe_group_pending_proposals_max", "Limit of pending proposals; more are rejected",
      [](const group_status& g) { return number(g.pending_proposals_max); }},
     {"troupe_group_apply_longest_seconds",
-     "Longest that a batch of entries was with the processor, of the last ten seconds",
+     "Longest time that the processor took for a batch in the last 10 seconds",
      [](const group_status& g) { return std::chrono::duration<double>(g.apply_longest).count(); }},
     {"troupe_group_members", "Members of the group, learners included",
      [](const group_status& g) { return number(g.core.peers.members().size()); }},
@@ -177,132 +148,24 @@ MetricFamily exception_family(const node_status& node) {
   return f;
 }
 
-/// The monitors that Nacos has, under its names.
-MetricFamily monitors(const node_status& node, const metrics_sources& from) {
-  auto f = gauges("nacos_monitor", "Figures under the names that Nacos gives them");
-  const auto monitor = [&f](const char* module, const char* name, double value) {
-    add(f, {{"module", module}, {"name", name}}, value);
-  };
-  for (const auto& g : node.groups) {
-    if (g.name != processors::persistent_instances::group_name) continue;
-    monitor("naming", "leaderStatus", g.core.soft.role == raft::role::leader ? 1 : 0);
-  }
-  const auto counts = from.naming.catalogue->counts();
-  monitor("naming", "serviceCount", number(counts.services));
-  monitor("naming", "ipCount", number(counts.instances));
-  if (from.naming.clients) {
-    monitor("core", "longConnection", number(from.naming.clients->count()));
-  }
-  if (from.naming.subscriptions || from.naming.clients) {
-    const auto pushed = pushes_of(from.naming);
-    monitor("naming", "subscriberCount", number(pushed.subscribers));
-    monitor("naming", "totalPush", number(pushed.pushed));
-    monitor("naming", "failedPush", number(pushed.failed));
-    monitor("naming", "maxPushCost", number(pushed.cost_ms_max));
-    if (pushed.acked > 0) {
-      monitor("naming", "avgPushCost", number(pushed.cost_ms_total) / number(pushed.acked));
-    }
-  }
-  monitor("config", "configCount", number(from.configs->size()));
-  return f;
-}
-
-// ---- what the node does for services by itself -------------------------------------------------
-
-template <class Counts>
-struct figure {
-  const char* name;
-  const char* help;
-  prometheus::MetricType type;
-  double (*of)(const Counts& c);
-};
-
-constexpr auto gauge = prometheus::MetricType::Gauge;
-constexpr auto counter = prometheus::MetricType::Counter;
-
-constexpr figure<naming::health_counts> health_figures[] = {
-    {"troupe_health_active", "1 on the node that probes the persistent instances", gauge,
-     [](const auto& c) { return c.active ? 1.0 : 0.0; }},
-    {"troupe_health_instances", "Instances that this node probes", gauge,
-     [](const auto& c) { return number(c.instances); }},
-    {"troupe_health_targets", "Addresses with a checker behind them", gauge,
-     [](const auto& c) { return number(c.targets); }},
-    {"troupe_health_probes_open", "Probes under way", gauge,
-     [](const auto& c) { return number(c.open); }},
-    {"troupe_health_probes_waiting", "Targets that are due and wait for their turn", gauge,
-     [](const auto& c) { return number(c.waiting); }},
-    {"troupe_health_probes_total", "Probes begun", counter,
-     [](const auto& c) { return number(c.probes); }},
-    {"troupe_health_flips_total", "Changes of health that were committed", counter,
-     [](const auto& c) { return number(c.flips); }},
-    {"troupe_health_flips_failed_total", "Changes of health that were not", counter,
-     [](const auto& c) { return number(c.flips_failed); }},
-};
-
-constexpr figure<naming::push_counts> push_figures[] = {
-    {"troupe_push_subscribers", "Clients that are pushed to", gauge,
-     [](const auto& c) { return number(c.subscribers); }},
-    {"troupe_push_subscriptions", "Pairs of client and service", gauge,
-     [](const auto& c) { return number(c.subscriptions); }},
-    {"troupe_pushes_total", "Pushes to one client each, without repetitions", counter,
-     [](const auto& c) { return number(c.pushed); }},
-    {"troupe_pushes_acknowledged_total", "Pushes that were acknowledged", counter,
-     [](const auto& c) { return number(c.acked); }},
-    {"troupe_pushes_repeated_total", "Pushes that were sent again", counter,
-     [](const auto& c) { return number(c.repeated); }},
-    {"troupe_pushes_failed_total", "Pushes that nobody acknowledged", counter,
-     [](const auto& c) { return number(c.failed); }},
-    {"troupe_pushes_skipped_total", "Lists that fit into no datagram", counter,
-     [](const auto& c) { return number(c.skipped); }},
-};
-
-template <class Counts, std::size_t count>
-void add_figures(std::vector<MetricFamily>& all, const figure<Counts> (&figures)[count],
-                 const Counts& of) {
-  for (const auto& figure : figures) {
-    MetricFamily f{figure.name, figure.help, figure.type, {ClientMetric{}}};
-    auto& m = f.metric.front();
-    (figure.type == counter ? m.counter.value : m.gauge.value) = figure.of(of);
-    all.push_back(std::move(f));
-  }
-}
-
-/// One line a node, and one for each earlier run of it whose instances are still shown.
-void add_shared_instances(std::vector<MetricFamily>& all, const naming::shared_instances& of) {
-  auto held = gauges("troupe_ephemeral_instances", "Ephemeral instances by the node they live on");
-  auto silent = gauges("troupe_ephemeral_silent_seconds",
-                       "Since when nobody has confirmed the instances of that node");
-  for (const auto& o : of.figures()) {
-    const labels with{{"node", to_string(o.who.node)}, {"run", std::to_string(o.who.run)}};
-    constexpr double ms_per_second = 1'000;
-    add(held, with, number(o.instances));
-    add(silent, with, number(o.silent_ms) / ms_per_second);
-  }
-  all.push_back(std::move(held));
-  all.push_back(std::move(silent));
-  auto lead = gauges("troupe_clock_behind_seconds", "How far this clock is behind the leading one");
-  add(lead, {}, number(of.behind_ms()) / 1'000);
-  all.push_back(std::move(lead));
-}
-
 // ---- the process and its clients ---------------------------------------------------------------
 
 /// Under the names that Prometheus's own clients give them.
-constexpr figure<process_figures> figures_of_process[] = {
-    {"process_cpu_seconds_total", "Time on a processor, in user and system mode", counter,
+constexpr metric_of<process_figures> figures_of_process[] = {
+    {"process_cpu_seconds_total", "User and system CPU time", counter,
      [](const auto& p) { return p.cpu_seconds; }},
-    {"process_resident_memory_bytes", "Memory that is resident", gauge,
+    {"process_resident_memory_bytes", "Resident memory", gauge,
      [](const auto& p) { return number(p.resident_bytes); }},
     {"process_open_fds", "Open files and sockets", gauge,
      [](const auto& p) { return number(p.open_files); }},
-    {"process_max_fds", "Files and sockets that may be open", gauge,
+    {"process_max_fds", "Limit of open files and sockets", gauge,
      [](const auto& p) { return number(p.open_files_max); }},
     {"process_start_time_seconds", "When the process started, since the epoch", gauge,
      [](const auto& p) { return number(p.started_ms) / 1'000; }},
 };
 
 void add_machine(std::vector<MetricFamily>& all, const server_options& options) {
-  add_figures(all, figures_of_process, read_process_figures());
+  add_table(all, figures_of_process, read_process_figures());
   all.push_back(one_gauge("troupe_build_info", "Always 1", 1, {{"version", TROUPE_VERSION}}));
   all.push_back(one_gauge("troupe_time_seconds", "The clock of this node, since the epoch",
                           number(system_now_ms()) / 1'000));
@@ -313,8 +176,10 @@ void add_machine(std::vector<MetricFamily>& all, const server_options& options) 
   }
   const auto disk = persistence::free_space_at(options.data_directory);
   if (disk.all_bytes == persistence::free_space{}.all_bytes) return;
-  all.push_back(one_gauge("troupe_disk_bytes", "Size of the data's disk", number(disk.all_bytes)));
-  all.push_back(one_gauge("troupe_disk_free_bytes", "What is free there", number(disk.free_bytes)));
+  all.push_back(
+      one_gauge("troupe_disk_bytes", "Size of the data directory's disk", number(disk.all_bytes)));
+  all.push_back(one_gauge("troupe_disk_free_bytes", "Free space on the data directory's disk",
+                          number(disk.free_bytes)));
 }
 
 void add_clients(std::vector<MetricFamily>& all, const metrics_sources& from) {
@@ -322,14 +187,11 @@ void add_clients(std::vector<MetricFamily>& all, const metrics_sources& from) {
     all.push_back(one_gauge(name, help, number(value)));
   };
   tell("troupe_http_connections", "Open HTTP connections", from.connections());
-  tell("troupe_http_connections_max", "HTTP connections that may be open", from.connections_max);
-  if (const auto& clients = from.naming.clients) {
-    tell("troupe_grpc_clients", "Clients of Nacos that keep a connection", clients->count());
-  }
+  tell("troupe_http_connections_max", "Limit of HTTP connections", from.connections_max);
   if (const auto& memory = from.options.client_memory) {
-    tell("troupe_client_memory_bytes", "Requests and unread answers of clients",
+    tell("troupe_client_memory_bytes", "Memory used by client requests and unread responses",
          memory->used_bytes());
-    tell("troupe_client_memory_bytes_max", "What they may take together", memory->bytes_max());
+    tell("troupe_client_memory_bytes_max", "Limit of that memory", memory->bytes_max());
   }
 }
 
@@ -345,8 +207,8 @@ void add_queues(std::vector<MetricFamily>& all, const node_status& node,
   compare(from.queues->read());
   compare(node.queues);
   for (const auto& g : node.groups) compare(g.queues);
-  auto used = gauges("troupe_queue_used", "What the fullest queue of this kind holds");
-  auto limit = gauges("troupe_queue_limit", "What a queue of this kind may hold");
+  auto used = gauges("troupe_queue_used", "Length of the fullest queue of this kind");
+  auto limit = gauges("troupe_queue_limit", "Limit of a queue of this kind");
   for (const auto& [name, q] : fullest) {
     add(used, {{"queue", q.queue}}, number(q.used));
     add(limit, {{"queue", q.queue}}, number(q.limit));
@@ -358,9 +220,9 @@ void add_queues(std::vector<MetricFamily>& all, const node_status& node,
 /// A route appears with its first answer, and then with every outcome: Prometheus sees no increase
 /// in a counter that begins above zero.
 void add_requests(std::vector<MetricFamily>& all, const request_counts& requests) {
-  MetricFamily answered{"troupe_requests_total", "Requests that were answered", counter, {}};
+  MetricFamily answered{"troupe_requests_total", "Completed requests", counter, {}};
   MetricFamily times{"troupe_request_seconds",
-                     "From a whole request to its answer",
+                     "Time from a complete request to its response",
                      prometheus::MetricType::Histogram,
                      {}};
   for (const auto* tally : requests.routes()) {
@@ -386,16 +248,13 @@ std::string text_of(const node_status& node, const metrics_sources& from) {
   all.push_back(exception_family(node));
   if (!node.write_stages.empty()) all.push_back(write_stages_of(node));
   all.push_back(made_way_of(node));
-  all.push_back(monitors(node, from));
   add_machine(all, from.options);
   add_clients(all, from);
   add_queues(all, node, from);
   add_requests(all, *from.requests);
-  if (from.naming.health) add_figures(all, health_figures, from.naming.health());
-  if (from.naming.subscriptions || from.naming.clients) {
-    add_figures(all, push_figures, pushes_of(from.naming));
+  for (const auto& e : *from.extensions) {
+    if (e.add_metrics) e.add_metrics(node, all);
   }
-  if (from.naming.shared) add_shared_instances(all, *from.naming.shared);
   std::ostringstream out;
   prometheus::TextSerializer().Serialize(out, all);
   return out.str();
@@ -404,15 +263,13 @@ std::string text_of(const node_status& node, const metrics_sources& from) {
 }  // namespace
 
 void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sources& from) {
-  for (const auto* path : {"/metrics", "/nacos/actuator/prometheus"}) {
-    routes.add("GET", path, [view, from](const exchange_ptr& call, const std::string&) {
-      view->status([call, from](const node_status& node) {
-        post_aside(call, [call, from, node] {
-          call->respond({200, text_of(node, from), "text/plain; version=0.0.4; charset=utf-8", {}});
-        });
+  routes.add("GET", "/metrics", [view, from](const exchange_ptr& call, const std::string&) {
+    view->status([call, from](const node_status& node) {
+      post_aside(call, [call, from, node] {
+        call->respond({200, text_of(node, from), "text/plain; version=0.0.4; charset=utf-8", {}});
       });
     });
-  }
+  });
 }
 
 }  // namespace troupe::http

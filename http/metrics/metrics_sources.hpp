@@ -7,17 +7,14 @@
 #include <memory>
 
 #include "actors/queue_table.hpp"
+#include "http/extension.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/server_options.hpp"
-#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::http {
 
-class config_table;
-
 struct metrics_sources {
-  naming_services naming;
-  std::shared_ptr<const config_table> configs;
+  extensions_ptr extensions;
   std::function<std::size_t()> connections;
   std::size_t connections_max = 0;
   std::shared_ptr<const request_counts> requests;

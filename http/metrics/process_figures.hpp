@@ -1,12 +1,12 @@
-// process_figures: what this process takes of its machine, as the system tells it. Knows nothing of
-// what is too much.
+// process_figures: the resource usage of this process, as the system reports it. Independent of
+// limits and alerts.
 #pragma once
 
 #include <cstdint>
 
 namespace troupe::http {
 
-/// A figure is 0 where the system does not say.
+/// A value is 0 if the system does not report it.
 struct process_figures {
   double cpu_seconds = 0;
   std::uint64_t resident_bytes = 0;
@@ -15,7 +15,7 @@ struct process_figures {
   std::uint64_t started_ms = 0;  ///< since the epoch
 };
 
-/// Lists every open file: not for a thread that serves sockets.
+/// Lists every open file, so do not call it on a socket thread.
 process_figures read_process_figures();
 std::uint64_t resident_bytes();
 

@@ -20,7 +20,7 @@ namespace {
 std::string request_head_of(const client_call& call) {
   auto head = call.method + ' ' + call.target + " HTTP/1.1\r\n";
   const auto add = [&head](const std::string& name, std::string value) {
-    // A token that was read from a file may bring the end of its line along.
+    // A token that was read from a file may include its line ending.
     std::erase_if(value, [](char c) { return c == '\r' || c == '\n'; });
     head.append(name).append(": ").append(value).append("\r\n");
   };
@@ -33,7 +33,7 @@ std::string request_head_of(const client_call& call) {
   return head + "\r\n";
 }
 
-/// Locate → connect → shake hands → write → read → done. Lives in the handlers that it waits for.
+/// Resolve → connect → handshake → write → read → done. Kept alive by its pending handlers.
 class running_call : public std::enable_shared_from_this<running_call> {
  public:
   running_call(boost::asio::io_context& io, client_call call,

@@ -1,5 +1,5 @@
-// client_call: one HTTP request on a connection of its own, with TLS or without. Knows nothing of
-// what is asked, nor of what to do when it fails.
+// client_call: one HTTP request on its own connection, with or without TLS. Independent of the
+// request's content and of retries.
 #pragma once
 
 #include <boost/system/error_code.hpp>
@@ -23,21 +23,21 @@ struct client_call {
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
   std::uint64_t answer_bytes_max = 0;
-  std::chrono::milliseconds connect_timeout{0};   ///< for the name; again for connection and TLS
-  std::chrono::milliseconds transfer_timeout{0};  ///< for the request; again for the answer
+  std::chrono::milliseconds connect_timeout{0};   ///< for DNS; again for connect and TLS
+  std::chrono::milliseconds transfer_timeout{0};  ///< for the request; again for the response
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
 };
 
 struct call_outcome {
-  boost::system::error_code failure;  ///< none: there is an answer
-  std::string why;                    ///< the failure, for people
+  boost::system::error_code failure;  ///< none: there is a response
+  std::string why;                    ///< the failure as text
   bool was_sent = false;              ///< the server may have seen the request
   unsigned status = 0;
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
 };
 
-/// `done` is called once, on a thread of `io` or, for an address that is none, at once.
+/// `done` is called once: on a thread of `io`, or immediately if the address is malformed.
 void make_call(boost::asio::io_context& io, actors::name_lookup& names, client_call call,
                std::function<void(call_outcome)> done);
 

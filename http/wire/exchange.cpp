@@ -60,7 +60,7 @@ form_ptr pick_from_form(const request& r, const std::vector<std::string_view>& n
       const auto field = encoded_field(encoded, name);
       if (field.size() > bytes_left) continue;
       bytes_left -= field.size();
-      // One that cannot be decoded is left out: curl calls a body of any bytes a form.
+      // A field that cannot be decoded is skipped: curl labels any body as a form.
       static_cast<void>(form->add_form(field));
     }
   }

@@ -6,7 +6,7 @@ namespace troupe::http {
 
 namespace {
 
-/// RFC 7230 §5.4: one, with nothing in it that ends the name of a host.
+/// RFC 7230 §5.4: exactly one, without characters that end a host name.
 bool is_host_right(const request& r, unsigned version) {
   int hosts = 0;
   for (const auto& [name, value] : r.headers) {
@@ -17,7 +17,7 @@ bool is_host_right(const request& r, unsigned version) {
   return hosts == 1 || (hosts == 0 && version == 10);
 }
 
-/// RFC 7230 §3.3.1: with any other coding nobody here knows where the body ends.
+/// RFC 7230 §3.3.1: with any other coding the end of the body is unknown.
 bool is_coding_known(const request& r) {
   int codings = 0;
   for (const auto& [name, value] : r.headers) {
@@ -41,17 +41,17 @@ bool has_folded_line(std::string_view received) {
 }
 
 std::optional<response> refuse_header(const request& r, unsigned version) {
-  if (!is_coding_known(r)) return invalid_argument("Transfer-Encoding: only chunked is known");
+  if (!is_coding_known(r)) return invalid_argument("Transfer-Encoding: only chunked is supported");
   if (!is_host_right(r, version)) {
-    return invalid_argument("Host: a request has one, with the host that is asked");
+    return invalid_argument("Host: exactly one valid Host header is required");
   }
   // RFC 7231 §4.3.4: a part must not be stored as the whole.
   if (r.method == "PUT" && r.header("Content-Range")) {
-    return invalid_argument("Content-Range: a value is put as a whole");
+    return invalid_argument("Content-Range: partial PUT is not supported");
   }
   const auto expected = r.header("Expect");
   if (version == 11 && expected && !equal_ignoring_case(trimmed(*expected), "100-continue")) {
-    return answer_of(417, "invalid_argument", "Expect: only 100-continue is known");
+    return answer_of(417, "invalid_argument", "Expect: only 100-continue is supported");
   }
   return std::nullopt;
 }

@@ -1,5 +1,5 @@
-// header_rules: requests that the parser takes although HTTP does not: whoever stands in between
-// may read them in another way, and take a body for the next request. Knows nothing of routes.
+// header_rules: rejects invalid requests that the parser accepts. A proxy may read them differently
+// and take a body for the next request. Independent of routes.
 #pragma once
 
 #include <optional>
@@ -9,11 +9,11 @@
 
 namespace troupe::http {
 
-/// Whether a line of the header goes on in the next one (RFC 7230 §3.2.4). `received` begins with a
-/// line of the header, and need not be all of it.
+/// Whether a header line is folded (RFC 7230 §3.2.4). `received` starts at a header line and may be
+/// incomplete.
 bool has_folded_line(std::string_view received);
 
-/// What to answer instead, before the connection is closed. `version` is 10 or 11.
+/// The error response, after which the connection is closed. `version` is 10 or 11.
 std::optional<response> refuse_header(const request& r, unsigned version);
 
 }  // namespace troupe::http

@@ -30,7 +30,7 @@ nlohmann::json parse_json_as_written(std::string_view text) {
 }
 
 bool nests_too_deep(std::string_view text) {
-  // Most texts hold too few brackets to be worth reading.
+  // Most texts contain too few brackets to need parsing.
   const auto opened =
       std::count_if(text.begin(), text.end(), [](char c) { return c == '[' || c == '{'; });
   if (opened <= json_depth_max) return false;

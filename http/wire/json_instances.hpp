@@ -1,5 +1,5 @@
-// json_instances: the JSON library's reader and writer are compiled in one unit, not in each that
-// reads or writes. Knows nothing of what is read.
+// json_instances: compiles the JSON library's parser and serializer in one unit instead of in each
+// user. Independent of the data.
 #pragma once
 
 #include <nlohmann/json.hpp>

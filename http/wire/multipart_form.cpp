@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view line_end = "\r\n";
 
-/// Takes what stands before `end` off `text`, and `end` with it; nothing when there is no `end`.
+/// Removes and returns the text before `end`, and removes `end`. Empty if `end` is not found.
 std::optional<std::string_view> take_until(std::string_view& text, std::string_view end) {
   const auto at = find_bytes(text, end);
   if (at == std::string_view::npos) return std::nullopt;

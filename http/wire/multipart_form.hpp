@@ -1,5 +1,5 @@
-// multipart_form: the fields of a multipart/form-data body (RFC 7578), as curl -F and forms with
-// files send them. Knows nothing of what they mean.
+// multipart_form: parses a multipart/form-data body (RFC 7578), as sent by curl -F and by forms
+// with files. Independent of the fields' meaning.
 #pragma once
 
 #include <functional>
@@ -9,11 +9,10 @@
 
 namespace troupe::http {
 
-/// Adds each field that is there from its first to its last byte; those of files, too. Nothing when
-/// `content_type` is another one.
+/// Adds every complete field, including files. Adds nothing for another `content_type`.
 void add_multipart(parameters& to, std::string_view content_type, std::string_view body);
 
-/// The same fields, not copied. Ends once the heads of the parts have more than `head_bytes_max`.
+/// The same fields without copying. Stops once the part headers exceed `head_bytes_max`.
 void visit_multipart(std::string_view content_type, std::string_view body,
                      std::size_t head_bytes_max,
                      const std::function<void(std::string name, std::string_view value)>& visit);

@@ -1,4 +1,4 @@
-// on_strand: how handlers ask groups and go on with what they answer. Knows no route.
+// on_strand: how a handler calls a group and continues with the result. Independent of routes.
 #pragma once
 
 #include <memory>
@@ -11,17 +11,17 @@ namespace troupe::http {
 
 using view_ptr = std::shared_ptr<cluster_view>;
 
-/// The options of a write that `call` asks for.
+/// The options for a write that `call` requests.
 inline propose_options with_trace(const exchange_ptr& call, propose_options options = {}) {
   options.trace = call->trace();
   return options;
 }
 
-/// Completions run on foreign threads and must not block there: continues on the connection's
-/// strand with `then`, or answers what `failed` makes of the error.
+/// Completions run on other threads and must not block there. This one continues on the
+/// connection's strand with `then`, or responds with what `failed` makes of the error.
 template <class Then, class Failed>
 completion on_strand(const exchange_ptr& call, Then then, Failed failed) {
-  // Called once, as completions are: what it holds may go on into what is posted.
+  // A completion is called once, so its captures can be moved.
   return [call, then = std::move(then), failed = std::move(failed)](result r) mutable {
     call->post([call, then = std::move(then), failed = std::move(failed), r = std::move(r)] {
       r ? then(*r) : call->respond(failed(r.error()));

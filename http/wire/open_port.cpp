@@ -11,7 +11,7 @@ namespace troupe::http {
 
 namespace {
 
-/// Out of file descriptors, for instance: accepting again at once would only spin.
+/// For example when file descriptors run out: accepting again at once would spin.
 constexpr std::chrono::milliseconds accept_pause{100};
 
 std::string reason_of(const actors::not_listening& failed, const open_port::place& where) {

@@ -1,7 +1,7 @@
-// open_port: a port that clients connect to, at every address that its host has here, until it is
-// closed. Knows nothing of what they say.
+// open_port: a listening port, on every local address of its host, until it is closed. Independent
+// of the protocol.
 //
-// Has a strand and no thread of its own.
+// Uses a strand and has no thread of its own.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -26,9 +26,9 @@ class open_port : public std::enable_shared_from_this<open_port> {
   struct place {
     std::string host;
     std::uint16_t port = 0;  ///< 0: any free one
-    std::string setting;     ///< how messages call the setting that holds both
+    std::string setting;     ///< the setting's name, for error messages
   };
-  /// Called on the port's strand, for one client after the other; whom it does not keep is closed.
+  /// Called on the port's strand for each client. A socket that it does not keep is closed.
   using taker = std::function<void(tcp_socket)>;
 
   /// Binds and listens. The error names the setting, its value and what to do. `io` must outlive
@@ -36,7 +36,7 @@ class open_port : public std::enable_shared_from_this<open_port> {
   static raft::expected<std::shared_ptr<open_port>, error> at(boost::asio::io_context& io,
                                                               const place& where, taker take);
 
-  /// Nobody is let in once `then` runs, on the port's strand. From any thread.
+  /// No connection is accepted once `then` runs, on the port's strand. Thread-safe.
   void close(std::function<void()> then = {});
   [[nodiscard]] std::uint16_t number() const { return number_; }
 

@@ -1,7 +1,7 @@
-// request_counts: how many requests each route answered, with which outcome and how fast. Any
-// thread may add and read. Knows nothing of Prometheus.
+// request_counts: the number, outcome and latency of requests per route. Thread-safe. Independent
+// of Prometheus.
 //
-//   bound    one tally for each route that the server has: nothing that a client sends makes one
+// Limit: one tally per route of the server. No request creates one.
 #pragma once
 
 #include <array>
@@ -48,7 +48,7 @@ struct route_tally {
 
 class request_counts {
  public:
-  /// Lives as long as this.
+  /// The tally lives as long as this object.
   route_tally& add_route(const char* protocol, std::string route) {
     const std::lock_guard lock(mutex_);
     return tallies_.emplace_back(protocol, std::move(route));

@@ -20,7 +20,7 @@ std::optional<codec::trace_context> traceparent_of(const request& r) {
   return found ? codec::decode_traceparent(trimmed(*found)) : std::nullopt;
 }
 
-/// Counted for the process, because the log is the process's.
+/// Counted per process, because the process has one log.
 bool may_begin_trace(route_tally::clock::time_point now) {
   static std::mutex counting;
   static route_tally::clock::time_point second_ends;

@@ -1,7 +1,7 @@
-// request_trace: whether the writes of a request are traced (docs/tracing.md). Decided at its first
-// write, so that reads and refused requests cost nothing. Knows nothing of the stages.
+// request_trace: decides whether a request's writes are traced (docs/tracing.md). It does so at the
+// first write, so reads and rejected requests cost nothing. Independent of the stages.
 //
-//   bound    a process begins traces_per_second_max; further writes are carried out untraced
+// Limit: traces_per_second_max per process. Further writes run untraced.
 #pragma once
 
 #include <string>
@@ -17,11 +17,11 @@ class request_trace {
  public:
   static constexpr unsigned traces_per_second_max = 10;
 
-  /// The same at each call. Null: not traced.
+  /// Returns the same trace on each call. Null if the request is not traced.
   groups::write_trace* of(const request& r, const route_tally& route,
                           route_tally::clock::time_point begun);
   [[nodiscard]] bool has_begun() const { return trace_ != nullptr; }
-  /// Ends a trace that has begun, and returns the `traceparent` of its span.
+  /// Ends a started trace and returns the `traceparent` of its span.
   std::string answered(std::string_view outcome);
 
  private:

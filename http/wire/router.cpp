@@ -30,20 +30,21 @@ response nacos_unknown(const request& r, const std::string& allowed) {
 response unknown(const request& r, const std::string& allowed) {
   if (begins_with_segment(r.path, "/nacos")) return nacos_unknown(r, allowed);
   if (allowed.empty()) {
-    return answer_of(404, "not_found", "there is nothing at " + std::string(r.path));
+    return answer_of(404, "not_found", "no route matches " + std::string(r.path));
   }
-  auto answer =
-      answer_of(405, "method_not_allowed", std::string(r.method) + " is not among " + allowed);
+  auto answer = answer_of(405, "method_not_allowed",
+                          std::string(r.method) + " is not allowed; use " + allowed);
   answer.headers.emplace_back("Allow", allowed);
   return answer;
 }
 
 }  // namespace
 
-void router::add(std::string method, std::string pattern, handler handle) {
+void router::add(std::string method, std::string pattern, handler handle, gate own_gate) {
   entry e;
   e.method = std::move(method);
   e.handle = std::move(handle);
+  e.own_gate = std::move(own_gate);
   const auto open = pattern.find('{');
   e.captures = open != std::string::npos;
   e.before = pattern.substr(0, open);
@@ -101,7 +102,8 @@ void router::route(const exchange_ptr& call) const {
         if (auto decoded = percent_decode(captured)) return handle(call, std::move(*decoded));
         call->respond(invalid_argument("path: a '%' is not followed by two hexadecimal digits"));
       };
-      return gate_ ? gate_(call, pass) : pass();
+      const auto& check = e.own_gate ? e.own_gate : gate_;
+      return check ? check(call, pass) : pass();
     }
     allowed.append(allowed.empty() ? "" : ", ").append(e.method);
     if (e.method == "GET") allowed.append(", HEAD");

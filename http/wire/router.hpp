@@ -27,7 +27,8 @@ class router {
 
   /// Patterns: "/a/b" is that path; "/a/{x}/b" matches one segment; "/a/{x...}" matches all that
   /// follows, also nothing. At most one pair of braces. HEAD is answered by GET's handler.
-  void add(std::string method, std::string pattern, handler handle);
+  /// `own_gate` replaces the router's gate for this route.
+  void add(std::string method, std::string pattern, handler handle, gate own_gate = {});
 
   /// Answers are counted there by route. After the last route was added, before any request comes.
   void count_in(std::shared_ptr<request_counts> counts);
@@ -50,6 +51,7 @@ class router {
     bool captures = false;
     bool tail = false;
     handler handle;
+    gate own_gate;
     route_tally* tally = nullptr;
 
     [[nodiscard]] bool matches(std::string_view path, std::string_view& captured) const;

@@ -1,4 +1,4 @@
-// server_options: what can be set of the HTTP interface. Knows nothing of who reads it.
+// server_options: the options of the HTTP server. Independent of where they come from.
 #pragma once
 
 #include <chrono>
@@ -27,28 +27,27 @@ struct shared_settings {
 struct server_options {
   std::string address = "127.0.0.1";  ///< an IP address, or a name that resolves to one
   std::uint16_t port = 8848;          ///< 0: any free one, see server::port()
-  std::string setting = "--http";     ///< how messages call the setting that holds address and port
-  raft::node_id node;                 ///< stamped into what this node proposes
-  std::string data_directory;         ///< whose disk is told about; empty: none
-  /// A configuration is read as it was agreed; without a leader for so long, as it stands here.
+  std::string setting = "--http";     ///< the name of that setting, for error messages
+  raft::node_id node;                 ///< recorded in this node's proposals
+  std::string data_directory;         ///< its disk is reported in metrics; empty: none
+  /// Configurations are read linearizably; after this long without a leader, from local state.
   std::chrono::milliseconds agreed_wait{1'000};
-  std::uint32_t config_history_days = 30;  ///< that old versions are kept, for whoever asks
+  std::uint32_t config_history_days = 30;  ///< reported in the server state
 
   /// Never more than persistence/descriptor_share.hpp allows.
   std::size_t connections_max = 20'000;
   std::uint32_t header_bytes_max = 64U << 10U;
-  /// A configuration of 10 MiB, each byte of which a form may write as three.
+  /// A 10 MiB configuration, each byte of which a form may encode as three.
   std::uint64_t body_bytes_max = 32U << 20U;
-  /// What bodies, and answers that wait to be read, take together: beyond it requests are
-  /// `overloaded`. Null: not counted.
+  /// The memory budget for bodies and unread responses; beyond it requests are `overloaded`. Null:
+  /// no limit.
   std::shared_ptr<actors::memory_budget> client_memory;
   std::chrono::milliseconds header_timeout{10'000};
   std::chrono::milliseconds body_timeout{60'000};
   std::chrono::milliseconds idle_timeout{75'000};
-  std::chrono::milliseconds write_timeout{60'000};  ///< for a client that does not read its answer
+  std::chrono::milliseconds write_timeout{60'000};  ///< for a client that does not read
 
-  /// Milliseconds since the epoch, stamped into what this node proposes; the system clock when
-  /// empty.
+  /// Milliseconds since the epoch, recorded in this node's proposals. Empty: the system clock.
   std::function<std::uint64_t()> now_ms;
   actors::tls_ptr tls{};     ///< null: no TLS
   shared_settings shared{};  ///< for GET /admin/v1/settings

@@ -68,9 +68,8 @@ response internal_failure(std::string_view what) {
 }
 
 response no_room() {
-  return answer_of({troupe::error_code::overloaded,
-                    "requests and answers of clients take all the memory that they may; try again",
-                    {}});
+  return answer_of(
+      {troupe::error_code::overloaded, "the client memory budget is exhausted; try again", {}});
 }
 
 }  // namespace
@@ -155,7 +154,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   }
 
   void log_refusal(const std::string& why) const {
-    actors::log_warning("refused {} at the HTTP port: {}", remote_, why);
+    actors::log_warning("rejected {} at the HTTP port: {}", remote_, why);
   }
 
   // Idle → first bytes → header → body → handler → answer → idle.
@@ -190,7 +189,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (reader_->is_header_done()) return read_body();
     const auto received = buffer_.data();
     if (has_folded_line({static_cast<const char*>(received.data()), received.size()})) {
-      return refuse(invalid_argument("header: a line goes on in the next one"));
+      return refuse(invalid_argument("header: folded lines are not supported"));
     }
     if (const auto failure = parse()) return refuse(failure);
     if (!reader_->is_header_done()) return read(beast::read_size(buffer_, read_bytes_max));
@@ -306,7 +305,7 @@ class session::call final : public exchange,
   call(std::shared_ptr<session> owner, std::unique_ptr<const request_reader> asked)
       : session_(std::move(owner)), asked_(std::move(asked)) {}
   ~call() override {
-    if (!answered_) send(internal_failure("the request was dropped without an answer"));
+    if (!answered_) send(internal_failure("the request was dropped without a response"));
   }
 
   [[nodiscard]] const http::request& request() const override { return asked_->request(); }
@@ -329,7 +328,8 @@ class session::call final : public exchange,
         aside->post([self = shared_from_this(), work = std::move(work)] { self->guard(work); })) {
       return;
     }
-    respond(answer_of({troupe::error_code::overloaded, "too many long answers are under way", {}}));
+    respond(answer_of(
+        {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
   }
 
   void on_disconnect(std::function<void()> gone) override { session_->watch(std::move(gone)); }
@@ -394,13 +394,13 @@ void session::refuse(error_code failure) {
     answer(no_room());
   } else if (failure == bhttp::error::header_limit) {
     answer(answer_of(431, "too_large",
-                     "request line and header have more than " +
+                     "request line and headers exceed " +
                          std::to_string(shared_->options.header_bytes_max) + " bytes"));
   } else if (failure == bhttp::error::body_limit) {
-    answer(
-        answer_of({troupe::error_code::too_large,
-                   "the body has more than " + std::to_string(refused->body_bytes_max()) + " bytes",
-                   {}}));
+    answer(answer_of(
+        {troupe::error_code::too_large,
+         "the body is larger than " + std::to_string(refused->body_bytes_max()) + " bytes",
+         {}}));
   } else if (failure.category() == bhttp::make_error_code(bhttp::error::bad_method).category() &&
              failure != bhttp::error::end_of_stream && failure != bhttp::error::partial_message) {
     answer(invalid_argument("the request is not HTTP: " + failure.message()));

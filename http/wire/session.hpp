@@ -35,7 +35,7 @@ class serving {
   const server_options options;
   router routes;  ///< constant once the server has started
   /// Where long answers are made. Not shared: a job that was its last owner would wait for itself.
-  std::weak_ptr<naming::blocking_work> aside;
+  std::weak_ptr<actors::blocking_work> aside;
 
   [[nodiscard]] std::size_t count() const { return count_; }
   /// The connection's id, for removed().

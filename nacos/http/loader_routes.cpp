@@ -7,11 +7,11 @@
 #include "http/access/foreign_page.hpp"
 #include "http/cluster/cluster_members.hpp"
 #include "http/cluster/cluster_services.hpp"
-#include "http/cluster/member_routes.hpp"
 #include "http/cluster/server_client.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 #include "nacos/http/connection_balance.hpp"
+#include "nacos/http/nacos_extension.hpp"
 
 namespace troupe::http {
 
@@ -72,11 +72,12 @@ json summary_of(const std::vector<connection_load>& loads, std::size_t members) 
 class loader_api : public std::enable_shared_from_this<loader_api> {
  public:
   loader_api(view_ptr view, boost::asio::io_context& io, cluster_services cluster,
-             std::shared_ptr<authenticator> who)
+             std::shared_ptr<connected_clients> clients, std::shared_ptr<authenticator> who)
       : view_(std::move(view)),
         io_(io),
         names_(io, actors::name_lookup_options{}),
         cluster_(std::move(cluster)),
+        clients_(std::move(clients)),
         who_(std::move(who)) {}
 
   void add_to(router& routes);
@@ -99,6 +100,7 @@ class loader_api : public std::enable_shared_from_this<loader_api> {
   boost::asio::io_context& io_;
   actors::name_lookup names_;
   const cluster_services cluster_;
+  const std::shared_ptr<connected_clients> clients_;  ///< may be null
   const std::shared_ptr<authenticator> who_;
 };
 
@@ -115,8 +117,8 @@ handler loader_api::reading(method m, bool changes) {
 
 void loader_api::current(const exchange_ptr& call, const naming_parameters&) {
   auto all = json::object();
-  if (cluster_.clients) {
-    for (const auto& c : cluster_.clients->all()) all[c.id] = shown(c);
+  if (clients_) {
+    for (const auto& c : clients_->all()) all[c.id] = shown(c);
   }
   call->respond(json_answer(all));
 }
@@ -130,7 +132,7 @@ void loader_api::cluster(const exchange_ptr& call, const naming_parameters&) {
 
 std::optional<std::string> loader_api::destination(const exchange_ptr& call,
                                                    const naming_parameters& p) {
-  const auto others = cluster_.clients ? cluster_.clients->elsewhere() : std::vector<std::string>();
+  const auto others = clients_ ? clients_->elsewhere() : std::vector<std::string>();
   if (others.empty()) {
     call->respond(plain_text(409, "no other node is heard and ready: clients stay here"));
     return std::nullopt;
@@ -153,7 +155,7 @@ void loader_api::reload_current(const exchange_ptr& call, const naming_parameter
   }
   const auto to = destination(call, p);
   if (!to) return;
-  cluster_.clients->send_away_all_but(*count, *to);
+  clients_->send_away_all_but(*count, *to);
   call->respond(plain_text(200, "success"));
 }
 
@@ -162,7 +164,7 @@ void loader_api::reload_client(const exchange_ptr& call, const naming_parameters
   if (!id) return call->respond(id.error());
   const auto to = destination(call, p);
   if (!to) return;
-  if (!cluster_.clients->send_away(*id, *to)) {
+  if (!clients_->send_away(*id, *to)) {
     return call->respond(
         plain_text(404, "connectionId: no client is connected here as " + std::string(*id)));
   }
@@ -187,9 +189,9 @@ void loader_api::balance_all(const exchange_ptr& call, const naming_parameters& 
 
 void loader_api::order(const connection_move& m, const std::string& own_address) {
   if (m.from == own_address) {
-    const auto others = cluster_.clients->elsewhere();
+    const auto others = clients_->elsewhere();
     const bool is_ready = std::find(others.begin(), others.end(), m.to) != others.end();
-    if (is_ready) cluster_.clients->send_away_all_but(m.left, m.to);
+    if (is_ready) clients_->send_away_all_but(m.left, m.to);
     return;
   }
   outgoing_request r{m.from,
@@ -219,8 +221,9 @@ void loader_api::add_to(router& routes) {
 }  // namespace
 
 void add_loader_routes(router& routes, const view_ptr& view, boost::asio::io_context& io,
-                       const cluster_services& cluster, const access_services& access) {
-  std::make_shared<loader_api>(view, io, cluster, access.who)->add_to(routes);
+                       const nacos_parts& parts) {
+  std::make_shared<loader_api>(view, io, parts.cluster, parts.naming.clients, parts.access.who)
+      ->add_to(routes);
 }
 
 }  // namespace troupe::http

@@ -3,13 +3,14 @@
 #include <boost/uuid/random_generator.hpp>
 #include <boost/uuid/uuid_io.hpp>
 
-#include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_answer.hpp"
 #include "nacos/config/config_table.hpp"
+#include "nacos/http/nacos_extension.hpp"
+#include "nacos/http/namespace_table.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -93,9 +94,8 @@ constexpr dialect v2{told_v2, failed_v2};
 
 class namespace_api : public std::enable_shared_from_this<namespace_api> {
  public:
-  namespace_api(view_ptr view, const access_services& access,
-                std::shared_ptr<const config_table> configs)
-      : view_(std::move(view)), known_(access.namespaces), configs_(std::move(configs)) {}
+  namespace_api(view_ptr view, const nacos_parts& parts)
+      : view_(std::move(view)), known_(parts.namespaces), configs_(parts.configs) {}
 
   void add_to(router& routes);
 
@@ -270,9 +270,8 @@ void namespace_api::remove_v2(const exchange_ptr& call, const naming_parameters&
 
 }  // namespace
 
-void add_namespace_routes(router& routes, const view_ptr& view, const access_services& access,
-                          std::shared_ptr<const config_table> configs) {
-  std::make_shared<namespace_api>(view, access, std::move(configs))->add_to(routes);
+void add_namespace_routes(router& routes, const view_ptr& view, const nacos_parts& parts) {
+  std::make_shared<namespace_api>(view, parts)->add_to(routes);
 }
 
 }  // namespace troupe::http

@@ -5,12 +5,12 @@
 #include "http/access/access_services.hpp"
 #include "http/admin/change_check.hpp"
 #include "http/cluster/cluster_services.hpp"
-#include "http/cluster/member_routes.hpp"
 #include "http/cluster/server_client.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
+#include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/raft_operations.hpp"
 
 namespace troupe::http {

@@ -2,11 +2,10 @@
 // Nacos ask. nacos-interfaces#readiness.
 #include "http/access/access_services.hpp"
 #include "http/dialect/nacos_result.hpp"
-#include "http/dialect/nacos_version.hpp"
 #include "http/dialect/naming_parameters.hpp"
-#include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "nacos/config/config_table.hpp"
+#include "nacos/http/nacos_extension.hpp"
 #include "nacos/operations/naming_services.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "processors/configuration.hpp"
@@ -55,33 +54,12 @@ void add_unloaded(std::vector<std::string>& reasons, const access_services& acce
   if (!services.is_loaded()) add(processors::persistent_instances::group_name);
 }
 
-json state_of(const node_status& node, const access_services& access,
-              const server_options& options) {
-  const auto flag = [](bool on) { return on ? "true" : "false"; };
-  const bool auth = access.who->settings().enabled;
-  const auto* mode = node.members.size() > 1 ? "cluster" : "standalone";
-  json out = json::object();
-  out["version"] = nacos_version;
-  out["troupe_version"] = TROUPE_VERSION;
-  out["server_port"] = std::to_string(options.port);
-  out["standalone_mode"] = mode;
-  out["startup_mode"] = mode;
-  out["function_mode"] = nullptr;
-  out["auth_enabled"] = flag(auth);
-  out["auth_system_type"] = "nacos";
-  out["auth_admin_request"] = flag(auth && !access.accounts->has_administrator());
-  out["login_page_enabled"] = flag(auth);
-  out["console_ui_enabled"] = flag(true);
-  out["config_retention_days"] = std::to_string(options.config_history_days);
-  return out;
-}
-
 }  // namespace
 
-void add_server_state_routes(router& routes, const view_ptr& view, const access_services& access,
-                             const naming_services& naming,
-                             const std::shared_ptr<const config_table>& configs,
-                             const server_options& options) {
+void add_server_state_routes(router& routes, const view_ptr& view, const nacos_parts& parts) {
+  const auto& access = parts.access;
+  const auto& naming = parts.naming;
+  const auto& configs = parts.configs;
   // The actors have answered, too.
   const auto live = [view](response alive) {
     return [view, alive = std::move(alive)](const exchange_ptr& call, const std::string&) {
@@ -117,17 +95,6 @@ void add_server_state_routes(router& routes, const view_ptr& view, const access_
                  call->respond(rest_result_ok(nullptr));
                });
   }
-  routes.add("GET", "/admin/v1/settings",
-             [shared = options.shared](const exchange_ptr& call, const std::string&) {
-               call->respond(json_answer(
-                   json{{"values", shared.values}, {"fingerprints", shared.fingerprints}}));
-             });
-  routes.add("GET", "/nacos/v1/console/server/state",
-             [view, access, options](const exchange_ptr& call, const std::string&) {
-               view->status([call, access, options](const node_status& node) {
-                 call->respond(json_answer(state_of(node, access, options)));
-               });
-             });
 }
 
 }  // namespace troupe::http

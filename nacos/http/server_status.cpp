@@ -61,4 +61,12 @@ response gone_elsewhere(std::string_view group) {
                     {}});
 }
 
+std::optional<response> closed_to(const request& r, const naming_services& naming,
+                                  const std::function<bool(const std::string&)>& takes_part_in) {
+  const auto group = group_shown_by(r);
+  if (group.empty()) return std::nullopt;
+  if (takes_part_in && !takes_part_in(std::string(group))) return gone_elsewhere(group);
+  return closed_by(*naming.switches->now(), naming.catalogue->is_loaded(), r);
+}
+
 }  // namespace troupe::http

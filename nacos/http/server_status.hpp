@@ -3,10 +3,12 @@
 // nacos-interfaces#server-status. Knows nothing of how they are turned.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string_view>
 
 #include "http/wire/exchange.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::http {
@@ -23,5 +25,9 @@ std::string_view group_shown_by(const request& r);
 
 /// The answer of a node that takes no part in that group any more.
 response gone_elsewhere(std::string_view group);
+
+/// All of the above for one request; nothing when it is let in. `takes_part_in` may be empty.
+std::optional<response> closed_to(const request& r, const naming_services& naming,
+                                  const std::function<bool(const std::string&)>& takes_part_in);
 
 }  // namespace troupe::http

@@ -7,6 +7,7 @@
 
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
+#include "persistence/descriptor_share.hpp"
 #include "server/descriptors.hpp"
 
 namespace troupe::apps {
@@ -17,7 +18,7 @@ constexpr std::chrono::milliseconds tick{100};
 
 constexpr std::chrono::milliseconds looked_for{20};
 
-/// Where those nodes serve HTTP that answer this one and take clients.
+/// The HTTP addresses of the nodes that are reachable and accept clients.
 std::vector<std::string> ready_for_clients(const naming::shared_instances& nodes,
                                            const http::server_directory& servers) {
   std::vector<std::string> all;
@@ -40,27 +41,36 @@ grpc::nacos_options clients_of(const trouped_options& o,
   return n;
 }
 
-grpc::server_options port_of(const trouped_options& o) {
+grpc::server_options port_of(const trouped_options& o, const std::string& address) {
   grpc::server_options s;
-  const auto at = codec::split_address(o.grpc).value();
+  const auto at = codec::split_address(address).value();
   s.spare_descriptors = spare_descriptors(o);
   s.address = at.host;
   s.port = static_cast<std::uint16_t>(std::stoul(at.port));
   s.node = o.node_id;
+  const auto available =
+      descriptor_share(persistence::descriptor_use::grpc_connections) + s.spare_descriptors;
+  if (available < s.connections_max) {
+    actors::log_warning(
+        "the open file limit allows only {} gRPC connections; raise the hard limit, or lower "
+        "--http-connections-max and --client-connections-max",
+        available);
+  }
   return s;
 }
 
 }  // namespace
 
-grpc_interface::grpc_interface(const std::shared_ptr<node>& on, const http::server_parts& parts,
+grpc_interface::grpc_interface(const std::shared_ptr<node>& on, const http::nacos_parts& parts,
                                std::shared_ptr<actors::memory_budget> client_memory,
-                               trouped_options options)
+                               const trouped_options& options, const nacos_settings& settings)
     : on_(on),
-      options_(std::move(options)),
+      address_(settings.grpc_address(options.http)),
+      is_requested_(!settings.grpc.empty()),
       clients_(std::make_shared<grpc::nacos_clients>(
-          on->io(), on, parts, clients_of(options_, parts.naming.shared, parts.cluster.servers))) {
-  if (options_.grpc.empty()) return;
-  auto s = port_of(options_);
+          on->io(), on, parts, clients_of(options, parts.naming.shared, parts.cluster.servers))) {
+  if (address_.empty()) return;
+  auto s = port_of(options, address_);
   s.tls = parts.cluster.tls;
   s.queues = parts.queues;
   s.client_memory = std::move(client_memory);
@@ -70,15 +80,15 @@ grpc_interface::grpc_interface(const std::shared_ptr<node>& on, const http::serv
 raft::expected<void, error> grpc_interface::start() {
   const auto started =
       server_ ? server_->start()
-              : raft::unexpected(
-                    error{error_code::invalid_argument, "--http has no port 1000 above it", {}});
+              : raft::unexpected(error{
+                    error_code::invalid_argument, "the HTTP port plus 1000 exceeds 65535", {}});
   if (started) {
     ticks_ = std::make_unique<naming::periodic>(on_->io(), tick, [c = clients_] { c->tick(); });
     return {};
   }
-  if (options_.grpc_is_set) return raft::unexpected(started.error());
+  if (is_requested_) return raft::unexpected(started.error());
   server_.reset();
-  actors::log_warning("clients of Nacos 2 and later are not served: {}; --grpc sets another port",
+  actors::log_warning("gRPC is disabled, so Nacos 2+ clients cannot connect: {}; set --grpc",
                       started.error().message);
   return {};
 }
@@ -88,9 +98,8 @@ void grpc_interface::leave() {
   clients_->leave();
 }
 
-void grpc_interface::await_leave(std::chrono::milliseconds patience) const {
-  const auto end = std::chrono::steady_clock::now() + patience;
-  while (!clients_->have_left() && std::chrono::steady_clock::now() < end) {
+void grpc_interface::await_leave(std::chrono::steady_clock::time_point deadline) const {
+  while (!clients_->have_left() && std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(looked_for);
   }
 }
@@ -101,7 +110,7 @@ void grpc_interface::stop() {
 }
 
 std::string grpc_interface::where() const {
-  return server_ ? "gRPC at " + options_.grpc : "no gRPC";
+  return server_ ? "gRPC at " + address_ : "no gRPC";
 }
 
 }  // namespace troupe::apps

@@ -1,5 +1,5 @@
-// grpc_interface: the port for clients of Nacos that speak gRPC, and who answers them there. Knows
-// nothing of requests.
+// grpc_interface: the gRPC port for Nacos clients, and its handlers. Independent of individual
+// requests.
 #pragma once
 
 #include <chrono>
@@ -9,6 +9,7 @@
 #include "groups/node.hpp"
 #include "nacos/grpc/requests/nacos_clients.hpp"
 #include "nacos/grpc/server.hpp"
+#include "nacos/module/settings.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "server/options.hpp"
 
@@ -16,30 +17,31 @@ namespace troupe::apps {
 
 class grpc_interface {
  public:
-  /// Watches what `parts` hold: make it before processors fill them.
-  grpc_interface(const std::shared_ptr<node>& on, const http::server_parts& parts,
-                 std::shared_ptr<actors::memory_budget> client_memory, trouped_options options);
+  /// Observes `parts`, so create it before the processors fill them.
+  grpc_interface(const std::shared_ptr<node>& on, const http::nacos_parts& parts,
+                 std::shared_ptr<actors::memory_budget> client_memory,
+                 const trouped_options& options, const nacos_settings& settings);
 
-  /// An error only where the port was asked for: without it these clients are not served, and
-  /// everything else is.
+  /// Fails only if --grpc was given. Otherwise the node runs without gRPC.
   raft::expected<void, error> start();
-  /// Nobody new is let in, and clients are asked to connect to other nodes: see
+  /// Stops accepting connections and redirects clients to other nodes: see
   /// grpc::nacos_clients::leave().
   void leave();
-  /// After leave(): blocks until all have gone, or for `patience`.
-  void await_leave(std::chrono::milliseconds patience) const;
+  /// After leave(): blocks until all clients have left, or until the deadline.
+  void await_leave(std::chrono::steady_clock::time_point deadline) const;
   void stop();
   [[nodiscard]] std::shared_ptr<http::connected_clients> clients() const {
     return clients_->connected();
   }
-  /// "gRPC at 127.0.0.1:9101", or that there is none.
+  /// "gRPC at 127.0.0.1:9101" or "no gRPC".
   [[nodiscard]] std::string where() const;
 
  private:
   const std::shared_ptr<node> on_;
-  const trouped_options options_;
+  const std::string address_;  ///< empty: there is no port 1000 above the HTTP port
+  const bool is_requested_;    ///< by --grpc
   const std::shared_ptr<grpc::nacos_clients> clients_;
-  std::unique_ptr<grpc::server> server_;  ///< null: no port fits
+  std::unique_ptr<grpc::server> server_;  ///< null: no port is available
   std::unique_ptr<naming::periodic> ticks_;
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds share_tick{50};
 constexpr std::chrono::milliseconds save_tick{1'000};
-/// Answers come within a second.
+/// Responses arrive within a second.
 constexpr std::chrono::milliseconds share_patience{4'000};
 
 std::uint64_t steady_now_ms() {
@@ -47,7 +47,7 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     others->ask(to, naming::copies_part, std::move(question), share_patience, std::move(done));
   };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
-  // Weakly: it holds the catalogue.
+  // A weak pointer, because `shared` holds the catalogue.
   shown->stamp_by([weak = std::weak_ptr(shared)] {
     const auto with = weak.lock();
     return with ? with->time_ms() : 0;
@@ -75,7 +75,7 @@ instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
       });
   ticks_ = std::make_unique<naming::periodic>(on->io(), share_tick, [shared] { shared->tick(); });
   saves_ = std::make_unique<naming::periodic>(on->io(), save_tick, [this] {
-    // Refused while the last one is under way.
+    // Rejected while the previous save is in progress.
     static_cast<void>(disk_->post([this] { file_.keep(steady_now_ms()); }));
   });
 }

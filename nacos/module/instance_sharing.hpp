@@ -1,5 +1,5 @@
-// instance_sharing: puts the ephemeral instances of all nodes onto the links between them.
-// Knows nothing of requests of clients.
+// instance_sharing: replicates ephemeral instances over the links between nodes. Independent of
+// client requests.
 #pragma once
 
 #include <chrono>
@@ -13,12 +13,12 @@
 
 namespace troupe::apps {
 
-/// Shown in that catalogue.
+/// The instances appear in `shown`.
 std::shared_ptr<naming::shared_instances> shared_instances_of(
     const std::shared_ptr<node>& on, const std::shared_ptr<naming::catalogue>& shown,
     raft::node_id self, std::chrono::milliseconds grace);
 
-/// Asks the other nodes, answers them, and saves the instances, until it is destroyed.
+/// Polls the other nodes, responds to their polls and saves the instances, until destroyed.
 class instance_sharing {
  public:
   instance_sharing(const std::shared_ptr<node>& on, const http::naming_services& naming);

@@ -2,6 +2,7 @@
 // docs/configuration.md.
 #include <iostream>
 
+#include "nacos/module/settings.hpp"
 #include "server/options_table.hpp"
 
 namespace {
@@ -35,7 +36,10 @@ std::string default_of(const setting& s) {
 
 int main() {
   std::string section;
-  for (const auto& s : troupe::apps::all_settings()) {
+  auto settings = troupe::apps::server_settings();
+  troupe::apps::nacos_settings of_nacos;
+  for (auto& s : of_nacos.table()) settings.push_back(std::move(s));
+  for (const auto& s : settings) {
     if (section != s.section) {
       section = s.section;
       std::cout << "\n### " << section << "\n\n| flag | variable | values | default | meaning |\n"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/options.hpp"
+#include "server/options_table.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;
@@ -37,7 +37,7 @@ class memory_file {
 outcome parse(const std::vector<std::string>& flags) {
   std::vector<const char*> argv = {"trouped"};
   for (const auto& flag : flags) argv.push_back(flag.c_str());
-  return apps::parse(static_cast<int>(argv.size()), argv.data());
+  return apps::parse(static_cast<int>(argv.size()), argv.data(), apps::program{});
 }
 
 std::vector<std::string> flags_of(const trouped_options& o) {
@@ -66,10 +66,6 @@ std::vector<std::string> flags_of(const trouped_options& o) {
       "--quiesce-after-ms=" + std::to_string(o.quiesce_after_ms),
       "--disk-stall-max-ms=" + std::to_string(o.disk_stall_max_ms),
       "--level-max=" + std::to_string(static_cast<std::uint32_t>(o.level_max)),
-      "--health-probes-max=" + std::to_string(o.health_probes_max),
-      "--health-probes-per-host-max=" + std::to_string(o.health_probes_per_host_max),
-      "--push-subscriptions-max=" + std::to_string(o.push_subscriptions_max),
-      "--ephemeral-grace-ms=" + std::to_string(o.ephemeral_grace_ms),
       std::string("--join=") + (o.join ? "true" : "false"),
       std::string("--lease-reads=") + (o.lease_reads ? "true" : "false")};
   if (!o.log_file.empty()) flags.push_back("--log-file=" + o.log_file);

@@ -3,6 +3,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "nacos/http/nacos_access.hpp"
+
 namespace access_rules_test {
 
 using namespace troupe;
@@ -11,30 +13,32 @@ using namespace troupe::http;
 namespace {
 
 access_need need(std::string_view method, std::string_view path) {
-  return need_of({method, path, {}, {}, {}});
+  const request r{method, path, {}, {}, {}};
+  return nacos_need_of(r).value_or(need_of(r));
 }
 
-std::vector<std::string> touched(access_class what, const request& asked) {
+std::vector<std::string> touched(resource_reader what, const request& asked) {
   const auto form = read_form(asked);
   REQUIRE(form);
   std::vector<std::string> all;
-  for (const auto& r : resources_of(what, asked, form)) {
+  for (const auto& r : what(asked, form)) {
     all.push_back(r.namespace_id + ' ' + r.group + ' ' + r.name);
   }
   return all;
 }
 
-std::vector<std::string> touched(access_class what, std::string_view path, std::string_view query) {
+std::vector<std::string> touched(resource_reader what, std::string_view path,
+                                 std::string_view query) {
   return touched(what, {"POST", path, query, {}, {}});
 }
 
 std::vector<std::string> service(std::string_view form,
                                  std::string_view path = "/nacos/v1/ns/instance") {
-  return touched(access_class::naming, path, form);
+  return touched(touched_services, path, form);
 }
 
 std::vector<std::string> configuration(std::string_view form) {
-  return touched(access_class::configuration, "/nacos/v1/cs/configs", form);
+  return touched(touched_configurations, "/nacos/v1/cs/configs", form);
 }
 
 using all = std::vector<std::string>;
@@ -99,9 +103,9 @@ TEST_CASE("services and configurations are read and written", "[access]") {
   for (const auto& [method, how] : methods) {
     for (const auto* version : {"v1", "v2"}) {
       const auto base = "/nacos/" + std::string(version);
-      CHECK(need(method, base + "/ns/instance").what == access_class::naming);
+      CHECK(need(method, base + "/ns/instance").touched == touched_services);
       CHECK(need(method, base + "/ns/instance").how == how);
-      CHECK(need(method, base + "/cs/configs").what == access_class::configuration);
+      CHECK(need(method, base + "/cs/configs").touched == touched_configurations);
       CHECK(need(method, base + "/cs/configs").how == how);
     }
   }
@@ -138,7 +142,7 @@ TEST_CASE("what is named by ids may lie anywhere", "[access]") {
   const std::string mine = "&dataId=d&group=g&tenant=dev&groupName=g&namespaceId=dev";
   const auto touched_by = [&](std::string_view method, std::string_view path,
                               const std::string& query) {
-    return touched(access_class::configuration, {method, path, query + mine, {}, {}});
+    return touched(touched_configurations, {method, path, query + mine, {}, {}});
   };
   const all everything{"* * config/*"};
   CHECK(touched_by("DELETE", "/nacos/v1/cs/configs", "delType=ids&ids=1") == everything);
@@ -152,21 +156,21 @@ TEST_CASE("an archive may hold any configuration of the namespace that it is for
   CHECK(configuration("import=1&namespace=dev" + mine) == all{"dev * config/*"});
   CHECK(configuration("import=true&namespace=dev&tenant=test" + mine) == all{"test * config/*"});
   CHECK(configuration("import=false&namespace=dev" + mine) == all{"public g config/d"});
-  CHECK(touched(access_class::configuration, "/nacos/v3/admin/cs/config/import",
+  CHECK(touched(touched_configurations, "/nacos/v3/admin/cs/config/import",
                 "namespaceId=dev&groupName=g&dataId=d") == all{"dev * config/*"});
   const request exported{
       "GET", "/nacos/v1/cs/configs", "export=true&tenant=dev&group=g&dataId=a*&ids=1", {}, {}};
-  CHECK(touched(access_class::configuration, exported) == all{"dev g config/a*"});
+  CHECK(touched(touched_configurations, exported) == all{"dev g config/a*"});
 }
 
 TEST_CASE("what administrators of Nacos 3 ask is ruled as it is elsewhere", "[access]") {
-  CHECK(need("GET", "/nacos/v3/admin/ns/instance").what == access_class::naming);
-  CHECK(need("GET", "/nacos/v3/admin/cs/config").what == access_class::configuration);
+  CHECK(need("GET", "/nacos/v3/admin/ns/instance").touched == touched_services);
+  CHECK(need("GET", "/nacos/v3/admin/cs/config").touched == touched_configurations);
   CHECK(need("GET", "/nacos/v3/admin/ns/client/list").what == access_class::administrator);
   CHECK(need("GET", "/nacos/v3/admin/core/namespace/list").what == access_class::administrator);
   CHECK(need("GET", "/nacos/v3/admin/core/state/liveness").what == access_class::open);
   CHECK(need("POST", "/nacos/v3/auth/role").what == access_class::administrator);
-  CHECK(touched(access_class::configuration, "/nacos/v3/admin/cs/config",
+  CHECK(touched(touched_configurations, "/nacos/v3/admin/cs/config",
                 "dataId=d&groupName=g&namespaceId=dev&group=mine&tenant=mine") ==
         all{"dev g config/d"});
   CHECK(service("serviceName=mine&groupName=g&namespaceId=dev",
@@ -181,7 +185,7 @@ TEST_CASE("an old version is touched as the configuration that it is of", "[acce
 
 TEST_CASE("a long poll touches every configuration that it waits for", "[access]") {
   const auto polled = [](std::string_view form) {
-    return touched(access_class::configuration, "/nacos/v1/cs/configs/listener", form);
+    return touched(touched_configurations, "/nacos/v1/cs/configs/listener", form);
   };
   CHECK(polled("tenant=mine&Listening-Configs=d%02g%02m%02dev%01e%02h%02m%01") ==
         all{"dev g config/d", "public h config/e"});
@@ -199,13 +203,13 @@ TEST_CASE("what a handler of configurations ignores does not stand for what it a
   CHECK(configuration("dataId=d&group=g&namespaceId=dev") == all{"public g config/d"});
   CHECK(configuration("dataId=d&group=&groupName=mine&tenant=dev") == all{"dev * config/d"});
   CHECK(configuration("dataId=d&group=g&tenant=null") == all{"public g config/d"});
-  CHECK(touched(access_class::configuration, "/nacos/v2/cs/config",
+  CHECK(touched(touched_configurations, "/nacos/v2/cs/config",
                 "dataId=d&group=g&namespaceId=dev&tenant=mine") == all{"dev g config/d"});
-  CHECK(touched(access_class::configuration, "/nacos/v1/cs/listener", "ip=127.0.0.1") ==
+  CHECK(touched(touched_configurations, "/nacos/v1/cs/listener", "ip=127.0.0.1") ==
         all{"* * config/*"});
   for (const auto* list : {"/nacos/v1/cs/listener", "/nacos/v1/cs/history/configs"}) {
     INFO(list);
-    CHECK(touched(access_class::configuration, list, "dataId=d&group=g&tenant=dev") ==
+    CHECK(touched(touched_configurations, list, "dataId=d&group=g&tenant=dev") ==
           all{"dev * config/*"});
   }
 }

@@ -106,7 +106,8 @@ TEST_CASE("a key is Base64 of 32 bytes at the least, and its refusal does not re
   const auto short_key = base64_encode(std::string(31, 'k'));
   const auto refused = token_key::parse(short_key);
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().rfind("holds 31 bytes behind Base64, at least 32 are needed", 0) == 0);
+  CHECK(refused.error().rfind("holds 31 bytes after Base64 decoding, but at least 32 are needed",
+                              0) == 0);
   CHECK(refused.error().find(short_key) == std::string::npos);
 }
 

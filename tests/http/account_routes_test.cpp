@@ -110,7 +110,7 @@ TEST_CASE_METHOD(secured_server, "whoever knows his password may change it, and 
     return form("PUT", users + "/password", "username=nacos&newPassword=better&oldPassword=" + old,
                 ann);
   };
-  CHECK(change("guess").body == "caused: oldPassword: is not the password;");
+  CHECK(change("guess").body == "caused: oldPassword: is incorrect;");
   CHECK(form("PUT", users + "/password", "oldPassword=secret", ann).body ==
         "Param 'newPassword' is required.");
   CHECK(change("secret").body == R"({"code":200,"message":null,"data":"update user ok!"})");
@@ -174,7 +174,7 @@ TEST_CASE_METHOD(secured_server, "a bad name or password is refused with its lim
   CHECK(told("username=%ff&password=p").rfind("caused: username: must be UTF-8", 0) == 0);
   CHECK(told("username=a%0Ab&password=p").rfind("caused: username: must be UTF-8", 0) == 0);
   CHECK(told("username=ann&password=" + std::string(73, 'p')) ==
-        "caused: password: must have 1 to 72 bytes, none of them NUL: bcrypt looks at no more;");
+        "caused: password: must have 1 to 72 bytes, none of them NUL: bcrypt ignores the rest;");
   CHECK(get(users + "?pageSize=0", by).body ==
         "caused: pageNo: from 1; pageSize: from 1 to 10000;");
 }

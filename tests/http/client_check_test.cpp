@@ -1,4 +1,4 @@
-// Which native clients are let in, by the users that HTTP knows.
+// Which native clients are admitted, based on the HTTP server's accounts.
 #include "http/access/client_check.hpp"
 
 #include <future>
@@ -10,8 +10,7 @@ namespace client_check_test {
 using namespace troupe;
 using namespace troupe::test;
 
-TEST_CASE_METHOD(secured_server, "administrators may come as native clients, others hear why not",
-                 "[access]") {
+TEST_CASE_METHOD(secured_server, "only administrators may connect as native clients", "[access]") {
   add_user("ann", "developer", "*:*:*", "rw");
   const auto who = std::make_shared<http::authenticator>(
       settings(), server.cluster->accounts, [] { return 1'700'000'000'000; },
@@ -30,7 +29,7 @@ TEST_CASE_METHOD(secured_server, "administrators may come as native clients, oth
   CHECK(told("ann", "secret") == "authorization failed!");
   CHECK(told("", token_of("ann")) == "authorization failed!");
   CHECK(told("", "rubbish") == "token invalid!");
-  CHECK(told("nacos", "").rfind("clients have to say who they are", 0) == 0);
+  CHECK(told("nacos", "").rfind("clients must authenticate", 0) == 0);
   who->stop();
 }
 

@@ -91,7 +91,7 @@ TEST_CASE("a body over its limit is 413 and ends the connection") {
     CHECK(c.send("PUT", "/kv/v1/a", std::string(100'000, 'x')).status == 200);
     const auto r = c.send("PUT", "/kv/v1/a", std::string(3'000'000, 'x'));
     CHECK(r.status == 413);
-    CHECK(r.body == R"({"code":"too_large","message":"the body has more than 100000 bytes",)"
+    CHECK(r.body == R"({"code":"too_large","message":"the body is larger than 100000 bytes",)"
                     R"("retriable":false})");
     CHECK(c.is_closed());
   }
@@ -241,7 +241,7 @@ TEST_CASE("a handler that forgets its request answers 500 instead of nothing") {
   auto c = s.connect();
   const auto r = c.get("/kv/v1/a");
   CHECK(r.status == 500);
-  CHECK(r.body == R"({"code":"internal","message":"the request was dropped without an answer",)"
+  CHECK(r.body == R"({"code":"internal","message":"the request was dropped without a response",)"
                   R"("retriable":false})");
   CHECK(c.get("/health/live").status == 200);
 }
@@ -267,13 +267,14 @@ TEST_CASE("unknown paths are 404 and known ones with another method 405") {
   auto c = s.connect();
   const auto none = c.get("/nothing/here");
   CHECK(none.status == 404);
-  CHECK(none.body == R"({"code":"not_found","message":"there is nothing at /nothing/here",)"
+  CHECK(none.body == R"({"code":"not_found","message":"no route matches /nothing/here",)"
                      R"("retriable":false})");
   const auto other = c.send("POST", "/kv/v1/a", "x");
   CHECK(other.status == 405);
   CHECK(other.header("Allow") == "PUT, DELETE, GET, HEAD");
-  CHECK(other.body == R"({"code":"method_not_allowed","message":"POST is not among PUT, DELETE, )"
-                      R"(GET, HEAD","retriable":false})");
+  CHECK(other.body ==
+        R"({"code":"method_not_allowed","message":"POST is not allowed; use PUT, DELETE, )"
+        R"(GET, HEAD","retriable":false})");
   CHECK(c.send("BREW", "/health/live").status == 405);
   CHECK(c.get("http://localhost/health/live").status == 200);
   CHECK(c.get("*").status == 404);

@@ -6,6 +6,7 @@
 #include "http/access/account_table.hpp"
 #include "http/console_files.hpp"
 #include "http/routes.hpp"
+#include "nacos/http/nacos_extension.hpp"
 #include "nacos/naming/catalogue.hpp"
 
 namespace console_routes_test {
@@ -33,7 +34,10 @@ struct rig {
   std::string user;  ///< as the guard would have found out
   http::router routes;
 
-  rig() { http::add_console_routes(routes, services, accounts, "/"); }
+  rig() {
+    http::add_console_routes(routes, accounts, "/");
+    http::add_service_console_routes(routes, services, accounts);
+  }
 
   http::response get(std::string_view path, std::string_view query = {},
                      std::string_view tag = {}) const {

@@ -1,5 +1,5 @@
-// Every route there is, asked by somebody who may touch one service and one configuration: whatever
-// else a request names, in whichever parameter, nothing is told or changed of any other.
+// Calls every route as a user who may access one service and one configuration. Whatever else a
+// request names, in any parameter, no other one is revealed or changed.
 #include <nlohmann/json.hpp>
 
 #include "tests/http/secured_server.hpp"
@@ -11,10 +11,10 @@ using namespace troupe::test;
 
 namespace {
 
-/// What no request names and no answer may hold.
+/// No request names this, and no response may contain it.
 const std::vector<std::string> secrets{"127.0.9.9", "s3cr3t", "far-away"};
 
-/// Whatever any handler requires.
+/// Every parameter that any handler requires.
 const std::string usual =
     "&ip=127.0.0.1&port=80&clusterName=DEFAULT&pageNo=1&pageSize=100&weight=1&enabled=true"
     "&healthy=true&ephemeral=false&metadata=a=1&protectThreshold=0&checkPort=80"
@@ -25,7 +25,7 @@ std::string named(const std::string& space, const std::string& group, const std:
          "&serviceName=" + name + "&dataId=" + name;
 }
 
-/// The same place named in every way that a handler may not look at, or look at first.
+/// The same resource, named in every way that a handler might ignore or prefer.
 std::vector<std::string> requests() {
   const auto mine = named("dev", "g", "mine");
   const auto other = named("dev", "g", "other");
@@ -87,7 +87,7 @@ class guarded_places : public secured_server {
     permit("developer", "dev:g:config/mine", "rw");
   }
 
-  /// What stands, but for what ann may touch.
+  /// The current state, except for what ann may access.
   [[nodiscard]] std::string others() const {
     std::string all;
     for (const std::string space : {"dev", "public"}) {
@@ -131,7 +131,7 @@ std::string path_of(const std::string& pattern) {
 
 }  // namespace
 
-TEST_CASE_METHOD(guarded_places, "no route leads beyond what somebody may touch", "[access]") {
+TEST_CASE_METHOD(guarded_places, "no route exceeds the user's permissions", "[access]") {
   const auto ann = as("ann");
   const auto before = others();
   REQUIRE(tells_secrets(before));
@@ -155,13 +155,12 @@ TEST_CASE_METHOD(guarded_places, "no route leads beyond what somebody may touch"
     INFO(method << ' ' << path);
     REQUIRE(others() == before);
   }
-  // The requests are such that there was something to tell, and something that ann may do.
+  // The requests were valid: there was something to reveal, and something that ann may do.
   CHECK(told_to_administrator > 50);
   CHECK(told_to_ann > 50);
 }
 
-TEST_CASE_METHOD(guarded_places, "who may read a configuration reads its old versions",
-                 "[access]") {
+TEST_CASE_METHOD(guarded_places, "a configuration's readers may read its history", "[access]") {
   const auto ann = as("ann");
   const std::string mine = "dataId=mine&group=g&tenant=dev";
   const auto rows = get("/nacos/v1/cs/history?search=accurate&" + mine, ann);

@@ -19,7 +19,7 @@ bool is_foreign(const headers& sent, std::string_view method = "POST") {
 
 }  // namespace
 
-TEST_CASE("a page of another origin changes nothing, and everybody else may", "[access]") {
+TEST_CASE("only writes from a page of another origin are rejected", "[access]") {
   const test::running_server s;
   const auto publish = [&s](const test::http_headers& with) {
     auto all = with;
@@ -28,10 +28,7 @@ TEST_CASE("a page of another origin changes nothing, and everybody else may", "[
   };
   const auto refused = publish({{"Origin", "http://elsewhere.example"}});
   CHECK(refused.status == 403);
-  CHECK(
-      refused.body ==
-      "a page of http://elsewhere.example may change nothing here; a proxy in between has to pass "
-      "on the header Host");
+  CHECK_THAT(refused.body, Catch::Contains("http://elsewhere.example"));
   CHECK(s.get("/nacos/v1/cs/configs?dataId=a&group=g").status == 404);
   CHECK(publish({}).body == "true");
   CHECK(s.get("/nacos/v1/cs/configs?dataId=a&group=g", {{"Origin", "http://elsewhere.example"}})
@@ -39,7 +36,7 @@ TEST_CASE("a page of another origin changes nothing, and everybody else may", "[
   CHECK(s.send("POST", "/admin/v1/groups/kv/members", "{}", {{"Origin", "null"}}).status == 403);
 }
 
-TEST_CASE("a browser says whose page sends a request", "[access]") {
+TEST_CASE("browser headers identify a cross-origin request", "[access]") {
   const std::pair<std::string_view, std::string_view> host{"Host", "127.0.0.1:8101"};
   CHECK_FALSE(is_foreign({host}));
   CHECK_FALSE(is_foreign({host, {"Origin", "http://127.0.0.1:8101"}}));
@@ -48,7 +45,7 @@ TEST_CASE("a browser says whose page sends a request", "[access]") {
     INFO(origin);
     CHECK(is_foreign({host, {"Origin", origin}}));
     CHECK_FALSE(is_foreign({host, {"Origin", origin}}, "GET"));
-    // No page can add it elsewhere.
+    // A page cannot add it to a cross-origin request.
     CHECK_FALSE(is_foreign({host, {"Origin", origin}, {"accessToken", "x"}}));
   }
   for (const auto* site : {"cross-site", "same-site"}) {
@@ -56,8 +53,7 @@ TEST_CASE("a browser says whose page sends a request", "[access]") {
   }
 }
 
-TEST_CASE("a page that came through a proxy is known by the host that the proxy passes on",
-          "[access]") {
+TEST_CASE("behind a proxy, the origin is compared with the forwarded host", "[access]") {
   const std::pair<std::string_view, std::string_view> page{"Origin", "https://nacos.example:8443"};
   CHECK_FALSE(is_foreign({page, {"Host", "nacos.example"}}));
   CHECK_FALSE(

@@ -45,7 +45,7 @@ TEST_CASE("If-Match writes only at that version, and tells what stands there") {
   CHECK(lost.status == 412);
   CHECK(lost.header("ETag") == "\"1\"");
   CHECK(lost.body ==
-        R"({"code":"version_mismatch","message":"the key stands at version 1","retriable":false})");
+        R"({"code":"version_mismatch","message":"the key is at version 1","retriable":false})");
   const auto won = c.send("PUT", "/kv/v1/a", "2", {{"If-Match", "\"1\""}});
   CHECK(won.status == 200);
   CHECK(won.header("ETag") == "\"3\"");

@@ -1,4 +1,4 @@
-// Answers that grow with what is stored are made where they hold up no socket and no actor.
+// Responses that grow with the stored data are built where they block no socket and no actor.
 #include <catch2/catch.hpp>
 
 #include "http/access/account_table.hpp"
@@ -14,7 +14,7 @@ namespace told = troupe::processors::naming;
 
 namespace {
 
-/// Counts what is asked to be done aside, and does it at once.
+/// Counts the work that is posted to worker threads, and runs it immediately.
 class counted_exchange final : public http::exchange, public http::answers_aside {
  public:
   explicit counted_exchange(http::request r) : request_(std::move(r)) {}
@@ -62,7 +62,7 @@ struct rig {
     }
     naming.catalogue->committed();
   }
-  /// How much of the answer was made aside.
+  /// How much work was posted to worker threads.
   int aside(std::string_view path, std::string_view query) const {
     const auto call =
         std::make_shared<counted_exchange>(http::request{"GET", path, query, {}, {}, {}});
@@ -75,7 +75,7 @@ struct rig {
 
 }  // namespace
 
-TEST_CASE("what looks at all services is answered on a thread that serves no sockets") {
+TEST_CASE("a request that scans all services runs on a worker thread") {
   const rig r;
   r.enroll("orders", 1);
   const std::string page = "pageNo=1&pageSize=10";
@@ -95,7 +95,7 @@ TEST_CASE("what looks at all services is answered on a thread that serves no soc
   CHECK(r.aside("/nacos/v1/ns/operator/metrics", "") == 0);
 }
 
-TEST_CASE("the list of a service is made at once, unless it is long") {
+TEST_CASE("an instance list is built inline unless it is long") {
   const rig r;
   r.enroll("short", http::told_at_once_max);
   r.enroll("long", http::told_at_once_max + 1);
@@ -106,7 +106,7 @@ TEST_CASE("the list of a service is made at once, unless it is long") {
   }
 }
 
-TEST_CASE("a long answer reaches the client, and short ones do not wait for it") {
+TEST_CASE("a long response reaches the client, and short ones do not wait for it") {
   const test::running_server s;
   const told::service in{"public", "DEFAULT_GROUP", "orders"};
   s.naming.catalogue->service_put(in, {});

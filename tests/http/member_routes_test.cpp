@@ -135,7 +135,7 @@ TEST_CASE("no changes ask to leave the joint configuration, and the transition m
 TEST_CASE("a malformed change is refused by field, value and limit") {
   running_server s;
   for (const auto* body : {"", "{", "[]", "{}", R"({"changes":null})", R"({"changes":{}})"}) {
-    CHECK(complaint_about(s, body) == R"(body: is not {\"changes\":[…]})");
+    CHECK(complaint_about(s, body) == R"(body: must be {\"changes\":[…]})");
   }
   CHECK(complaint_about(s, R"({"changes":[],"transitions":"explicit"})") ==
         R"(body: has no field \"transitions\")");
@@ -154,7 +154,7 @@ TEST_CASE("a malformed change is refused by field, value and limit") {
               ", not a whole number from 1 to 9223372036854775807");
   }
   CHECK(complaint_about_change(s, R"({"op":"remove","id":4},{"op":"promote","id":4})") ==
-        "changes[1].id: 4 stands twice; one change a member");
+        "changes[1].id: 4 appears twice; give one change per member");
   CHECK(s.cluster->changed.changes.empty());
 }
 
@@ -174,9 +174,9 @@ TEST_CASE("an address is asked for where a node is added, and refused elsewhere"
   for (const auto* op : {"promote", "demote", "remove", "update"}) {
     const std::string change = R"({"op":")" + std::string(op) + R"(","id":4)";
     CHECK(complaint_about_change(s, change + R"(,"address":"h:4"})")
-              .rfind(R"(changes[0].address: belongs to \"add\")", 0) == 0);
+              .rfind(R"(changes[0].address: is only valid with \"add\")", 0) == 0);
     CHECK(complaint_about_change(s, change + R"(,"voter":true})") ==
-          R"(changes[0].voter: belongs to \"add\")");
+          R"(changes[0].voter: is only valid with \"add\")");
   }
   CHECK(complaint_about_change(s, R"({"op":"add","id":4,"address":"h:4","voter":1})") ==
         "changes[0].voter: is 1, not true or false");
@@ -189,7 +189,7 @@ TEST_CASE("at most 1024 members change at a time") {
     changes += R"({"op":"remove","id":)" + std::to_string(id) + "},";
   }
   const auto more = changes + R"({"op":"remove","id":2000})";
-  CHECK(complaint_about_change(s, more) == "changes: has 1025 elements, at most 1024 are taken");
+  CHECK(complaint_about_change(s, more) == "changes: has 1025 elements, at most 1024 are allowed");
   changes.pop_back();
   CHECK(s.connect().send("POST", target, R"({"changes":[)" + changes + "]}").status == 200);
 }
@@ -199,7 +199,7 @@ TEST_CASE("a body that nests without end is refused, however deep") {
   for (const std::size_t depth : {9, 1'000, 200'000}) {
     const auto nested = std::string(depth, '[') + std::string(depth, ']');
     CHECK(complaint_about_change(s, R"({"op":)" + nested + "}") ==
-          R"(body: is not {\"changes\":[…]})");
+          R"(body: must be {\"changes\":[…]})");
     CHECK(s.connect()
               .send("POST", "/admin/v1/groups/kv/transfer", R"({"to":)" + nested + "}")
               .status == 400);
@@ -211,7 +211,7 @@ TEST_CASE("a body of changes has at most a mebibyte") {
   running_server s;
   const std::string blanks(1U << 20U, ' ');
   CHECK(complaint_about(s, R"({"changes":[]})" + blanks) ==
-        "body: has 1048590 bytes, at most 1048576 are taken");
+        "body: has 1048590 bytes, at most 1048576 are allowed");
 }
 
 TEST_CASE("what the group says against a change reaches the operator") {

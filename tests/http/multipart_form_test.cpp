@@ -35,14 +35,14 @@ TEST_CASE("a configuration is published by a multipart form, byte for byte") {
       c.send("POST", configs, body, {{"Content-Type", "multipart/form-data; boundary=\"b--1\""}});
   CHECK(done.body == "true");
   CHECK(c.get(std::string(configs) + "?dataId=a&group=g").body == content);
-  // What was cut off is not taken for a whole field.
+  // A truncated field is not taken for a complete one.
   const auto cut = c.send("POST", configs, body.substr(0, body.size() - 20),
                           {{"Content-Type", "multipart/form-data; boundary=b--1"}});
   CHECK(cut.status == 400);
   CHECK(c.get(std::string(configs) + "?dataId=a&group=g").body == content);
 }
 
-TEST_CASE("the boundary and the names of a multipart form are found in every way to write them") {
+TEST_CASE("every spelling of a multipart boundary and field name is parsed") {
   const auto body = part("name=\"a\"", "1") + "--b--1--";
   for (const auto* type :
        {"multipart/form-data; boundary=b--1", "Multipart/Form-Data;BOUNDARY=b--1",

@@ -1,5 +1,5 @@
-// Whatever is read as JSON has an end to its depth: else a hundred kilobytes of brackets, without a
-// password, end a node.
+// Everything that is parsed as JSON has a depth limit. Otherwise 100 KB of brackets from an
+// unauthenticated client would crash a node.
 #include "http/wire/json_body.hpp"
 #include "tests/http/running_server.hpp"
 
@@ -61,7 +61,7 @@ std::vector<std::string> nested(std::size_t levels) {
 
 http_reply send(http_client& c, const field& f, const std::string& text) {
   if (f.parameter == std::string("body")) return c.send(f.method, f.path, text);
-  // What else the routes require: none says first that something is missing.
+  // The routes' other required parameters, so that none fails earlier on a missing one.
   return c.form(f.method, f.path,
                 "serviceName=s&ip=127.0.0.1&port=1&clusterName=c&checkPort=1&protectThreshold=0"
                 "&useInstancePort4Check=true&consistencyType=persist&entry=tcpHealthParams&" +
@@ -70,7 +70,7 @@ http_reply send(http_client& c, const field& f, const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("text that nests deeply is refused by name, in every field that is structured") {
+TEST_CASE("deeply nested JSON is rejected in every structured field, which is named") {
   running_server s;
   auto c = s.connect();
   for (const auto& f : structured_fields()) {
@@ -85,7 +85,7 @@ TEST_CASE("text that nests deeply is refused by name, in every field that is str
   CHECK(s.get("/health/live").status == 200);
 }
 
-TEST_CASE("a text may nest nine levels, and a text that is no JSON has none") {
+TEST_CASE("JSON may nest nine levels, and other text has no nesting limit") {
   for (const auto& text : nested(8)) CHECK_FALSE(http::nests_too_deep(text));
   for (const auto& text : nested(10)) CHECK(http::nests_too_deep(text));
   CHECK_FALSE(http::nests_too_deep("[" + repeated("[],", 100) + "1]"));

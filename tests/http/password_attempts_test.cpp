@@ -19,7 +19,7 @@ password_attempts::settings few() {
 
 const auto start = password_attempts::time_point() + 1h;
 
-/// How many wrong passwords in a row are looked at.
+/// How many consecutive wrong passwords are checked.
 std::size_t wrong(password_attempts& all, const std::string& user, const std::string& address,
                   password_attempts::time_point now) {
   std::size_t taken = 0;
@@ -29,8 +29,7 @@ std::size_t wrong(password_attempts& all, const std::string& user, const std::st
 
 }  // namespace
 
-TEST_CASE("an address has so many wrong passwords, whomever they name, and gets one back in time",
-          "[access]") {
+TEST_CASE("an address has a limit of wrong passwords for all users, which refills", "[access]") {
   password_attempts all(few());
   CHECK(wrong(all, "ann", "127.0.2.1", start) == 3);
   CHECK(wrong(all, "bob", "127.0.2.1", start) == 0);
@@ -40,7 +39,7 @@ TEST_CASE("an address has so many wrong passwords, whomever they name, and gets 
   CHECK(wrong(all, "eve", "127.0.2.1", start + 1h) == 3);
 }
 
-TEST_CASE("a user has so many wrong passwords, wherever they come from", "[access]") {
+TEST_CASE("a user has a limit of wrong passwords from all addresses", "[access]") {
   password_attempts all(few());
   CHECK(wrong(all, "ann", "127.0.2.1", start) == 3);
   CHECK(wrong(all, "ann", "127.0.2.2", start) == 2);
@@ -48,7 +47,7 @@ TEST_CASE("a user has so many wrong passwords, wherever they come from", "[acces
   CHECK(wrong(all, "bob", "127.0.2.3", start) == 3);
 }
 
-TEST_CASE("right passwords do not count", "[access]") {
+TEST_CASE("correct passwords do not count", "[access]") {
   password_attempts all(few());
   for (int i = 0; i < 100; ++i) {
     REQUIRE(all.begin("ann", "127.0.2.1", start));
@@ -57,7 +56,7 @@ TEST_CASE("right passwords do not count", "[access]") {
   CHECK(wrong(all, "bob", "127.0.2.1", start) == 3);
 }
 
-TEST_CASE("others do not lock out who was right from his address before", "[access]") {
+TEST_CASE("a user is not locked out at an address they signed in from", "[access]") {
   password_attempts all(few());
   REQUIRE(all.begin("ann", "127.0.2.1", start));
   all.succeeded("ann", "127.0.2.1", start);
@@ -67,7 +66,7 @@ TEST_CASE("others do not lock out who was right from his address before", "[acce
   }
   CHECK(all.begin("ann", "127.0.2.1", start));
   all.succeeded("ann", "127.0.2.1", start);
-  // Nor is his name a way to try without end from there.
+  // Attempts under that name from that address are limited too.
   CHECK(wrong(all, "ann", "127.0.2.1", start) == 3);
 }
 
@@ -78,7 +77,7 @@ TEST_CASE("addresses of one IPv6 network count together", "[access]") {
   CHECK(wrong(all, "bob", "2001:db8:0:1::1", start) == 3);
 }
 
-TEST_CASE("a flood of names is forgotten, and takes no more room than it may", "[access]") {
+TEST_CASE("a flood of names stays within the memory limit", "[access]") {
   attempts_by_name names({1, 1s}, 100);
   for (int i = 0; i < 10'000; ++i) names.add(std::to_string(i), start);
   std::size_t held = 0;

@@ -78,14 +78,14 @@ TEST_CASE("more passwords than may wait are refused, and none behind the end", "
       [](bool) {}));
   begun.get_future().wait();
   std::atomic<int> answered{0};
-  for (std::size_t i = 0; i < quick.waiting_max; ++i) {
+  for (std::size_t i = 1; i < quick.waiting_max; ++i) {
     CHECK(h.compare(
         "p", "", [] { return true; }, [&](bool) { ++answered; }));
   }
   CHECK_FALSE(h.compare(
       "p", "", [] { return true; }, [&](bool) { ++answered; }));
   release.set_value();
-  while (answered < static_cast<int>(quick.waiting_max)) std::this_thread::yield();
+  while (answered + 1 < static_cast<int>(quick.waiting_max)) std::this_thread::yield();
   h.stop();
   CHECK_FALSE(h.hash("p", [](const auto&) {}));
 }

@@ -3,13 +3,28 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 
+#include "nacos/http/nacos_extension.hpp"
+
 namespace troupe::test {
+
+namespace {
+
+http::server_parts with_nacos(boost::asio::io_context& io, const http::view_ptr& view,
+                              const http::server_options& options, const http::nacos_parts& nacos) {
+  http::server_parts parts{
+      nacos.access, nacos.cluster, {http::nacos_extension(io, view, options, nacos)}};
+  parts.requests = nacos.requests;
+  parts.queues = nacos.queues;
+  return parts;
+}
+
+}  // namespace
 
 class running_server::impl {
  public:
   impl(http::server_options options, const std::shared_ptr<fake_cluster>& cluster,
-       http::server_parts parts)
-      : server(io, std::move(options), cluster, parts) {}
+       const http::nacos_parts& parts)
+      : server(io, options, cluster, with_nacos(io, cluster, options, parts)) {}
 
   boost::asio::io_context io;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work{io.get_executor()};
@@ -22,18 +37,20 @@ namespace {
 http::access_services access_to(const fake_cluster& cluster, const http::auth_settings& auth,
                                 std::function<std::uint64_t()> now_ms) {
   const http::password_hasher::settings quick{2, 256, 4};
-  return {cluster.accounts, cluster.namespaces,
+  return {cluster.accounts,
           std::make_shared<http::authenticator>(auth, cluster.accounts, std::move(now_ms), quick)};
 }
 
-http::server_parts parts_of(const fake_cluster& cluster, http::naming_services naming,
-                            http::access_services access, std::function<std::uint64_t()> now_ms) {
-  auto clients = naming.clients;
+http::nacos_parts parts_of(const fake_cluster& cluster, http::naming_services naming,
+                           http::access_services access, std::function<std::uint64_t()> now_ms) {
+  std::function<std::size_t()> count;
+  if (naming.clients) count = [clients = naming.clients] { return clients->count(); };
   return {std::move(naming),
           std::move(access),
           cluster.configs,
-          {cluster.servers, "127.0.0.7:8848", std::move(now_ms), std::move(clients)},
-          {}};
+          {cluster.servers, "127.0.0.7:8848", std::move(now_ms), std::move(count)},
+          {},
+          cluster.namespaces};
 }
 
 }  // namespace
@@ -80,7 +97,7 @@ error running_server::start_second(http::server_options options) const {
   if (options.port == http::server_options{}.port) options.port = port();
   boost::asio::io_context io;
   http::server second(io, std::move(options), cluster,
-                      parts_of(*cluster, naming, access_to(*cluster, {}, nullptr), nullptr));
+                      {access_to(*cluster, {}, nullptr), {cluster->servers, {}, {}, {}}});
   const auto started = second.start();
   REQUIRE_FALSE(started);
   return started.error();

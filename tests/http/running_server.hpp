@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "http/server.hpp"
+#include "nacos/operations/naming_services.hpp"
 #include "tests/http/fake_cluster.hpp"
 #include "tests/http/http_client.hpp"
 

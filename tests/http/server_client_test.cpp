@@ -1,4 +1,4 @@
-// Requests of this server to another one: their time is limited, whatever it goes by with.
+// Requests to another server time out, whichever step is slow.
 #include "http/cluster/server_client.hpp"
 
 #include <catch2/catch.hpp>
@@ -8,7 +8,7 @@ namespace server_client_test {
 
 using namespace troupe;
 
-TEST_CASE("a request to a server whose name is not found in time ends in time") {
+TEST_CASE("a request times out if resolving the server's name is slow") {
   std::promise<void> heard;
   actors::name_lookup_options silent;
   silent.ask = [until = heard.get_future().share()](const std::string&) {

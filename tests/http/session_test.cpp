@@ -1,5 +1,5 @@
-// One connection as a session serves it, whatever the routes do: what bodies and answers may take
-// of the memory for clients, and what ends when something throws.
+// One connection, independent of routes: how bodies and responses use the client memory budget, and
+// what an exception closes.
 #include "http/wire/session.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -20,7 +20,7 @@ using test::http_client;
 namespace {
 
 constexpr std::size_t mib = 1U << 20U;
-/// More than sockets hold.
+/// More than the socket buffers hold.
 constexpr std::size_t large = 32 * mib;
 
 /// Routes behind a socket, on one thread of their own.
@@ -101,7 +101,7 @@ std::string head(const std::string& method, const std::string& path, std::size_t
 
 }  // namespace
 
-TEST_CASE("bodies take their announced length of the memory for clients, until they are answered") {
+TEST_CASE("a body reserves its announced length until the response is sent") {
   small_server s(16 * mib);
   auto slow = s.connect();
   slow.write(head("PUT", "/held", 10 * mib));
@@ -131,7 +131,7 @@ TEST_CASE("small requests are served while large ones wait for memory") {
   CHECK(s.connect().send("PUT", "/small", std::string(60'000, 'x')).status == 200);
 }
 
-TEST_CASE("a body in chunks takes memory as it comes, and is refused where there is no more") {
+TEST_CASE("a chunked body reserves memory as it arrives, and is rejected when none is left") {
   small_server s(4 * mib);
   auto c = s.connect();
   c.write("PUT /small HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n");
@@ -146,29 +146,29 @@ TEST_CASE("a body in chunks takes memory as it comes, and is refused where there
   CHECK(c.read_reply().status == 429);
 }
 
-TEST_CASE("a body that could never have its memory is too large, and is not waited for") {
+TEST_CASE("a body larger than the whole budget is rejected at once") {
   small_server s(4 * mib);
   auto c = s.connect();
   c.write(head("PUT", "/small", 5 * mib));
   const auto refused = c.read_reply();
   CHECK(refused.status == 413);
-  CHECK(refused.body.find("the body has more than 3670016 bytes") != std::string::npos);
+  CHECK(refused.body.find("the body is larger than 3670016 bytes") != std::string::npos);
 }
 
-TEST_CASE("answers that are not read take memory, and further large ones are refused") {
+TEST_CASE("unread responses use the budget, and further large ones are rejected") {
   small_server s(large + large / 2);
   auto slow = s.connect();
   slow.write("GET /large HTTP/1.1\r\nHost: h\r\n\r\n");
   REQUIRE(eventually([&] { return s.memory->used_bytes() == large; }));
   CHECK(s.connect().get("/large").status == 429);
-  // What may have changed something has to be told.
+  // The response to a possible write must be delivered.
   CHECK(s.connect().send("POST", "/large").body.size() == large);
   CHECK(slow.read_reply().body.size() == large);
   CHECK(eventually([&] { return s.memory->used_bytes() == 0; }));
   CHECK(s.connect().get("/large").status == 200);
 }
 
-TEST_CASE("what throws outside of a handler ends nobody else's connection") {
+TEST_CASE("an exception outside a handler closes no other connection") {
   small_server s(mib);
   auto other = s.connect();
   REQUIRE(other.send("PUT", "/small", "x").status == 200);

@@ -1,10 +1,12 @@
 """examples/own_cluster, which TROUPED names, as three nodes: troupectl and the console call it."""
 
+import subprocess
 import unittest
 
 from accounts_test import ask
 from console_case import PHONE, ConsoleCase
 from ctl import ctl
+from programs import program
 from tracing_test import spans, traceparent
 from waiting import wait_until
 
@@ -30,6 +32,19 @@ class OwnClusterTest(ConsoleCase):
         self.assertEqual(self.group("query", "strings", "颜色"), "dark red\n")
         leader.start()
         self.cluster.wait_ready()
+
+    def test_its_own_flag_and_route_work_after_a_failover(self):
+        leader = self.cluster.leader_of("counter")
+        before = int(self.group("call", "counter", "1"))
+        leader.kill()
+        leader.start("--visit-weight", "10")
+        self.cluster.wait_ready()
+        self.assertEqual(int(ask(leader, "POST", "/visits").body), before + 10)
+
+    def test_it_links_no_library_that_only_nacos_needs(self):
+        linked = subprocess.check_output(["ldd", program("trouped")], text=True)
+        self.assertIn("librocksdb", linked)
+        self.assertNotRegex(linked, "libmariadb|libnghttp2|libyaml|libzip")
 
     def test_a_command_is_traced(self):
         node, header = self.cluster.nodes[0], traceparent()

@@ -11,16 +11,23 @@ using namespace troupe;
 using namespace troupe::apps;
 using Catch::Matchers::Contains;
 
+#include "nacos/module/settings.hpp"
+
 namespace {
 
 const std::vector<std::string> enough = {
     "--node-id", "2",         "--data-dir",
     "/tmp/node", "--members", "1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103"};
 
+nacos_settings nacos;  ///< of the latest parse
+
 raft::expected<trouped_options, early_exit> parse_all(std::vector<std::string> arguments) {
   std::vector<const char*> argv = {"trouped"};
   for (const auto& argument : arguments) argv.push_back(argument.c_str());
-  return parse(static_cast<int>(argv.size()), argv.data());
+  program p{"trouped", "0.1.0"};
+  nacos = {};
+  for (auto& s : nacos.table()) p.settings.push_back(std::move(s));
+  return parse(static_cast<int>(argv.size()), argv.data(), p);
 }
 
 raft::expected<trouped_options, early_exit> parse_with(const std::vector<std::string>& more) {
@@ -86,10 +93,10 @@ TEST_CASE("what is not set has its documented default") {
   CHECK(options->election_timeout_ms == 1'000);
   CHECK(options->heartbeat_ms == 100);
   CHECK(options->threads == 0);
-  CHECK(options->health_probes_max == 512);
-  CHECK(options->health_probes_per_host_max == 64);
-  CHECK(options->push_subscriptions_max == 200'000);
-  CHECK(options->ephemeral_grace_ms == 60'000);
+  CHECK(nacos.health_probes_max == 512);
+  CHECK(nacos.health_probes_per_host_max == 64);
+  CHECK(nacos.push_subscriptions_max == 200'000);
+  CHECK(nacos.ephemeral_grace_ms == 60'000);
   CHECK_FALSE(options->insecure_listen);
   CHECK_FALSE(options->join);
   CHECK(options->election_priority == 4);
@@ -165,7 +172,7 @@ TEST_CASE("the last of a repeated flag counts") {
 TEST_CASE("an unknown key in the file is refused by name") {
   const config_file file("log-level = info\nelection-timeout = 5\n");
   CHECK_THAT(complaint_about({"--config", file.path()}),
-             Contains("election-timeout in " + file.path()) && Contains("no such setting"));
+             Contains("election-timeout in " + file.path()) && Contains("unknown setting"));
 }
 
 TEST_CASE("a section in the file is refused by name") {
@@ -173,7 +180,7 @@ TEST_CASE("a section in the file is refused by name") {
   CHECK_THAT(complaint_about({"--config", file.path()}), Contains("raft.heartbeat-ms"));
 }
 
-TEST_CASE("a key that stands twice in the file is refused") {
+TEST_CASE("a key that appears twice in the file is refused") {
   const config_file file("threads = 2\nlog-level = info\nthreads = 3\n");
   CHECK_THAT(complaint_about({"--config", file.path()}), Contains("threads in"));
 }
@@ -182,7 +189,7 @@ TEST_CASE("a path with a NUL byte is refused, not cut there") {
   using namespace std::string_literals;
   const config_file file("log-file = \"/tmp/a\0b\"\n"s);
   CHECK_THAT(complaint_about({"--config", file.path()}),
-             Contains("log-file in ") && Contains("must not hold a NUL byte"));
+             Contains("log-file in ") && Contains("must not contain a NUL byte"));
 }
 
 TEST_CASE("a directory, and what is no file with settings, is refused") {
@@ -228,7 +235,7 @@ TEST_CASE("names and words may be written in any case, values with units") {
   CHECK(options->election_timeout_ms == 5'000);
   CHECK(options->log_mib_max == 1'024);
   CHECK(options->snapshot_mib_per_second == 32);
-  CHECK(options->config_history_days == 2);
+  CHECK(nacos.config_history_days == 2);
   CHECK(options->client_memory_mib_max == 64);
   CHECK(options->http_connections_max == 30'000);
   CHECK(options->quiesce_after_ms == 500);
@@ -258,12 +265,11 @@ TEST_CASE("a complaint about the file names file, line, setting, value and fix")
   CHECK(complaint("# a\n\nthreads = many\n") ==
         "trouped: threads in FILE:3 is \"many\": must be a whole number from 0 to 256\n");
   CHECK(complaint("\nelection-timeout = 5s\n") ==
-        "trouped: election-timeout in FILE:2: there is no such setting; did you mean "
+        "trouped: election-timeout in FILE:2: unknown setting; did you mean "
         "election-timeout-ms?\n");
   CHECK(complaint("log-file = \"a\nthreads = 2\n") ==
-        "trouped: FILE:1: the quotes do not end in their line; close them\n");
-  CHECK(complaint("members = [\"1=a:1\",\n") ==
-        "trouped: FILE:1: the list has no end; close it with ]\n");
+        "trouped: FILE:1: the closing quote is missing in this line\n");
+  CHECK(complaint("members = [\"1=a:1\",\n") == "trouped: FILE:1: the list is not closed; add ]\n");
 }
 
 TEST_CASE("a variable that is misspelt is told, and where a setting is missing that is why") {
@@ -317,9 +323,9 @@ TEST_CASE("a bad member list names the element and the reason") {
   CHECK_THAT(complaint_about({"--members", "1=a:1,0=b:1"}), Contains("element \"0=b:1\""));
   CHECK_THAT(complaint_about({"--members", "1=a:1,2=b"}), Contains("element \"2=b\""));
   CHECK_THAT(complaint_about({"--members", "1=a:1,,2=b:1"}), Contains("element \"\""));
-  CHECK_THAT(complaint_about({"--members", "1=a:1,1=b:1"}), Contains("id 1 stands twice"));
-  CHECK_THAT(complaint_about({"--members", "1=a:1,2=a:1"}), Contains("address a:1 stands twice"));
-  CHECK_THAT(complaint_about({"--members", "1=a:1,3=b:1"}), Contains("must hold this node, 2"));
+  CHECK_THAT(complaint_about({"--members", "1=a:1,1=b:1"}), Contains("id 1 appears twice"));
+  CHECK_THAT(complaint_about({"--members", "1=a:1,2=a:1"}), Contains("address a:1 appears twice"));
+  CHECK_THAT(complaint_about({"--members", "1=a:1,3=b:1"}), Contains("must include this node, 2"));
 }
 
 TEST_CASE("each required setting is asked for by name") {
@@ -390,13 +396,12 @@ TEST_CASE("others are told where HTTP is, and never a wildcard") {
 
 TEST_CASE("clients over gRPC find their port 1000 above that of HTTP unless it is set") {
   const auto usual = parse_with({"--http", "127.0.0.1:8848"});
-  CHECK(usual->grpc == "127.0.0.1:9848");
-  CHECK_FALSE(usual->grpc_is_set);
-  CHECK(parse_with({"--http", "[::1]:8848"})->grpc == "[::1]:9848");
-  CHECK(parse_with({"--http", "127.0.0.1:65000"})->grpc.empty());
+  CHECK(nacos.grpc_address(usual->http) == "127.0.0.1:9848");
+  CHECK(nacos.grpc.empty());
+  CHECK(nacos.grpc_address("[::1]:8848") == "[::1]:9848");
+  CHECK(nacos.grpc_address("127.0.0.1:65000").empty());
   const auto set = parse_with({"--grpc", "127.0.0.1:5"});
-  CHECK(set->grpc == "127.0.0.1:5");
-  CHECK(set->grpc_is_set);
+  CHECK(nacos.grpc_address(set->http) == "127.0.0.1:5");
   CHECK_THAT(complaint_about({"--grpc", "0.0.0.0:9848"}), Contains("--insecure-listen"));
 }
 
@@ -421,7 +426,7 @@ TEST_CASE("authentication is off unless asked for, and then needs its secrets") 
   CHECK(on->auth_identity_value == "swordfish");
   CHECK_FALSE(on->auth_clients);
   CHECK(parse_with({"--auth", "--auth-clients"})->auth_clients);
-  CHECK_THAT(complaint_about({"--auth-clients"}), Contains("--auth is not"));
+  CHECK_THAT(complaint_about({"--auth-clients"}), Contains("requires --auth"));
 }
 
 TEST_CASE("the name of the servers' header is one, and no complaint repeats a secret") {
@@ -432,7 +437,7 @@ TEST_CASE("the name of the servers' header is one, and no complaint repeats a se
 }
 
 TEST_CASE("peers and HTTP cannot share an address") {
-  CHECK_THAT(complaint_about({"--http", "127.0.0.1:7102"}), Contains("port of its own"));
+  CHECK_THAT(complaint_about({"--http", "127.0.0.1:7102"}), Contains("its own port"));
 }
 
 TEST_CASE("an unknown flag and a flag without its value are refused") {

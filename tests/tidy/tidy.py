@@ -12,8 +12,8 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
 ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "http", "server",
-         "apps"]
-FOLDERS = ARROW + ["nacos", "examples", "bench", "tests", "scripts", "cmake", "web"]
+         "nacos", "apps"]
+FOLDERS = ARROW + ["examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}
 TEXT = CODE | {".cmake", ".js", ".css", ".html", ".table"}

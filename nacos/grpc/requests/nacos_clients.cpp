@@ -12,7 +12,7 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
-#include "http/gate.hpp"
+#include "http/access/guard.hpp"
 #include "nacos/grpc/requests/config_requests.hpp"
 #include "nacos/grpc/requests/connected.hpp"
 #include "nacos/grpc/requests/held_listens.hpp"
@@ -23,7 +23,9 @@
 #include "nacos/grpc/requests/session_table.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/grpc/wire/seldom.hpp"
+#include "nacos/http/nacos_access.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
+#include "nacos/http/server_status.hpp"
 
 namespace troupe::grpc {
 
@@ -61,7 +63,7 @@ http::response plain_refusal(const http::request&, const http::denial& why) {
 class nacos_clients::inside : public std::enable_shared_from_this<inside> {
  public:
   inside(boost::asio::io_context& io, const std::shared_ptr<cluster_view>& view,
-         const http::server_parts& parts, const nacos_options& o)
+         const http::nacos_parts& parts, const nacos_options& o)
       : io_(io),
         naming_(parts.naming),
         steady_ms_(o.steady_ms ? o.steady_ms : steady_now_ms),
@@ -76,7 +78,15 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         centre_(std::make_shared<http::config_centre>(view, options_of(o), parts.configs, nullptr)),
         door_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
         gate_(std::make_shared<const http::gate>(
-            http::gate_before(parts.naming, parts.takes_part_in, door_))) {
+            [parts, door = door_](const http::exchange_ptr& call, std::function<void()> pass) {
+              const auto& r = call->request();
+              if (auto closed = http::closed_to(r, parts.naming, parts.takes_part_in)) {
+                call->respond(std::move(*closed));
+              } else {
+                door->admit(call, http::nacos_need_of(r).value_or(http::need_of(r)),
+                            std::move(pass));
+              }
+            })) {
     aside_->show_in(*parts.queues, "grpc_long_requests");
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
@@ -444,7 +454,7 @@ void nacos_clients::inside::push() {
 // ---- nacos_clients ------------------------------------------------------------------------------
 
 nacos_clients::nacos_clients(boost::asio::io_context& io, const std::shared_ptr<cluster_view>& view,
-                             const http::server_parts& parts, const nacos_options& options)
+                             const http::nacos_parts& parts, const nacos_options& options)
     : inside_(std::make_shared<inside>(io, view, parts, options)) {
   inside_->watch(parts.configs);
 }

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "groups/cluster_view.hpp"
-#include "http/server.hpp"
 #include "nacos/grpc/client_link.hpp"
+#include "nacos/operations/nacos_parts.hpp"
 
 namespace troupe::grpc {
 
@@ -40,7 +40,7 @@ class nacos_clients final : public link_events {
   /// `parts` are those of the HTTP server. Watches what they hold: make it before anything changes
   /// there. `io` must outlive it and every completion that the view's groups still owe.
   nacos_clients(boost::asio::io_context& io, const std::shared_ptr<cluster_view>& view,
-                const http::server_parts& parts, const nacos_options& options);
+                const http::nacos_parts& parts, const nacos_options& options);
   ~nacos_clients() override;
 
   void streamed(const client_link_ptr& from, message m) override;

@@ -103,9 +103,9 @@ class nacos_rig {
       : web({}, with_clients(connected_), auth) {
     const auto now_ms = [clock = web.now_ms] { return clock->load(); };
     const http::password_hasher::settings quick{2, 256, 4};
-    const http::server_parts parts{
+    const http::nacos_parts parts{
         web.naming,
-        {web.cluster->accounts, web.cluster->namespaces,
+        {web.cluster->accounts,
          std::make_shared<http::authenticator>(auth, web.cluster->accounts, now_ms, quick)},
         web.cluster->configs,
         {web.cluster->servers, "127.0.0.7:8848", now_ms, {}},

@@ -1,0 +1,143 @@
+#include "nacos/http/nacos_access.hpp"
+
+#include "nacos/http/config/config_parameters.hpp"
+#include "nacos/http/config/config_task.hpp"
+#include "nacos/http/config/listening_configs.hpp"
+#include "nacos/http/naming/service_parameters.hpp"
+#include "nacos/state/configuration/namespace_messages.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+/// Matched against nacos_path_of(). The first match counts.
+constexpr access_rule module_rules[] = {
+    {"", "/console/health", access_class::open},
+    {"GET", "/console/namespaces", access_class::signed_in},
+    {"GET", "/console/namespace", access_class::signed_in},
+    {"", "/actuator", access_class::open},
+    {"GET", "/core/state", access_class::open},
+    // Clients check whether a server is up before they have a token.
+    {"GET", "/ns/operator/metrics", access_class::open},
+    {"GET", "/ns/ops/metrics", access_class::open},
+    {"GET", "/ns/operator", access_class::signed_in},
+    {"GET", "/ns/ops", access_class::signed_in},
+    {"", "/ns/operator", access_class::administrator},
+    {"", "/ns/ops", access_class::administrator},
+    {"GET", "/ns/raft", access_class::signed_in},
+    {"", "/ns/client", access_class::administrator},
+    // Used between servers: its parameter may name a service of any namespace.
+    {"", "/ns/instance/statuses", access_class::administrator},
+    {"GET", "/ns/health", access_class::signed_in},  // lists the health checkers
+    {"", "/ns", access_class::permitted, touched_services},
+    {"", "/client/ns", access_class::permitted, touched_services},
+    {"", "/client/lock", access_class::signed_in},  // gRPC only
+    {"GET", "/cs/health", access_class::open},
+    {"", "/cs/metrics", access_class::administrator},
+    {"", "/cs/ops", access_class::administrator},
+    {"", "/cs", access_class::permitted, touched_configurations},
+    {"", "/client/cs", access_class::permitted, touched_configurations},
+};
+
+/// The handlers show each user only the permitted services.
+constexpr access_rule console_rules[] = {{"GET", "/admin/v1/naming", access_class::signed_in}};
+
+constexpr std::string_view v1_path = "/nacos/v1/";
+constexpr std::string_view v3_path = "/nacos/v3/";
+constexpr std::string_view every = "*";
+
+std::string or_default(std::string_view namespace_id) {
+  return std::string(namespace_id.empty() ? processors::spaces::default_id : namespace_id);
+}
+
+/// A parameter that the handler ignores must not narrow the check: a list shows every service, even
+/// if the request also names one.
+resource services_of(const request& r, const naming_parameters& p) {
+  const auto services = [&p](std::string_view group, std::string_view name) {
+    return resource{or_default(p.text("namespaceId")), std::string(group),
+                    "naming/" + std::string(name)};
+  };
+  const auto group = p.find("groupName");
+  // Nacos 3 lists the services of all groups.
+  if (r.path.starts_with(v3_path) && r.path.ends_with("/service/list")) {
+    return services(every, every);
+  }
+  if (r.path.ends_with("/service/list")) return services(group.value_or("DEFAULT_GROUP"), every);
+  if (r.path.ends_with("/service/names") || r.path.ends_with("/catalog/services")) {
+    return services(every, every);
+  }
+  const auto named = read_service(p);
+  // Without a name the handler fails, or returns data that is the same for all users.
+  return named ? services(named->service_group, named->name)
+               : services(group.value_or(every), every);
+}
+
+/// The configurations of a long poll. Empty if they are malformed, which the handler rejects.
+std::vector<resource> listened_configurations(const config_parameters& p) {
+  const auto text = decode_listening(p.text("Listening-Configs"));
+  const auto beliefs = read_beliefs(text);
+  std::vector<resource> all;
+  if (!beliefs) return all;
+  for (const auto& belief : *beliefs) {
+    const auto names = config_names(belief.key);
+    all.push_back({or_default(names.tenant), std::string(names.config_group),
+                   "config/" + std::string(names.data_id)});
+  }
+  return all;
+}
+
+std::vector<resource> configurations_of(const request& r, const config_parameters& p) {
+  const auto configurations = [](std::string_view id, std::string_view group,
+                                 std::string_view name) {
+    return resource{std::string(id), std::string(group), "config/" + std::string(name)};
+  };
+  const auto id = or_default(p.tenant());
+  switch (task_of(r, p)) {
+    case config_task::await:
+      return listened_configurations(p);
+    case config_task::by_address:  // without a namespace: in all
+      return {configurations(p.given(tenant_parameter(p.dialect())) ? id : every, every, every)};
+    case config_task::list:
+    case config_task::import:
+      return {configurations(id, every, every)};
+    case config_task::remove_ids:
+    case config_task::clone:
+      return {configurations(every, every, every)};
+    case config_task::one:
+    case config_task::export_all:
+      break;
+  }
+  const auto or_every = [&p](std::string_view name) {
+    const auto text = trimmed(p.text(name));
+    return text.empty() ? every : text;
+  };
+  return {configurations(id, or_every(group_parameter(p.dialect())), or_every("dataId"))};
+}
+
+}  // namespace
+
+std::optional<access_need> nacos_need_of(const request& r) {
+  if (r.path == "/nacos" || r.path == "/nacos/" || r.path == "/nacos/index.html") {
+    return access_need{access_class::open, access_mode::read};
+  }
+  const auto path = nacos_path_of(r);
+  if (!path) return first_match(console_rules, r.method, r.path);
+  auto need = first_match(module_rules, r.method, *path);
+  // A long poll reads, although it is posted.
+  if (need && r.method == "POST" && path->ends_with("/listener")) need->how = access_mode::read;
+  return need;
+}
+
+std::vector<resource> touched_services(const request& r, const form_ptr& form) {
+  return {services_of(r, naming_parameters(form))};
+}
+
+std::vector<resource> touched_configurations(const request& r, const form_ptr& form) {
+  const bool is_v1 = r.path.starts_with(v1_path) || r.path.ends_with("/searchDetail");
+  const auto d = is_v1                         ? config_dialect::v1
+                 : r.path.starts_with(v3_path) ? config_dialect::v3
+                                               : config_dialect::v2;
+  return configurations_of(r, {form, d});
+}
+
+}  // namespace troupe::http
