@@ -13,7 +13,11 @@ HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
 ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "http", "server",
          "nacos", "apps"]
-FOLDERS = ARROW + ["examples", "bench", "tests", "scripts", "cmake", "web"]
+# The public headers in troupe/. Each counts as part of the lowest folder that uses it.
+PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
+          "client": "groups", "node": "groups", "testing": "groups", "caf": "groups",
+          "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
+FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}
 TEXT = CODE | {".cmake", ".js", ".css", ".html", ".table"}
@@ -67,26 +71,36 @@ def each_include(file):
             yield number, found[1], found[2]
 
 
+def layer(path):
+    """The folder of ARROW that a file belongs to, or None."""
+    folder, _, rest = path.partition("/")
+    if folder == "troupe":
+        return PUBLIC.get(rest.removesuffix(".hpp"))
+    return folder if folder in ARROW else None
+
+
 def arrow(file):
     """An include may point to the left only."""
-    if file.suffix not in CPP or file.folder not in ARROW:
+    own = layer(file.path)
+    if file.suffix not in CPP or not own:
         return
-    allowed = ARROW[:ARROW.index(file.folder) + 1]
     for number, bracket, included in each_include(file):
-        target = included.split("/")[0]
-        if target in ARROW and target not in allowed:
-            yield Broken("arrow", file.path, number, f"{file.folder} must not include {included}")
+        target = layer(included)
+        if target and ARROW.index(target) > ARROW.index(own):
+            yield Broken("arrow", file.path, number, f"{own} must not include {included}")
         if bracket == '"' and "/" not in included:
             yield Broken("arrow", file.path, number, f'"{included}" names no folder')
 
 
 def public_only(file):
-    """Examples are what a user of the library would write."""
+    """troupe/ holds only the public headers, and examples include no others."""
+    if file.suffix in CPP and file.folder == "troupe" and not layer(file.path):
+        yield Broken("public", file.path, 1, "is not listed in PUBLIC of tidy.py")
     if file.suffix not in CPP or file.folder != "examples":
         return
-    for number, bracket, included in each_include(file):
-        if included.split("/")[0] in ARROW:
-            yield Broken("public", file.path, number, f"{included} must be <troupe/{included}>")
+    for number, _, included in each_include(file):
+        if layer(included.removeprefix("troupe/")):
+            yield Broken("public", file.path, number, f"{included} is internal")
 
 
 def purity(file):
