@@ -1,8 +1,8 @@
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
-#include "apps/ctl/text.hpp"
 #include "codec/bounded_json.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 
@@ -51,7 +51,7 @@ raft::expected<nlohmann::json, failure> best_view(session& s, const std::string&
 }
 
 std::string group_target(const std::string& group) {
-  return "/admin/v1/groups/" + percent_encode(group);
+  return "/admin/v1/groups/" + http::percent_encode(group);
 }
 
 std::string cell(const nlohmann::json& value) {

@@ -1,7 +1,7 @@
 #include "apps/ctl/nacos_requests.hpp"
 
-#include "apps/ctl/text.hpp"
 #include "codec/bounded_json.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -14,7 +14,7 @@ std::string joined_parameters(const parameters& all) {
   std::string text;
   for (const auto& [name, value] : all) {
     if (!text.empty()) text += '&';
-    text.append(name).append("=").append(percent_encode(value));
+    text.append(name).append("=").append(http::percent_encode(value));
   }
   return text;
 }

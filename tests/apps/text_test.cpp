@@ -1,5 +1,3 @@
-#include "apps/ctl/text.hpp"
-
 #include <catch2/catch.hpp>
 #include <sstream>
 
@@ -9,30 +7,6 @@
 #include "apps/ctl/table.hpp"
 
 using namespace troupe::apps;
-
-TEST_CASE("every byte of a key survives percent-encoding") {
-  std::string all;
-  for (int byte = 0; byte < 256; ++byte) all += static_cast<char>(byte);
-  CHECK(percent_encode("a/b c~") == "a%2Fb%20c~");
-  CHECK(percent_decode(percent_encode(all)) == all);
-  CHECK(percent_decode("50%") == "50%");
-  CHECK(percent_decode("%4") == "%4");
-  CHECK(percent_decode("%41") == "A");
-}
-
-TEST_CASE("base64 is that of RFC 4648, section 10") {
-  const std::pair<const char*, const char*> vectors[] = {{"", ""},
-                                                         {"f", "Zg=="},
-                                                         {"fo", "Zm8="},
-                                                         {"foo", "Zm9v"},
-                                                         {"foob", "Zm9vYg=="},
-                                                         {"fooba", "Zm9vYmE="},
-                                                         {"foobar", "Zm9vYmFy"}};
-  for (const auto& [bytes, text] : vectors) {
-    CHECK(base64_encode(bytes) == text);
-    CHECK(base64_decode(text) == bytes);
-  }
-}
 
 TEST_CASE("a cell stays on one line, whatever the value holds") {
   CHECK(printable("a\nb", 60) == "a\\x0Ab");

@@ -23,6 +23,9 @@ TEST_CASE("base64 pads as RFC 4648 has it") {
   CHECK(base64_encode("foo") == "Zm9v");
   CHECK(base64_encode("foobar") == "Zm9vYmFy");
   CHECK(base64_encode("\xff\xfe\xfd") == "//79");
+  for (const char* bytes : {"", "f", "fo", "foo", "foobar", "\xff\xfe\xfd"}) {
+    CHECK(base64_decode(base64_encode(bytes)) == bytes);
+  }
 }
 
 TEST_CASE("of two parameters with one name the first wins") {

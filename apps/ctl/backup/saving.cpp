@@ -7,9 +7,9 @@
 
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
-#include "apps/ctl/text.hpp"
 #include "codec/big_endian.hpp"
 #include "codec/unnamed_group.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -184,7 +184,7 @@ class backup_run {
     if (!copy) {
       return raft::unexpected<failure>(copy.error());
     }
-    const auto target = "/admin/v1/copies/" + percent_encode(*copy);
+    const auto target = "/admin/v1/copies/" + http::percent_encode(*copy);
     saved_.push_back({{group, {}, {}}});
     show_progress();
     bool is_over = false;

@@ -7,7 +7,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
-#include "apps/ctl/text.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -62,7 +62,8 @@ outcome call_group(session& s, const call_arguments& given) {
 }
 
 outcome query_group(session& s, const call_arguments& given) {
-  const auto target = group_target(given.group) + "/query?text=" + percent_encode(given.text());
+  const auto target =
+      group_target(given.group) + "/query?text=" + http::percent_encode(given.text());
   return print_answer_to(s, {"GET", target + (given.local ? "&consistency=local" : ""), {}, {}});
 }
 

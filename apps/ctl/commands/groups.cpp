@@ -6,8 +6,8 @@
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
-#include "apps/ctl/text.hpp"
 #include "codec/unnamed_group.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {

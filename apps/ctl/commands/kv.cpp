@@ -8,8 +8,8 @@
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
-#include "apps/ctl/text.hpp"
 #include "codec/bounded_json.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -37,7 +37,7 @@ struct list_arguments {
 };
 
 http_request ask_for_key(std::string method, const std::string& key, std::string body = {}) {
-  return {std::move(method), "/kv/v1/" + percent_encode(key), std::move(body), {}, true};
+  return {std::move(method), "/kv/v1/" + http::percent_encode(key), std::move(body), {}, true};
 }
 
 http_request conditional(http_request request, const write_arguments& arguments) {
@@ -69,9 +69,9 @@ outcome get_key(session& s, const read_arguments& arguments) {
   if (!answer) return raft::unexpected<failure>(answer.error());
   if (s.output == output_format::json) {
     const auto version = read_json<json>(answer->etag).value;
-    std::cout << json{{"key", percent_encode(key)},
+    std::cout << json{{"key", http::percent_encode(key)},
                       {"version", version.is_discarded() ? json(nullptr) : version},
-                      {"value", base64_encode(answer->body)}}
+                      {"value", http::base64_encode(answer->body)}}
               << '\n';
   } else {
     print_value(answer->body);
@@ -108,9 +108,11 @@ class item_printer {
 
  private:
   void add_line(const json& item) {
-    lines_.add({printable(percent_decode(item.at("key").get<std::string>()), cell_columns_max),
+    lines_.add({printable(http::percent_decode(item.at("key").get<std::string>()).value_or(""),
+                          cell_columns_max),
                 cell(item.at("version")),
-                printable(base64_decode(item.at("value").get<std::string>()), cell_columns_max)});
+                printable(http::base64_decode(item.at("value").get<std::string>()).value_or(""),
+                          cell_columns_max)});
   }
 
   const output_format output_;
@@ -121,7 +123,7 @@ class item_printer {
 /// `left` items at most, from where the last page ended.
 raft::expected<json, failure> next_page(session& s, const std::string& prefix,
                                         const std::string& from, std::uint64_t left) {
-  auto target = "/kv/v1?prefix=" + percent_encode(prefix) +
+  auto target = "/kv/v1?prefix=" + http::percent_encode(prefix) +
                 "&limit=" + std::to_string(std::min(page_items_max, left));
   // Keys and `next` come percent-encoded already.
   if (!from.empty()) target += "&from=" + from;

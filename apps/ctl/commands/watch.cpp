@@ -7,7 +7,7 @@
 #include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/shown_text.hpp"
-#include "apps/ctl/text.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -50,14 +50,15 @@ state_or_failure null_if_absent(const failure& failed) {
 }
 
 state_or_failure read_key(session& s, const watch_arguments& arguments) {
-  const auto answer = s.client.send({"GET", "/kv/v1/" + percent_encode(arguments.what), {}, {}});
+  const auto answer =
+      s.client.send({"GET", "/kv/v1/" + http::percent_encode(arguments.what), {}, {}});
   if (!answer) return null_if_absent(answer.error());
-  return json{{"version", answer->etag}, {"value", base64_encode(answer->body)}};
+  return json{{"version", answer->etag}, {"value", http::base64_encode(answer->body)}};
 }
 
 std::vector<std::string> describe_key(const json&, const json& now) {
   if (now.is_null()) return {"absent"};
-  const auto value = base64_decode(now.at("value").get<std::string>());
+  const auto value = http::base64_decode(now.at("value").get<std::string>()).value_or("");
   return {"version " + cell(now.at("version")) + ": " + printable(value, value_columns_max)};
 }
 
