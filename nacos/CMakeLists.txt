@@ -6,8 +6,8 @@ troupe_unit(operating COLD http/administration/* http/connection_balance http/ra
             http/*_routes http/nacos_extension http/nacos_metrics
             http/naming/naming_catalog_routes transfer/*)
 troupe_folder(nacos DEPENDS troupe::http troupe::naming
-              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::PROMETHEUS ZLIB::ZLIB PkgConfig::LIBYAML
-                              PkgConfig::LIBZIP
+              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::PROMETHEUS ZLIB::ZLIB
+                              PkgConfig::LIBYAML PkgConfig::LIBZIP
               WITHOUT ${other_sources})
 troupe_use_precompiled(json troupe_nacos)
 target_compile_definitions(troupe_nacos PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
