@@ -15,8 +15,8 @@ namespace troupe::codec {
 /// Each level includes the earlier ones. Values are in logs and on the wire: never renumber.
 enum class group_level : std::uint32_t {
   first = 0,   ///< the first release; has no entry
-  second = 1,  ///< see docs/wire-format.md
-  third = 2,   ///< see docs/wire-format.md
+  second = 1,  ///< see docs/internals/wire-format.md
+  third = 2,   ///< see docs/internals/wire-format.md
 };
 
 constexpr group_level newest_group_level = group_level::third;

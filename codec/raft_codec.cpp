@@ -51,7 +51,7 @@ constexpr message_form<Body, Of...> form(std::uint8_t type, field<Of>... fields)
   return {type, {fields...}};
 }
 
-// On the wire, and in docs/wire-format.md: never renumber, and give no number twice. Both
+// On the wire, and in docs/internals/wire-format.md: never renumber, and give no number twice. Both
 // directions follow this table; a message that lacks its line here does not compile.
 constexpr std::tuple forms{
     form<raft::append_request>(

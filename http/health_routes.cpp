@@ -1,4 +1,4 @@
-// Liveness and readiness, docs/http/state.md.
+// Liveness and readiness, docs/reference/http.md.
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 

@@ -1,4 +1,4 @@
-// docs/http/key-value.md: a REST face of processors::key_value.
+// docs/reference/http.md: a REST face of processors::key_value.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>

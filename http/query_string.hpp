@@ -1,5 +1,5 @@
 // query_string: parses `timeout_ms` and `consistency` for every route that calls a group.
-// docs/http/key-value.md. Independent of the request's purpose.
+// docs/reference/http.md. Independent of the request's purpose.
 #pragma once
 
 #include <chrono>

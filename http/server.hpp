@@ -1,5 +1,5 @@
-// server: the HTTP interface of a node (docs/http-api.md) on one port. Knows nothing of Raft, disks
-// and configuration files; groups are asked through cluster_view.
+// server: the HTTP interface of a node (docs/reference/http.md) on one port. Knows nothing of Raft,
+// disks and configuration files; groups are asked through cluster_view.
 //
 // Runs on the io_context that it is given, with as many threads as call run() there: a connection
 // has a strand and no thread of its own. Bounds: connections_max connections, each with one request

@@ -12,7 +12,8 @@ std::string_view remedy_for(status_code code) {
       // A node that cannot read its data cannot know whether any other node has it.
       return "keep this directory, which may be the only copy. If the cluster has other nodes, "
              "troupectl doctor checks whether they have all data, see \"Replace a disk\" in "
-             "docs/operating.md. If not, restore a backup into a new directory, see docs/backup.md";
+             "docs/how-to/change-membership.md. If not, restore a backup into a new directory, see "
+             "docs/how-to/restore.md";
     case status_code::io_error:
       return "check the disk for errors, its free space and quota, and the permissions of the "
              "directory, then restart";

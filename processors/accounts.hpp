@@ -1,6 +1,6 @@
 // accounts: the part of the configuration group that keeps users, their roles and what roles are
 // permitted. Knows nothing of HTTP, tokens and requests; passwords reach it as hashes only.
-// nacos-interfaces#authentication; account_messages.hpp says what it understands.
+// nacos/behaviour#authentication; account_messages.hpp says what it understands.
 //
 // Uses the keys of its group that begin with 'u' (users), 'o' (roles of users) and 'p'
 // (permissions of roles).

@@ -1,5 +1,5 @@
 // configuration: the group nacos_config: what the configuration centre and the console keep
-// (nacos-interfaces#configurations). Reads the verb of each command and query and hands it to the
+// (nacos/behaviour#configurations). Reads the verb of each command and query and hands it to the
 // part that understands it. Knows nothing of what the parts keep, and of HTTP.
 //
 // Every command and query is a payload whose first field is its verb, a text.

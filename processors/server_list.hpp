@@ -1,6 +1,6 @@
 // server_list: the part of the configuration group that keeps where each node serves HTTP. Knows
 // nothing of who is up and of who belongs to the cluster: members are Raft's matter.
-// nacos-interfaces#servers; server_messages.hpp says what it understands.
+// nacos/behaviour#servers; server_messages.hpp says what it understands.
 //
 // Uses the keys of its group that begin with 's'.
 #pragma once

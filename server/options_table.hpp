@@ -1,5 +1,5 @@
 // options_table: which settings a server has: name, default, limits and meaning of each,
-// and how its text becomes a value. The help and docs/configuration.md are made from it. Knows
+// and how its text becomes a value. The help and docs/reference/settings.md are made from it. Knows
 // nothing of flags, of the environment and of files.
 #pragma once
 

@@ -23,7 +23,7 @@ struct failure {
   int exit_code = exit_refused;
   std::string message;
   bool may_pass = false;      ///< a node answered that nothing happened and a later try may succeed
-  std::string code{};         ///< as docs/http-api.md has it; empty when no node gave one
+  std::string code{};         ///< as docs/reference/errors.md has it; empty when no node gave one
   bool is_untrusted = false;  ///< the server's certificate was refused: waiting does not help
 };
 

@@ -47,7 +47,7 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
                                                   const std::vector<std::string>& optional,
                                                   const node_status& now);
 
-/// On disk; see docs/backup.md.
+/// On disk; see docs/internals/log-format.md.
 std::string encode_plan(const restore_plan& plan);
 /// Accepts only what encode_plan() wrote.
 raft::expected<restore_plan, std::string> decode_plan(std::string_view record);

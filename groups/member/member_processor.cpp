@@ -1,5 +1,5 @@
 // The member's handling of its processor: it stays out of service while the processor has a fault,
-// activates versions, and carries out an operator's decisions. docs/processors.md.
+// activates versions, and carries out an operator's decisions. docs/how-to/upgrade-a-processor.md.
 
 #include <utility>
 

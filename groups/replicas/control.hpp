@@ -1,5 +1,5 @@
 // control: gives an operator's decision about a group's processor to the running node, which
-// forwards it to the node that acts on it. Independent of HTTP. docs/processors.md.
+// forwards it to the node that acts on it. Independent of HTTP. docs/how-to/repair-a-processor.md.
 #pragma once
 
 #include <chrono>

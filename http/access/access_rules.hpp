@@ -1,6 +1,6 @@
 // access_rules: what a request needs its sender to be allowed, by its method and path, and what it
 // touches, by its parameters. Modules add rules for their own routes. Knows nothing of who asks.
-// nacos-interfaces#authentication.
+// nacos/behaviour#authentication.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Logging in, and the administration of users, roles and permissions: /nacos/v1/auth.
-// nacos-interfaces#authentication. Who may call what is the guard's matter.
+// nacos/behaviour#authentication. Who may call what is the guard's matter.
 #include <openssl/rand.h>
 
 #include <array>
@@ -33,7 +33,7 @@ response caused_by(unsigned status, const std::string& text) {
   return plain_text(status, "caused: " + text + ";");
 }
 
-/// A rule of the group is the caller's fault; nacos-interfaces#failures for the rest.
+/// A rule of the group is the caller's fault; nacos/behaviour#failures for the rest.
 response write_failed(const error& e) {
   const bool is_wrong = e.code == error_code::refused || e.code == error_code::invalid_argument;
   return caused_by(is_wrong ? 400 : 500, failure_text(e, group_name));

@@ -1,6 +1,6 @@
 // account_table: users, roles and permissions as this node knows them: what the configuration
 // group has committed. Answers at once and works without a leader. Knows nothing of passwords in
-// clear, of tokens and of requests. nacos-interfaces#authentication.
+// clear, of tokens and of requests. nacos/behaviour#authentication.
 #pragma once
 
 #include <cstdint>

@@ -31,7 +31,7 @@ std::string unknown_user() {
   return "user not found!";
 }
 
-/// nacos-interfaces#authentication: every place where clients put it.
+/// nacos/behaviour#authentication: every place where clients put it.
 std::string token_in(const request& r, const parameters& form) {
   const auto authorization = r.header("Authorization").value_or("");
   if (equal_ignoring_case(authorization.substr(0, bearer.size()), bearer)) {

@@ -1,6 +1,6 @@
 // authenticator: finds out who asks, by what a request carries: a token, a user's name and
 // password, or the header by which servers know each other. Knows nothing of what somebody may do,
-// of routes and of answers. nacos-interfaces#authentication.
+// of routes and of answers. nacos/behaviour#authentication.
 #pragma once
 
 #include <chrono>

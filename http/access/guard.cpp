@@ -50,7 +50,7 @@ form_ptr whole_form(const exchange& call, const access_need& need) {
   return read_form(without_body(call.request()));
 }
 
-/// As the interface that the path belongs to says it. nacos-interfaces#answers.
+/// As the interface that the path belongs to says it. nacos/behaviour#answers.
 response refusal_over_http(const request& r, const denial& why, std::uint64_t now_ms) {
   if (!begins_with(r.path, "/nacos")) {
     return why.status == 403 ? answer_of(403, "forbidden", why.text)

@@ -1,5 +1,5 @@
 // guard: stands before every handler: lets a request pass, or answers why not. The one place that
-// decides about access. Knows nothing of what handlers do. nacos-interfaces#answers,
+// decides about access. Knows nothing of what handlers do. nacos/behaviour#answers,
 // #authentication.
 #pragma once
 

@@ -1,6 +1,6 @@
 // password_hasher: turns passwords into bcrypt hashes and compares them, on threads of its own: one
 // takes tens of milliseconds by design, which no I/O thread can spare. Knows nothing of users and
-// requests. nacos-interfaces#authentication.
+// requests. nacos/behaviour#authentication.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // verified_passwords: remembers for a short time which passwords were found right, so that clients
 // that send theirs with each request cost one bcrypt a minute and not one a request. Knows nothing
-// of requests. nacos-interfaces#authentication.
+// of requests. nacos/behaviour#authentication.
 //
 // Holds no password: a digest keyed by a secret of this process stands for user, password and
 // stored hash, so that a new password or a removed user ends it at once.

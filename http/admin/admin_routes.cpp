@@ -1,4 +1,4 @@
-// docs/http/cluster.md.
+// docs/reference/http.md.
 #include <array>
 #include <cstdio>
 

@@ -1,4 +1,4 @@
-// backup_routes: backup and restore, if the server has a real node. docs/backup.md.
+// backup_routes: backup and restore, if the server has a real node. docs/reference/http.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// conflict_routes: lists the nodes that are currently rejected, and why. docs/http/cluster.md.
+// conflict_routes: lists the nodes that are currently rejected, and why. docs/reference/http.md.
 // Independent of the handshake rules.
 #pragma once
 

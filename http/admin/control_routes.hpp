@@ -1,5 +1,5 @@
 // control_routes: an operator's decisions about a group's processor: pin a version, skip an entry,
-// keep a replica. Any node takes them. docs/processors.md.
+// keep a replica. Any node takes them. docs/how-to/repair-a-processor.md.
 #pragma once
 
 #include <memory>

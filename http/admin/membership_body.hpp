@@ -1,4 +1,4 @@
-// membership_body: the JSON that asks for other members of a group, docs/http/cluster.md. Knows
+// membership_body: the JSON that asks for other members of a group, docs/reference/http.md. Knows
 // nothing of who the members are now.
 #pragma once
 

@@ -1,5 +1,5 @@
 // rescue_routes: shows what is left of a group that has lost its quorum, and restarts it from that.
-// Acts on this node only. docs/rescue.md.
+// Acts on this node only. docs/how-to/recover.md.
 #pragma once
 
 #include <memory>

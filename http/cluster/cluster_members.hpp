@@ -1,5 +1,5 @@
 // cluster_members: the nodes of the cluster as Nacos's interface shows them: Member records with
-// what each knows of its groups. Knows nothing of requests and routes. nacos-interfaces#servers.
+// what each knows of its groups. Knows nothing of requests and routes. nacos/behaviour#servers.
 #pragma once
 
 #include <cstdint>

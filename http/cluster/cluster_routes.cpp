@@ -1,5 +1,5 @@
 // The nodes of the cluster: /nacos/v1/core/cluster, /nacos/v2/core/cluster, /nacos/serverlist.
-// nacos-interfaces#servers.
+// nacos/behaviour#servers.
 #include <algorithm>
 
 #include "http/cluster/cluster_members.hpp"

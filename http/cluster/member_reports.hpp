@@ -1,6 +1,6 @@
 // member_reports: tells the cluster where this node serves HTTP, and the other servers how its
 // groups stand; finds out on the way who is reached. Knows nothing of what is shown of it.
-// nacos-interfaces#servers.
+// nacos/behaviour#servers.
 //
 // One request at a time, so that nothing queues: with n other servers each is asked every
 // n * interval.

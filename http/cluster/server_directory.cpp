@@ -7,7 +7,7 @@ namespace troupe::http {
 
 namespace {
 
-/// nacos-interfaces#servers: more than so many failures in a row, and the server is down.
+/// nacos/behaviour#servers: more than so many failures in a row, and the server is down.
 constexpr std::uint32_t failures_max = 3;
 
 }  // namespace

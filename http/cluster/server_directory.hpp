@@ -1,6 +1,6 @@
 // server_directory: where the nodes of the cluster serve HTTP, and whether this node reaches them:
 // what they have announced, and what became of the reports that servers send each other. Answers
-// at once. Knows nothing of Raft and of how reports travel. nacos-interfaces#servers.
+// at once. Knows nothing of Raft and of how reports travel. nacos/behaviour#servers.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // nacos_result: the JSON envelopes of the Nacos API: Result of v2 with its error codes, RestResult
-// of those v1 calls that have one (nacos-interfaces#answers). Knows nothing of what the data says.
+// of those v1 calls that have one (nacos/behaviour#answers). Knows nothing of what the data says.
 #pragma once
 
 #include <cstdint>
@@ -66,7 +66,7 @@ response result_error(unsigned status, nacos_code code, nlohmann::ordered_json d
 /// 400, code 10000: a parameter that a form must have.
 response result_missing(std::string_view parameter);
 /// What a failed read or write of a Raft group answers: 500, or 400 when the request was wrong.
-/// nacos-interfaces#failures.
+/// nacos/behaviour#failures.
 response result_failed(const error& why, std::string_view raft_group);
 
 /// The detail of such a failure, as v1 says it too: "The Raft Group [g] did not find the Leader

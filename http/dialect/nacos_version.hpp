@@ -5,7 +5,7 @@
 
 namespace troupe::http {
 
-/// Tools decide by it what they may ask. nacos-interfaces#versions.
+/// Tools decide by it what they may ask. nacos/behaviour#versions.
 constexpr std::string_view nacos_version = "2.5.1";
 
 }  // namespace troupe::http

@@ -1,5 +1,5 @@
 // naming_parameters: what a request to the naming API says, read and checked as Nacos does it
-// (nacos-interfaces#requests, #parameter-checks, #registration). Knows nothing of groups and of
+// (nacos/behaviour#requests, #parameter-checks, #registration). Knows nothing of groups and of
 // answers but for refusals.
 #pragma once
 

@@ -1,5 +1,5 @@
 // naming_text: which characters names of the naming API may have
-// (nacos-interfaces#parameter-checks). Knows nothing of parameters and answers.
+// (nacos/behaviour#parameter-checks). Knows nothing of parameters and answers.
 #pragma once
 
 #include <cstddef>

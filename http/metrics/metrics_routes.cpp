@@ -1,4 +1,4 @@
-// What Prometheus scrapes: /metrics. nacos-interfaces#metrics. Only
+// What Prometheus scrapes: /metrics. nacos/behaviour#metrics. Only
 // figures that exist are told: no zero stands for what nobody counts.
 #include <prometheus/text_serializer.h>
 

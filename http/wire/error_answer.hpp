@@ -1,4 +1,4 @@
-// error_answer: an error as an HTTP response, the form that docs/http-api.md promises for
+// error_answer: an error as an HTTP response, the form that docs/reference/errors.md promises for
 // everything outside /nacos.
 #pragma once
 

@@ -32,7 +32,7 @@ struct request {
   /// The first header of this name, case-insensitive.
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
   /// Address of the client behind whatever proxies there are, as Nacos tells it: the first of
-  /// X-Forwarded-For, then X-Real-IP, then `remote`. nacos-interfaces#requests. Good for display,
+  /// X-Forwarded-For, then X-Real-IP, then `remote`. nacos/behaviour#requests. Good for display,
   /// not for deciding who may do what.
   [[nodiscard]] std::string_view client_address() const;
 };
@@ -40,7 +40,7 @@ struct request {
 using form_ptr = std::shared_ptr<const parameters>;
 
 /// The parameters of a request: of its query and, when the body is a form of either kind, of the
-/// body. Null when a '%' is not followed by two hexadecimal digits. nacos-interfaces#requests.
+/// body. Null when a '%' is not followed by two hexadecimal digits. nacos/behaviour#requests.
 form_ptr read_form(const request& r);
 
 /// Like read_form(), but of query and body only the first field of each of these names, as far as

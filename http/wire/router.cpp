@@ -16,7 +16,7 @@ bool begins_with_segment(std::string_view path, std::string_view prefix) {
          (path.size() == prefix.size() || path[prefix.size()] == '/');
 }
 
-/// nacos-interfaces#requests: an unknown method or path of the naming API is 501, elsewhere 404 and
+/// nacos/behaviour#requests: an unknown method or path of the naming API is 501, elsewhere 404 and
 /// 405.
 response nacos_unknown(const request& r, const std::string& allowed) {
   const std::string text = "text/plain;charset=UTF-8";

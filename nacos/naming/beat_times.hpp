@@ -1,5 +1,5 @@
 // beat_times: how often an instance gives a sign of life, and what follows when it does not; its
-// own metadata may say so (nacos-interfaces#lists, #beats). Knows nothing of clocks.
+// own metadata may say so (nacos/behaviour#lists, #beats). Knows nothing of clocks.
 #pragma once
 
 #include <cstdint>

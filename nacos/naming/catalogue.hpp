@@ -1,6 +1,6 @@
 // catalogue: all services as this node knows them: what the naming groups have committed, joined,
 // and the ephemeral instances that it is shown. Reads wait for nothing and work without a leader
-// (nacos-interfaces#local-reads). Knows nothing of how changes are agreed on, of probes and of
+// (nacos/behaviour#local-reads). Knows nothing of how changes are agreed on, of probes and of
 // HTTP.
 //
 // From any thread. A change costs one host, a read of a service that changed one pointer a host.
@@ -28,7 +28,7 @@ namespace troupe::naming {
 
 /// Why an ephemeral registration is refused.
 enum class ephemeral_refusal : std::uint8_t {
-  persistent_service,  ///< the service exists as a persistent one. nacos-interfaces#kinds
+  persistent_service,  ///< the service exists as a persistent one. nacos/behaviour#kinds
   too_many,            ///< the service has instances_per_service_max instances
 };
 
@@ -38,7 +38,7 @@ struct catalogue_counts {
   std::size_t ephemeral_instances = 0;
 };
 
-/// What nobody may need any more. nacos-interfaces#leftovers.
+/// What nobody may need any more. nacos/behaviour#leftovers.
 struct catalogue_leftovers {
   struct service {
     service_key key;
@@ -67,7 +67,7 @@ class catalogue final : public processors::naming::naming_observer {
   [[nodiscard]] host_ptr find_host(const service_key& key, std::string_view client) const;
   /// What an answer or a push about `shown`, which find() gave, is stamped with: `now_ms` or later,
   /// and later than whatever showed the service otherwise: clients drop what is not newer
-  /// (nacos-interfaces#clients).
+  /// (nacos/behaviour#clients).
   [[nodiscard]] std::uint64_t reference_time(const service_key& key, const service_ptr& shown,
                                              std::uint64_t now_ms) const;
   struct stamped {

@@ -56,7 +56,7 @@ void catalogue::instances_begin() {
 void catalogue::service_put(const processors_service& s, const service_record& record) {
   const std::lock_guard lock(mutex_);
   change in(*this, key_of(s));
-  // What a group has agreed on wins over what this node alone knows. nacos-interfaces#kinds.
+  // What a group has agreed on wins over what this node alone knows. nacos/behaviour#kinds.
   while (in->is_ephemeral()) erase_host(in, std::string(in->entries.begin()->first));
   in->record = record;
   in->record_told = instances_told_;

@@ -11,7 +11,7 @@
 namespace troupe::naming {
 
 /// A slot may hold settings and overlays of a service that does not exist: they wait for it, and
-/// nobody sees them (nacos-interfaces#existence).
+/// nobody sees them (nacos/behaviour#existence).
 struct catalogue::slot {
   struct entry {
     host_ptr registered;

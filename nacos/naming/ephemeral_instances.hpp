@@ -1,5 +1,5 @@
 // ephemeral_instances: the instances that live as long as their clients, and that registered at
-// this node: as long as these give signs of life (nacos-interfaces#beats), or as their connection
+// this node: as long as these give signs of life (nacos/behaviour#beats), or as their connection
 // stands. Who is due, who turns unhealthy, who is gone. Knows nothing of other nodes, groups,
 // sockets and HTTP.
 //
@@ -31,7 +31,7 @@ namespace troupe::naming {
 
 /// Why an ephemeral instance is not registered or changed.
 enum class ephemeral_failure : std::uint8_t {
-  persistent_service,   ///< nacos-interfaces#kinds
+  persistent_service,   ///< nacos/behaviour#kinds
   too_many_in_service,  ///< instances_per_service_max
   too_many_on_node,     ///< ephemeral_instances::options::instances_max
 };
@@ -39,7 +39,7 @@ enum class ephemeral_failure : std::uint8_t {
 enum class beat_outcome : std::uint8_t {
   alive,
   unknown,             ///< has to register again
-  persistent_service,  ///< no beats are expected here. nacos-interfaces#kinds
+  persistent_service,  ///< no beats are expected here. nacos/behaviour#kinds
 };
 
 struct beat_answer {

@@ -1,6 +1,6 @@
 // health_checker: keeps the health of persistent instances true: probes them while this node leads
 // their group and knows their settings, and proposes what changed.
-// nacos-interfaces#probes, #health-changes. Knows nothing of sockets
+// nacos/behaviour#probes, #health-changes. Knows nothing of sockets
 // (nacos/naming/probes/prober.hpp), logs and HTTP.
 //
 //   accepts  look_again        services changed, or who leads

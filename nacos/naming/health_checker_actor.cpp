@@ -26,7 +26,7 @@ constexpr milliseconds look_pause{50};
 constexpr std::size_t steps_per_look = 16'000;
 constexpr milliseconds go_on_pause{10};
 /// A prober that never answers would keep its target from being probed for good.
-/// nacos-interfaces#probes.
+/// nacos/behaviour#probes.
 constexpr std::chrono::seconds answer_time_max{30};
 constexpr std::size_t services_taken_at_once = 64;
 /// How many targets become due before others get a turn.
@@ -264,7 +264,7 @@ void cease(self_pointer self) {
   actors::log_info("this node no longer runs the health checks of persistent instances");
 }
 
-/// nacos-interfaces#probes: not before the settings of the clusters are known, else what has the
+/// nacos/behaviour#probes: not before the settings of the clusters are known, else what has the
 /// checker NONE would be probed by TCP.
 void decide(self_pointer self) {
   auto& s = self->state;

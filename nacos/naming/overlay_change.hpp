@@ -1,5 +1,5 @@
 // overlay_change: an instance with what operators laid over it, and changes of that. Knows nothing
-// of where overlays are kept and of HTTP. nacos-interfaces#instances, #overlays.
+// of where overlays are kept and of HTTP. nacos/behaviour#instances, #overlays.
 #pragma once
 
 #include "nacos/naming/service.hpp"

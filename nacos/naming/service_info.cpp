@@ -51,7 +51,7 @@ selection select(const service* s, const std::vector<std::string>& clusters, boo
     healthy += static_cast<std::size_t>(h->healthy);
     out.hosts.push_back(h);
   }
-  // nacos-interfaces#protection: a service that somebody created is like any other.
+  // nacos/behaviour#protection: a service that somebody created is like any other.
   const auto threshold = s->settings ? s->settings->protect_threshold : 0;
   if (!(threshold > 0) || out.hosts.empty()) return out;
   const auto share = static_cast<double>(healthy) / static_cast<double>(out.hosts.size());

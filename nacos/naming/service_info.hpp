@@ -1,5 +1,5 @@
 // service_info: what clients are told of a service: which of its hosts, and the JSON of lists and
-// pushes, fields in Nacos's order (nacos-interfaces#lists, #protection, #clients). Knows nothing of
+// pushes, fields in Nacos's order (nacos/behaviour#lists, #protection, #clients). Knows nothing of
 // who asked and of how the answer travels.
 #pragma once
 

@@ -1,6 +1,6 @@
 // sweeper: has those things taken away that nobody needs any more: services that came with an
 // instance and lost the last one, settings without a service, overlays without an instance.
-// nacos-interfaces#leftovers. Knows nothing of logs, clocks and timers.
+// nacos/behaviour#leftovers. Knows nothing of logs, clocks and timers.
 //
 // Only the leader of the instances sweeps, and only what it has seen whole: a view that is still
 // being told misses services that exist. It proposes; the groups decide, by the stamp of the last

@@ -1,4 +1,4 @@
-// switch_board: the switches (nacos-interfaces#switches) as this node goes by them: those that the
+// switch_board: the switches (nacos/behaviour#switches) as this node goes by them: those that the
 // cluster agreed on, and those that an operator turned on this node alone. Knows nothing of groups
 // and HTTP.
 //

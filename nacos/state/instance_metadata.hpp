@@ -1,5 +1,5 @@
 // instance_metadata: what operators lay over instances: weight, whether they get traffic, metadata.
-// nacos-interfaces#overlays. Kept by service and "ip:port:cluster" and joined when services are
+// nacos/behaviour#overlays. Kept by service and "ip:port:cluster" and joined when services are
 // read: an overlay creates neither service nor instance, and one without an instance is swept away
 // by EXPIRE. naming_overlay_messages.hpp says what it understands.
 #pragma once

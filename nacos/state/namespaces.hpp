@@ -1,6 +1,6 @@
 // namespaces: the part of the configuration group that keeps Nacos namespaces: which exist beside
 // the default one, how they are called. Knows nothing of HTTP and of what lies in a namespace: the
-// data of a removed one stays. nacos-interfaces#namespaces; namespace_messages.hpp says what it
+// data of a removed one stays. nacos/behaviour#namespaces; namespace_messages.hpp says what it
 // understands.
 //
 // Uses the keys of its group that begin with 'n'.

@@ -1,6 +1,6 @@
 // naming_switches: the switches of the naming part that operators turn at run time, agreed on one
 // by one, so that two operators who turn different ones do not undo each other.
-// nacos-interfaces#switches. Knows nothing of what they do; naming_switch_messages.hpp says what it
+// nacos/behaviour#switches. Knows nothing of what they do; naming_switch_messages.hpp says what it
 // understands.
 //
 // State, on disk, do not change: 'w' field → value as it was written (switch_values.hpp).

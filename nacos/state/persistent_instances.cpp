@@ -15,7 +15,7 @@ namespace {
 
 using naming::service_record;
 
-/// Verbs of the protocol that mean nothing to this group. nacos-interfaces#commands.
+/// Verbs of the protocol that mean nothing to this group. nacos/behaviour#commands.
 constexpr std::array<std::string_view, 3> without_meaning{"VERIFY", "SNAPSHOT", "QUERY"};
 
 /// The command that `decode` finds in the entry through the rule, or why there is none.

@@ -1,10 +1,10 @@
 // persistent_instances: the service registry's instances that outlive their clients: who is
-// registered in which service, and what each service last changed at. nacos-interfaces#commands.
+// registered in which service, and what each service last changed at. nacos/behaviour#commands.
 // Knows nothing of HTTP, probes and what operators lay over instances; naming_messages.hpp and
 // naming_service_messages.hpp say what it understands.
 //
 // Each entry carries the time of its proposer: apply has no clock. Here and nowhere else it is
-// decided which services exist (nacos-interfaces#existence): one comes with its first instance or
+// decided which services exist (nacos/behaviour#existence): one comes with its first instance or
 // is created by a user, and goes when it is removed or, not created by a user, expires. Nothing is
 // kept before an entry commits.
 #pragma once

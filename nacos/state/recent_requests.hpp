@@ -1,5 +1,5 @@
 // recent_requests: the last requests that a group has applied, with their answers, so that one that
-// arrives twice takes effect once (nacos-interfaces#stamps). Replicated: it is part of the group's
+// arrives twice takes effect once (nacos/behaviour#stamps). Replicated: it is part of the group's
 // state and the same on every node. Knows nothing of what the requests ask.
 //
 // Bounded by `kept`: a request that comes again behind so many others is applied again.

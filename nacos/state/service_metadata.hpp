@@ -1,6 +1,6 @@
 // service_metadata: what users set about services and their clusters: protection threshold,
-// selector, metadata, how instances are probed. nacos-interfaces#settings. A record creates no
-// service: the group of the instances alone decides what exists (nacos-interfaces#existence), so
+// selector, metadata, how instances are probed. nacos/behaviour#settings. A record creates no
+// service: the group of the instances alone decides what exists (nacos/behaviour#existence), so
 // that settings may stand without one, and are swept away by EXPIRE. naming_settings_messages.hpp
 // says what it understands.
 #pragma once

@@ -1,5 +1,5 @@
 // stamp: what the proposer of a command writes into it, so that apply needs neither clock nor
-// chance: when, which request, from which node. nacos-interfaces#stamps. Knows nothing of commands.
+// chance: when, which request, from which node. nacos/behaviour#stamps. Knows nothing of commands.
 #pragma once
 
 #include <cstdint>

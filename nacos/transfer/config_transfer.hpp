@@ -1,5 +1,5 @@
 // config_transfer: export, import and cloning of many configurations. Independent of routes and
-// permissions. nacos-interfaces#archives.
+// permissions. nacos/behaviour#archives.
 //
 // Configurations are processed in turn, so a request holds one content at a time, plus the archive
 // during an export. The archive counts against the client memory budget. Limits: archive_limits.

@@ -1,5 +1,6 @@
-// state_records: the state store's own records of a group, as docs/log-format.md describes them. On
-// disk: do not change without a new format version. Knows nothing of when they are written.
+// state_records: the state store's own records of a group, as docs/internals/log-format.md
+// describes them. On disk: do not change without a new format version. Knows nothing of when they
+// are written.
 #pragma once
 
 #include <optional>

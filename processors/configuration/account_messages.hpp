@@ -1,7 +1,7 @@
 // account_messages: what one may ask about who may do what: users, their roles, and what roles are
 // permitted. Structs own no texts: those point into what the caller holds, or into the bytes that
 // were decoded. Knows nothing of HTTP, tokens and of how a password becomes a hash.
-// nacos-interfaces#authentication.
+// nacos/behaviour#authentication.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // server_messages: where each node of the cluster serves HTTP, as the nodes themselves announce it:
 // peers know each other's peer addresses only. Structs own no texts: those point into what the
 // caller holds, or into the bytes that were decoded. Knows nothing of HTTP and of who is up.
-// nacos-interfaces#servers.
+// nacos/behaviour#servers.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Logging in, users, roles and permissions over HTTP, byte for byte where clients look.
-// nacos-interfaces#authentication.
+// nacos/behaviour#authentication.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

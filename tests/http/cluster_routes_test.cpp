@@ -1,4 +1,4 @@
-// The nodes of the cluster as Nacos's interface shows them. nacos-interfaces#servers.
+// The nodes of the cluster as Nacos's interface shows them. nacos/behaviour#servers.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

@@ -1,4 +1,4 @@
-// The guard: who passes, by what; and what the others are told. nacos-interfaces#answers,
+// The guard: who passes, by what; and what the others are told. nacos/behaviour#answers,
 // #authentication.
 #include <atomic>
 #include <catch2/catch.hpp>

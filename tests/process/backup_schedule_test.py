@@ -1,4 +1,4 @@
-"""troupectl backup with --keep and --every, and with TLS and accounts: docs/backup.md."""
+"""troupectl backup with --keep and --every, and with TLS and accounts: docs/how-to/back-up.md."""
 
 import fcntl
 import os

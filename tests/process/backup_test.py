@@ -1,4 +1,4 @@
-"""troupectl backup and restore, on real clusters: docs/backup.md."""
+"""troupectl backup and restore, on real clusters: docs/how-to/back-up.md."""
 
 import json
 import os

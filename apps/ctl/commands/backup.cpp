@@ -1,5 +1,5 @@
 // troupectl backup: into a file, or into a directory that keeps the newest; once or on a schedule.
-// docs/backup.md.
+// docs/how-to/back-up.md.
 #include <algorithm>
 #include <iostream>
 #include <thread>

@@ -1,4 +1,4 @@
-// troupectl group pin, unpin, skip and keep: docs/processors.md.
+// troupectl group pin, unpin, skip and keep: docs/how-to/upgrade-a-processor.md.
 #include <cstdint>
 #include <string>
 

@@ -1,7 +1,7 @@
 // troupectl rescue: lets the surviving nodes continue after a majority is permanently lost. Queries
 // all survivors, shows what may be lost, and rescues each group on the node with the most
 // up-to-date log.
-// docs/rescue.md.
+// docs/how-to/recover.md.
 #include <algorithm>
 #include <iostream>
 #include <set>

@@ -94,7 +94,7 @@ std::string remedy_for_unresponsive(std::uint64_t id, const cluster_picture& clu
   }
   if (!cluster.is_complete_without(id)) return std::string("start it, and ") + no_complete_copy;
   return "start it. The other nodes have all data, so its disk can be replaced as in "
-         "docs/operating.md; if it is permanently lost: " +
+         "docs/how-to/change-membership.md; if it is permanently lost: " +
          member_command("remove", id);
 }
 

@@ -67,7 +67,7 @@ std::string remedy_for_conflict(const shared_problem& p, const cluster_picture& 
   if (p.nodes.size() > 1 || !cluster.is_complete_without(id)) {
     return "keep every data directory: each side may have writes that the other is missing. "
            "Compare "
-           "the nodes' logs, then see docs/rescue.md";
+           "the nodes' logs, then see docs/how-to/recover.md";
   }
   return "the other nodes keep working, but " + node_name(id) +
          " may have writes that they are missing: " + restart_empty +

@@ -1,7 +1,7 @@
 // copies: this node's view of the ephemeral instances of all nodes, and the sync protocol that
 // maintains it. Each node owns what its own clients register and holds a copy of every other node's
 // instances. There is no consensus, so it works in any partition and without a leader. The caller
-// supplies the time. Independent of threads, sockets and the catalogue. nacos-interfaces#copies.
+// supplies the time. Independent of threads, sockets and the catalogue. nacos/behaviour#copies.
 //
 // Nodes pull changes: "what changed after revision 812?" The response waits for a change, for at
 // most one second. So no node tracks what it has sent, a lost response is simply requested again, a

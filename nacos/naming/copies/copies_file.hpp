@@ -1,6 +1,6 @@
 // copies_file: saves the ephemeral instances of all nodes to a file, so that clients do not get
 // empty lists after all nodes stopped at once. The caller supplies the time. Does not decide which
-// saved instances are used after a restart. nacos-interfaces#copies.
+// saved instances are used after a restart. nacos/behaviour#copies.
 //
 // Blocks; one thread at a time. A read or write failure only logs a warning.
 #pragma once

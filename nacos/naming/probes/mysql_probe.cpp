@@ -186,7 +186,7 @@ probe_outcome talk(const probe_target& target, const std::string& address,
   if (c.command.empty()) return {probe_verdict::success, {}, {}};
   std::string value;
   if (!s.ask(c.command) || !s.read_first(value)) return failure_of(s);
-  // nacos-interfaces#checkers: who follows another server does not serve writes; that may change
+  // nacos/behaviour#checkers: who follows another server does not serve writes; that may change
   // any moment.
   if (asks_for_read_only(c.command) && is_on(value)) {
     return {probe_verdict::soft_failure, {}, "the server is read-only"};

@@ -87,8 +87,8 @@ probe_book::probed_clients::iterator probe_book::keep(
     ++instances_;
   }
   auto& p = beside->second;
-  // What was committed starts again from zero (nacos-interfaces#health-changes). A client that
-  // registers again and again does not: its health stays as it was (nacos-interfaces#registration),
+  // What was committed starts again from zero (nacos/behaviour#health-changes). A client that
+  // registers again and again does not: its health stays as it was (nacos/behaviour#registration),
   // and so do the probes that speak against it.
   const bool committed = !is_new && p.shown->healthy != h->healthy;
   const bool other = !is_new && p.shown->cluster != h->cluster;
@@ -126,7 +126,7 @@ void probe_book::detach(probed& p) {
   p.target = nullptr;
 }
 
-/// nacos-interfaces#probes: chance upon chance, so that most come early and few late.
+/// nacos/behaviour#probes: chance upon chance, so that most come early and few late.
 probe_time probe_book::first_pause() {
   using range = std::uniform_real_distribution<double>;
   const auto most = range(0, std::max(switches_.tcp.max_ms, 1.0))(chance_);

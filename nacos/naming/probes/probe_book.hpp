@@ -1,6 +1,6 @@
 // probe_book: which instances are probed, at which targets, when next, and what the probes have
 // said so far: the health checker's memory, kept apart from the replicated instances
-// (nacos-interfaces#health-changes). Knows nothing of actors and sockets; told the time and what
+// (nacos/behaviour#health-changes). Knows nothing of actors and sockets; told the time and what
 // the services are.
 //
 // One entry an instance, one a target; nothing else grows. Every call costs what it touches, never
@@ -64,7 +64,7 @@ class probe_book {
   /// to be committed; an instance is not named again before flip_answered().
   std::vector<health_flip> finish(id who, const probe_outcome& outcome, time_point now);
   /// Committed or not: what the next probes say is wanted again. The counters stay as they are
-  /// until the change is seen (nacos-interfaces#health-changes).
+  /// until the change is seen (nacos/behaviour#health-changes).
   void flip_answered(const health_flip& f);
 
   [[nodiscard]] std::size_t instances() const { return instances_; }

@@ -11,7 +11,7 @@ bool is_probed(std::string_view checker_type) {
 }
 
 /// Without settings of its cluster an instance is probed by TCP at its own port.
-/// nacos-interfaces#checkers.
+/// nacos/behaviour#checkers.
 processors::naming::cluster_settings settings_of(const service& s, const std::string& cluster) {
   if (!s.settings) return {};
   const auto found = s.settings->clusters.find(cluster);

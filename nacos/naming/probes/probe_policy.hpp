@@ -1,5 +1,5 @@
 // probe_policy: whether an instance is probed, at which port, how, and how patiently. Knows nothing
-// of time and sockets. nacos-interfaces#switches, #probes.
+// of time and sockets. nacos/behaviour#switches, #probes.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ struct probe_switches {
 probe_switches probe_switches_of(const processors::naming::switches& all);
 
 /// Nothing when the instance is not to be probed: it is ephemeral (it beats), switched off by an
-/// operator (nacos-interfaces#probes), its cluster has the checker NONE, or probing is switched
+/// operator (nacos/behaviour#probes), its cluster has the checker NONE, or probing is switched
 /// off.
 std::optional<probe_target> target_of(const service& s, const host& h,
                                       const probe_switches& switches);

@@ -1,5 +1,5 @@
 // probe_sockets: one probe each over TCP, HTTP and MySQL's protocol: how it is made, and what its
-// end says of the server. Knows nothing of instances and names. nacos-interfaces#checkers.
+// end says of the server. Knows nothing of instances and names. nacos/behaviour#checkers.
 //
 // None blocks but probe_mysql(). Every socket is closed before `done` is called.
 #pragma once
@@ -44,7 +44,7 @@ probe_outcome probe_mysql(const probe_target& target, const std::string& address
 
 /// Of an attempt to connect or to talk that failed.
 probe_outcome outcome_of(const boost::system::error_code& failed, const std::string& on_timeout);
-/// nacos-interfaces#checkers; the expected status is the checker's, not always 200.
+/// nacos/behaviour#checkers; the expected status is the checker's, not always 200.
 probe_outcome outcome_of_status(std::uint32_t status, std::uint32_t expected);
 /// "Name:Value|Name:Value"; what is no header is left out, so that nobody smuggles a request.
 std::vector<std::pair<std::string, std::string>> parse_header_list(std::string_view text);

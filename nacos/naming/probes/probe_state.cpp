@@ -36,7 +36,7 @@ std::optional<bool> probe_state::count(probe_verdict verdict, bool healthy, std:
 }
 
 void probe_pace::observe(probe_verdict verdict, probe_time took, const pace_limits& limits) {
-  // nacos-interfaces#probes: what failed hard is asked again late, what is slow ever later.
+  // nacos/behaviour#probes: what failed hard is asked again late, what is slow ever later.
   auto rt = took.count();
   if (verdict == probe_verdict::soft_failure) rt = 2 * normal_.count();
   if (verdict == probe_verdict::hard_failure) rt = limits.max_ms;

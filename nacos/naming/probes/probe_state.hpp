@@ -1,5 +1,5 @@
 // probe_state: what the probes of one instance add up to, and how often it is worth probing.
-// Knows neither clock nor socket nor who commits what it finds. nacos-interfaces#probes,
+// Knows neither clock nor socket nor who commits what it finds. nacos/behaviour#probes,
 // #health-changes.
 #pragma once
 

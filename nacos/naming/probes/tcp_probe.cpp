@@ -7,7 +7,7 @@ namespace troupe::naming {
 
 namespace {
 
-/// nacos-interfaces#checkers: a connection is enough, and is kept open for no time.
+/// nacos/behaviour#checkers: a connection is enough, and is kept open for no time.
 class tcp_probe final : public connection_probe {
  public:
   using connection_probe::connection_probe;

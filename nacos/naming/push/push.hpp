@@ -1,5 +1,5 @@
 // push: tells subscribers over UDP that a service has changed, so that they need not wait for their
-// next poll. nacos-interfaces#pushes. Knows nothing of HTTP: what a list of a service looks like is
+// next poll. nacos/behaviour#pushes. Knows nothing of HTTP: what a list of a service looks like is
 // handed in, and so are the sockets.
 //
 //   accepts  look_again   services that somebody subscribed have changed, or somebody subscribed

@@ -13,7 +13,7 @@ constexpr std::pair<std::string_view, agent_kind> agents[] = {
     {"Nacos-C-Client", agent_kind::c},
     {"vip-client4cpp", agent_kind::c},
     // The C++ client of today: Nacos itself does not know it, though it listens
-    // (nacos-interfaces#clients).
+    // (nacos/behaviour#clients).
     {"Nacos-CPP-Client", agent_kind::cpp},
     {"Nacos-DNS", agent_kind::dns},
     {"Nacos-CSharp-Client", agent_kind::csharp},

@@ -1,5 +1,5 @@
 // push_agent: which clients understand a push over UDP, by the name and version that they give of
-// themselves. Knows nothing of addresses and services. nacos-interfaces#pushes, #switches
+// themselves. Knows nothing of addresses and services. nacos/behaviour#pushes, #switches
 // (pushVersion).
 #pragma once
 

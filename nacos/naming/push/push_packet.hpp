@@ -1,5 +1,5 @@
 // push_packet: the bytes of a push and of its acknowledgement. Knows nothing of who gets it.
-// nacos-interfaces#pushes.
+// nacos/behaviour#pushes.
 #pragma once
 
 #include <cstddef>

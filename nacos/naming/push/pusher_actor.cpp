@@ -75,7 +75,7 @@ made_packet make_packet(pusher_state& s, const service_key& key, const service_p
 void push_service(pusher_self self, const service_key& key) {
   auto& s = self->state;
   const auto receivers = s.table->receivers(key);
-  // nacos-interfaces#pushes: a node that does not know everything yet would show half of a service.
+  // nacos/behaviour#pushes: a node that does not know everything yet would show half of a service.
   if (receivers.empty() || !s.options.services->is_loaded()) return;
   const auto shown = s.options.services->find(key);
   const auto now = s.options.now();

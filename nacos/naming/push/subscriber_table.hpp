@@ -1,5 +1,5 @@
 // subscriber_table: who subscribed what, and which pushes are not acknowledged yet. Told the time;
-// knows nothing of sockets and of what is pushed. nacos-interfaces#pushes.
+// knows nothing of sockets and of what is pushed. nacos/behaviour#pushes.
 //
 // From any thread. Bounds: subscriptions_max pairs of client and service, beyond which clients poll
 // only, as those do whose texts are longer than text_bytes_max; one unacknowledged push for each

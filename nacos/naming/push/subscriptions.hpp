@@ -1,5 +1,5 @@
 // subscriptions: who is told over UDP when a service changes, and how that goes.
-// nacos-interfaces#pushes. What HTTP handlers see of it; nacos/naming/push/push.hpp does it. Knows
+// nacos/behaviour#pushes. What HTTP handlers see of it; nacos/naming/push/push.hpp does it. Knows
 // nothing of sockets and of HTTP.
 #pragma once
 

@@ -1,6 +1,6 @@
 // configuration_history: the rows that changes of configurations leave behind: added in apply,
 // dropped by age when the leader says so, and by number or size when there are too many. Knows
-// nothing of what a change does to a configuration. nacos-interfaces#history.
+// nothing of what a change does to a configuration. nacos/behaviour#history.
 #pragma once
 
 #include <cstdint>

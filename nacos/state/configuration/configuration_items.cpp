@@ -143,7 +143,7 @@ reply configuration_items::write(const cfg::publish& c, persistence::state_batch
   row.source = c.source;
   row.stamped_ms = c.stamp.proposer_ms;
   row.item = old ? *old : now;
-  // nacos-interfaces#configurations: the previous content; of the first publication, what it began
+  // nacos/behaviour#configurations: the previous content; of the first publication, what it began
   // with.
   const auto previous = old ? batch.get(cfg::item_content_key(c.key)) : std::nullopt;
   cfg::append_history(batch, row, previous ? std::string_view(*previous) : c.content,

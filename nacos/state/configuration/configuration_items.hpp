@@ -1,5 +1,5 @@
 // configuration_items: the part of the group nacos_config that keeps configurations and their
-// history (nacos-interfaces#configurations); configuration_messages.hpp and
+// history (nacos/behaviour#configurations); configuration_messages.hpp and
 // configuration_queries.hpp say what it understands. Knows nothing of HTTP and of who waits for
 // changes.
 //

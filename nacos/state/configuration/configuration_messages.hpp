@@ -1,6 +1,6 @@
 // configuration_messages: the changes that one may ask of the configuration centre, what it answers
 // to them, and what it keeps. Structs own no texts: those point into what the caller holds, or into
-// the bytes that were decoded. Knows nothing of HTTP and of keys. nacos-interfaces#configurations.
+// the bytes that were decoded. Knows nothing of HTTP and of keys. nacos/behaviour#configurations.
 #pragma once
 
 #include <cstddef>

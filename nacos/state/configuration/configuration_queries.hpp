@@ -1,6 +1,6 @@
 // configuration_queries: what one may ask the configuration centre without changing it, and what it
 // answers. Structs own no texts. Knows nothing of HTTP and of how configurations are stored.
-// nacos-interfaces#configurations, #history.
+// nacos/behaviour#configurations, #history.
 #pragma once
 
 #include "nacos/state/configuration/configuration_messages.hpp"

@@ -1,7 +1,7 @@
 // namespace_messages: what one may ask about Nacos namespaces (isolation units of services and
 // configurations), and what is answered. Structs own no texts: those point into what the caller
 // holds, or into the bytes that were decoded. Knows nothing of HTTP and of how namespaces are
-// stored. nacos-interfaces#namespaces.
+// stored. nacos/behaviour#namespaces.
 #pragma once
 
 #include <cstddef>

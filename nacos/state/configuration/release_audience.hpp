@@ -1,6 +1,6 @@
 // release_audience: which clients a release of a configuration targets: all, a list of addresses
 // (beta), or those that send a tag. Reads, long polls and pushes share this rule. Independent of
-// where releases are stored. nacos-interfaces#releases.
+// where releases are stored. nacos/behaviour#releases.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // locks: named locks that one client at a time holds for a duration of its choice. Independent of
-// waiting clients and connections. nacos-interfaces#locks.
+// waiting clients and connections. nacos/behaviour#locks.
 //
 // Time comes from the proposers' stamps, and expiry is checked when a command is applied: an
 // expired lock counts as free. Limit: locks_max held at a time.

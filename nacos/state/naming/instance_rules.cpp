@@ -10,7 +10,7 @@ namespace troupe::processors {
 
 namespace {
 
-/// nacos-interfaces#kinds: a service is either ephemeral or persistent, texts as Nacos has them.
+/// nacos/behaviour#kinds: a service is either ephemeral or persistent, texts as Nacos has them.
 reply mixed(const naming::service& s, bool persistent) {
   return reply::refused("errCode: 400, errMsg: Current service " + naming::grouped_name(s) +
                         (persistent

@@ -1,4 +1,4 @@
-// instance_rules: what becomes of commands about persistent instances. nacos-interfaces#commands.
+// instance_rules: what becomes of commands about persistent instances. nacos/behaviour#commands.
 // Pure functions of command and state; know nothing of who proposed and who listens.
 #pragma once
 

@@ -1,6 +1,6 @@
 // naming_messages: what one may ask the processor of persistent instances, and what it answers.
 // Structs own no texts: those point into what the caller holds, or into the bytes that were
-// decoded. Knows nothing of HTTP and of how instances are stored. nacos-interfaces#commands.
+// decoded. Knows nothing of HTTP and of how instances are stored. nacos/behaviour#commands.
 #pragma once
 
 #include <cstddef>
@@ -93,7 +93,7 @@ struct command {
   naming::instance instance;
   /// ADD of an instance that stands already, in the same cluster, keeps its committed health. Every
   /// SDK sends healthy=true routinely, so that the parameter says little.
-  /// nacos-interfaces#registration.
+  /// nacos/behaviour#registration.
   bool keep_health = true;
   naming::stamp stamp;
   friend bool operator==(const command&, const command&) = default;

@@ -1,7 +1,7 @@
 // naming_overlay_messages: what one may ask the processor of overlays, which operators lay over
 // instances, and what it answers. Names point into what the caller holds, or into the bytes that
 // were decoded; overlays own their texts. Knows nothing of HTTP and of whether instances exist.
-// nacos-interfaces#overlays.
+// nacos/behaviour#overlays.
 #pragma once
 
 #include <cstddef>
@@ -54,7 +54,7 @@ struct overlay_change {
 instance_overlay changed(instance_overlay before, const overlay_change& change);
 
 /// PATCH: the change of the overlays of several instances of a service, in one step. An overlay
-/// that then sets nothing is deleted (nacos-interfaces#overlays).
+/// that then sets nothing is deleted (nacos/behaviour#overlays).
 struct patch_overlays {
   naming::service service;
   std::vector<std::string_view> tags;  ///< at most patched_instances_max

@@ -1,6 +1,6 @@
 // naming_records: what the naming groups keep beside instances: settings of services and their
 // clusters, and what operators laid over instances. Owned texts: they are few and change rarely.
-// Knows nothing of who stores them and of HTTP. nacos-interfaces#settings, #overlays.
+// Knows nothing of who stores them and of HTTP. nacos/behaviour#settings, #overlays.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace troupe::processors::naming {
 
 using text_map = std::map<std::string, std::string>;
 
-/// How the instances of one cluster are probed. nacos-interfaces#settings, #checkers.
+/// How the instances of one cluster are probed. nacos/behaviour#settings, #checkers.
 struct health_checker {
   std::string type = "TCP";  ///< TCP, HTTP, MYSQL or NONE
   // HTTP
@@ -47,7 +47,7 @@ struct service_settings {
 };
 
 /// Laid over what an instance was registered with, until it is removed. What is unset is as it was
-/// registered, also when it is registered anew. nacos-interfaces#overlays.
+/// registered, also when it is registered anew. nacos/behaviour#overlays.
 struct instance_overlay {
   std::optional<bool> enabled;
   std::optional<double> weight;  ///< 0 to weight_max

@@ -1,6 +1,6 @@
 // naming_service_messages: commands about services as such and about the health of many instances,
 // for the processor of persistent instances, which alone decides what exists
-// (nacos-interfaces#existence). Structs own no texts. Knows nothing of HTTP and of how services are
+// (nacos/behaviour#existence). Structs own no texts. Knows nothing of HTTP and of how services are
 // stored.
 #pragma once
 
@@ -47,7 +47,7 @@ struct health_change {
 
 /// HEALTH: sets the health of many instances at once, as when a whole host dies. Those that are
 /// gone, or in another cluster by now, or already so, are passed over.
-/// nacos-interfaces#health-changes.
+/// nacos/behaviour#health-changes.
 struct change_health {
   std::vector<health_change> changes;  ///< at most health_changes_max
   naming::stamp stamp;
@@ -65,7 +65,7 @@ raft::expected<expire_services, codec::decode_error> decode_expire_services(std:
 raft::expected<change_health, codec::decode_error> decode_change_health(std::string_view bytes);
 
 // What refusals say, word for word as Nacos does: clients and handlers compare them.
-// nacos-interfaces#services.
+// nacos/behaviour#services.
 std::string service_exists_text(const service& s);
 std::string service_not_found_text(const service& s);
 std::string service_not_empty_text(const service& s);

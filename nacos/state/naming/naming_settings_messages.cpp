@@ -15,7 +15,7 @@ constexpr std::uint64_t operation_settings = 2;
 /// clusters_per_service_max of them, each with as much metadata as it may have.
 constexpr std::size_t record_fields_max = std::size_t{1} << 19U;
 
-/// nacos-interfaces#checkers
+/// nacos/behaviour#checkers
 constexpr std::array<std::string_view, 4> checker_types{"TCP", "HTTP", "MYSQL", "NONE"};
 
 constexpr auto settings_command_type =

@@ -1,6 +1,6 @@
 // naming_settings_messages: what one may ask the processor of services' settings, and what it
 // answers. Names point into what the caller holds, or into the bytes that were decoded; settings
-// own their texts. Knows nothing of HTTP and of whether services exist. nacos-interfaces#settings.
+// own their texts. Knows nothing of HTTP and of whether services exist. nacos/behaviour#settings.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // naming_switch_messages: what one may ask the processor of switches, and what it answers. Structs
 // own no texts. Knows nothing of which switches there are: switch_values.hpp.
-// nacos-interfaces#switches.
+// nacos/behaviour#switches.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // service_rules: what becomes of commands about services as such, whose existence this group alone
-// decides. nacos-interfaces#existence. Pure functions of command and state.
+// decides. nacos/behaviour#existence. Pure functions of command and state.
 #pragma once
 
 #include "groups/processor.hpp"

@@ -27,7 +27,7 @@ std::uint64_t next_mark(persistence::state_batch& batch, std::uint64_t proposer_
 void touch(persistence::state_batch& batch, const naming::service& s, const naming::stamp& stamp,
            raft::log_index index, naming::service_record& record);
 
-/// nacos-interfaces#commands: what a command that cannot be carried out is answered with.
+/// nacos/behaviour#commands: what a command that cannot be carried out is answered with.
 reply operation_failed(const std::string& detail);
 reply malformed_state();
 reply written(bool changed, raft::log_index revision);

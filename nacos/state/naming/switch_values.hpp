@@ -1,5 +1,5 @@
 // switch_values: the switches that operators turn at run time, with Nacos's names, defaults and
-// rules (nacos-interfaces#switches), and how one is set from text. Knows nothing of who keeps them
+// rules (nacos/behaviour#switches), and how one is set from text. Knows nothing of who keeps them
 // and of what they do.
 #pragma once
 
@@ -18,7 +18,7 @@ constexpr std::size_t switch_value_bytes_max = 8'192;
 constexpr std::size_t limited_urls_max = 256;
 constexpr std::size_t masters_max = 64;
 
-/// How often instances are probed. nacos-interfaces#probes.
+/// How often instances are probed. nacos/behaviour#probes.
 struct probe_interval {
   std::uint64_t max_ms = 0;
   std::uint64_t min_ms = 0;

@@ -1,5 +1,5 @@
-// What one instance's probes add up to (nacos-interfaces#health-changes), and how often it is
-// probed (nacos-interfaces#probes).
+// What one instance's probes add up to (nacos/behaviour#health-changes), and how often it is
+// probed (nacos/behaviour#probes).
 #include "nacos/naming/probes/probe_state.hpp"
 
 #include <catch2/catch.hpp>
@@ -37,7 +37,7 @@ std::string asked(bool healthy, const std::string& probes, std::uint32_t times =
 
 }  // namespace
 
-TEST_CASE("an instance flips as nacos-interfaces#health-changes says") {
+TEST_CASE("an instance flips as nacos/behaviour#health-changes says") {
   struct row {
     bool healthy;
     const char* probes;

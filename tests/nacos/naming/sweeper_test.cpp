@@ -1,5 +1,5 @@
 // What is taken away since nobody needs it any more, with the real groups behind.
-// nacos-interfaces#leftovers.
+// nacos/behaviour#leftovers.
 #include "nacos/naming/sweeper.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Gray releases of configurations, and publications without a type. nacos-interfaces#releases.
+// Gray releases of configurations, and publications without a type. nacos/behaviour#releases.
 #include "tests/nacos/state/configuration_fixture.hpp"
 #include "tests/processors/applied_group.hpp"
 

@@ -1,4 +1,4 @@
-// What operators lay over instances. nacos-interfaces#overlays.
+// What operators lay over instances. nacos/behaviour#overlays.
 #include "nacos/state/instance_metadata.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Services as such, and the health of many instances. nacos-interfaces#health-changes, #existence.
+// Services as such, and the health of many instances. nacos/behaviour#health-changes, #existence.
 #include <catch2/catch.hpp>
 
 #include "nacos/state/naming/naming_service_messages.hpp"

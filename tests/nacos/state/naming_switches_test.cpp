@@ -1,4 +1,4 @@
-// The switches that operators turn at run time. nacos-interfaces#switches.
+// The switches that operators turn at run time. nacos/behaviour#switches.
 #include "nacos/state/naming_switches.hpp"
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Settings of services and clusters. nacos-interfaces#settings.
+// Settings of services and clusters. nacos/behaviour#settings.
 #include "nacos/state/service_metadata.hpp"
 
 #include <catch2/catch.hpp>
