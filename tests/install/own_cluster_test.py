@@ -73,7 +73,7 @@ class OwnClusterTest(ConsoleCase):
         self.go("group/strings")
         self.browser.wait_text(".calls", "LIST ELEMENT")
         self.browser.type("#call", "tags")
-        self.browser.click("button", "Ask as query")
+        self.browser.click("button", "Send as query")
         self.browser.wait_text("#answer", "<b>wide")
         self.assertLessEqual(self.sideways(), 0)
 
