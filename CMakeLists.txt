@@ -5,7 +5,7 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-# An archive does not wait for those that it needs when it is linked.
+# Static libraries build without waiting for their dependencies.
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 
@@ -13,18 +13,18 @@ option(TROUPE_NACOS "Build the Nacos module and its processors" ON)
 include(CMakeDependentOption)
 cmake_dependent_option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL} TROUPE_NACOS OFF)
 option(TROUPE_BENCH "Build the load generators" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_APPS "Build trouped, troupectl and the HTTP interface" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_APPS "Build the server libraries, trouped and troupectl" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_FUZZ "Build the fuzzing harnesses and nothing else" OFF)
-option(TROUPE_LINE_NUMBERS "Line numbers for stacks and profiles" OFF)
-set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for every target, as -fsanitize takes them")
+option(TROUPE_LINE_NUMBERS "Add line numbers to stack traces and profiles" OFF)
+set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for all targets, as a value of -fsanitize")
 
-# Stacks and profiles have the names of functions in any case, and the code is the same.
+# Function names are always available, and -g1 does not change the generated code.
 if(TROUPE_LINE_NUMBERS)
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 else()
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -DNDEBUG")
 endif()
-# GCC collects its garbage from 128 MiB on, again and again in units that need a gigabyte anyway.
+# By default GCC collects garbage from 128 MiB on, which wastes time in units that need 1 GiB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 
 include(Sanitize)
@@ -37,7 +37,7 @@ if(TROUPE_FUZZ)
   return()
 endif()
 
-# Whoever has this among his own sources links what is found here, too.
+# A project that embeds Troupe must be able to link these imported targets.
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -50,11 +50,12 @@ find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET GLOBAL libxxhash)
 
-# In actors/links/asio.cpp, which relies on how GCC emits inline functions.
+# Asio is compiled once, in actors/links/asio.cpp. This relies on how GCC emits inline functions.
 add_compile_definitions($<$<CXX_COMPILER_ID:GNU>:BOOST_ASIO_SEPARATE_COMPILATION>)
 
 # A folder may include only itself and the folders to its left:
 #   raft <- codec <- persistence <- actors <- groups <- processors <- http <- server <- nacos <- apps
+# The public headers in troupe/ have no library of their own; tests/tidy/tidy.py gives each a layer.
 add_subdirectory(raft)
 add_subdirectory(codec)
 add_subdirectory(persistence)

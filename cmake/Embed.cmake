@@ -1,11 +1,11 @@
-# For a project that has Troupe among its own sources, by add_subdirectory or FetchContent: the
-# target and the include paths that find_package(troupe) gives.
+# Gives a project that embeds Troupe, with add_subdirectory or FetchContent, the same targets and
+# include paths as find_package(troupe).
 set(embedded_headers "${PROJECT_BINARY_DIR}/headers")
 file(MAKE_DIRECTORY "${embedded_headers}/troupe" "${PROJECT_BINARY_DIR}/moved_headers")
-foreach(folder IN LISTS troupe_libraries ITEMS nacos)
+foreach(folder IN LISTS troupe_internal_folders)
   file(CREATE_LINK "${PROJECT_SOURCE_DIR}/${folder}" "${embedded_headers}/troupe/${folder}" SYMBOLIC)
 endforeach()
-# What has moved is looked for behind the rest, with and without troupe/ in front.
+# Forwarding headers are searched last, with and without the troupe/ prefix.
 file(CREATE_LINK . "${PROJECT_BINARY_DIR}/moved_headers/troupe" SYMBOLIC)
 foreach(folder IN LISTS troupe_libraries)
   target_include_directories(troupe_${folder} INTERFACE
@@ -14,5 +14,5 @@ foreach(folder IN LISTS troupe_libraries)
 endforeach()
 
 add_library(troupe_troupe INTERFACE)
-target_link_libraries(troupe_troupe INTERFACE ${troupe_default_libraries})
+target_link_libraries(troupe_troupe INTERFACE troupe::processors troupe::groups)
 add_library(troupe::troupe ALIAS troupe_troupe)

@@ -1,10 +1,9 @@
-# find_package(troupe) and pkg-config for those who build on the library; the programs when they are
-# built.
+# Installs the libraries and headers with their CMake and pkg-config files, and the programs.
 include(GNUInstallDirs)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 include(CMakePackageConfigHelpers)
 
-# What a program links is what its folder may include: HTTP is the server's own.
+# The folders of troupe::troupe. The server's folders install no internal headers.
 set(troupe_libraries raft codec persistence actors groups processors)
 set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 foreach(folder IN LISTS troupe_libraries)
@@ -12,16 +11,29 @@ foreach(folder IN LISTS troupe_libraries)
   install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
           FILES_MATCHING PATTERN "*.hpp")
 endforeach()
-set(troupe_default_libraries troupe::processors troupe::groups)
+set(troupe_internal_folders ${troupe_libraries})
 set(troupe_nacos_state_flag "")
 if(TROUPE_NACOS)
   install(TARGETS troupe_nacos_state EXPORT troupeTargets)
   install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
           FILES_MATCHING PATTERN "*.hpp")
-  list(PREPEND troupe_default_libraries troupe::nacos_state)
+  list(APPEND troupe_internal_folders nacos)
+  # For users, troupe::processors provides the Nacos processors, as in earlier releases. Inside
+  # Troupe's own build it must not. The linker takes nothing from an archive that is not used.
+  if(PROJECT_IS_TOP_LEVEL)
+    target_link_libraries(troupe_processors INTERFACE $<INSTALL_INTERFACE:troupe_nacos_state>)
+  else()
+    target_link_libraries(troupe_processors INTERFACE troupe_nacos_state)
+  endif()
   set(troupe_nacos_state_flag -ltroupe_nacos_state)
 endif()
 install(DIRECTORY troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+file(CONFIGURE OUTPUT INTERNAL.md CONTENT
+     "The headers in this folder are internal. The public API is described in ../README.md.\n")
+foreach(folder IN LISTS troupe_internal_folders ITEMS apps)
+  install(FILES ${PROJECT_BINARY_DIR}/INTERNAL.md
+          DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder})
+endforeach()
 include(MovedHeaders)
 troupe_install_moved_headers("${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
                              ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
@@ -36,13 +48,13 @@ install(FILES ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   cmake/FindCAF.cmake
   DESTINATION ${troupe_package_dir})
 
-# Relative to where the file lies, so that `cmake --install --prefix` and a moved tree work.
+# Relative to the .pc file, so that `cmake --install --prefix` and a relocated tree work.
 file(RELATIVE_PATH troupe_prefix_from_pc
   /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 configure_file(cmake/troupe.pc.in ${PROJECT_BINARY_DIR}/troupe.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
-# Components of their own, because each needs further packages: server_core is a server without
+# Separate components, because each needs further packages: server_core is a server without
 # Nacos, and server adds the Nacos module.
 if(TROUPE_APPS)
   install(TARGETS troupe_http troupe_typed_text trouped_options troupe_server_core

@@ -1,4 +1,4 @@
-# What the Nacos module adds to that: for this build, and installed for users of troupe::server.
+# Dependencies of the Nacos module. Used by this build and installed for troupe::server.
 find_package(ZLIB REQUIRED)
 pkg_check_modules(MARIADB REQUIRED IMPORTED_TARGET GLOBAL libmariadb)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET GLOBAL libnghttp2)

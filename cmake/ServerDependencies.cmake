@@ -1,4 +1,4 @@
-# What troupe::server_core needs beyond the library: for this build, and installed for its users.
+# Dependencies of troupe::server_core beyond the library. Used by this build and installed.
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
 pkg_check_modules(LIBJWT REQUIRED IMPORTED_TARGET GLOBAL libjwt)

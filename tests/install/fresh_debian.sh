@@ -218,7 +218,7 @@ library() {
 server() {
   inside image apt-get satisfy -y --no-install-recommends \
     "$(dpkg-deb --field "$WORK/image/opt/dev.deb" Recommends)"
-  build_example own_cluster troupe-server --version
+  build_example own_cluster troupe-server-core --version
 }
 
 purge_library() {

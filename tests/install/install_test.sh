@@ -43,12 +43,13 @@ build_with_pkg_config() {
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe)
 }
 
+# link_server_with_pkg_config PACKAGE SOURCE
 link_server_with_pkg_config() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
-  g++ -std=c++20 "$ROOT/apps/trouped_main.cpp" -o "$WORK/server_pc" \
-    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe-server) && "$WORK/server_pc" --version
+  g++ -std=c++20 -DTROUPE_VERSION='"0"' "$2" -o "$WORK/server_pc" \
+    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs "$1") && "$WORK/server_pc" --version
 }
 
 # The compiler, with the installed package's flags.
@@ -99,6 +100,12 @@ released() {
     -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$folder/bin" && cmake --build "$folder/build" -j "$JOBS"
 }
 
+# server_test PROGRAM CLASS
+server_test() {
+  TROUPED=$WORK/$1 TROUPE_BUILD=$BUILD PYTHONPATH=tests/process \
+    timeout 120 python3 tests/install/servers_test.py "$2"
+}
+
 # Building the programs would compile Troupe again, so only their link commands are checked.
 embed() {
   cmake -S "$ROOT/tests/install/embedding" -B "$WORK/embedding" -G Ninja \
@@ -113,7 +120,10 @@ for example in $EXAMPLES; do
   check "build $example with find_package" build_with_cmake "$example"
 done
 check "build counter with pkg-config" build_with_pkg_config
-check "build a server with pkg-config" link_server_with_pkg_config
+check "build a server with pkg-config" \
+  link_server_with_pkg_config troupe-server "$ROOT/apps/trouped_main.cpp"
+check "build a server without Nacos with pkg-config" \
+  link_server_with_pkg_config troupe-server-core "$WORK/tags/main.cpp"
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
 check "every released header can be included" include_released_headers
 check "the public headers do not hide a program's own" own_headers_win
@@ -121,6 +131,7 @@ check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
 check "counter_test" timeout 60 "$WORK/counter/build/counter_test"
 check "tags_test" timeout 60 "$WORK/tags/build/tags_test"
+check "tags as a server" server_test tags/build/tags TagsTest
 check "counter, built with pkg-config" timeout 60 "$WORK/counter_pc"
 check "three_types" timeout 60 "$WORK/three_types/build/three_types"
 check "actor_processor" timeout 60 "$WORK/actor_processor/build/actor_processor"
@@ -137,8 +148,6 @@ for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
   f076c61/bin/{counter_test,kv_failover}; do
   check "${program##*/} of ${program%%/*}" timeout 120 "$WORK/$program"
 done
-check "own_cluster of f076c61 still has Nacos" \
-  env TROUPED="$WORK/f076c61/bin/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
-  timeout 120 python3 tests/install/released_server_test.py
+check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_cluster ReleasedTest
 check "an embedding project gets the same headers and libraries" embed
 [ "$FAILED" -eq 0 ]

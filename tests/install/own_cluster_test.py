@@ -19,7 +19,7 @@ class OwnClusterTest(ConsoleCase):
         self.assertEqual(done.returncode, code, done.stderr)
         return (done.stderr if code else done.stdout).decode()
 
-    def test_what_was_called_outlasts_its_leader(self):
+    def test_commands_survive_the_loss_of_the_leader(self):
         before = int(self.group("query", "counter"))
         self.assertEqual(int(self.group("call", "counter", "-5")), before - 5)
         self.assertEqual(self.group("call", "words", "the", "fox", "a+b&c", "the"), "2\n")
@@ -52,7 +52,7 @@ class OwnClusterTest(ConsoleCase):
         (_, _, stages), = wait_until(lambda: spans(node, header), "the trace")
         self.assertRegex(stages, "^proposed to counter; .*applied as entry .*answered 200$")
 
-    def test_what_cannot_be_called_says_why(self):
+    def test_an_invalid_call_reports_the_reason(self):
         self.assertIn("a number to add", self.group("call"))
         self.assertIn("command is missing", self.group("call", "counter", code=2))
         self.assertIn("'five' is not a number", self.group("call", "counter", "five", code=1))
@@ -60,7 +60,7 @@ class OwnClusterTest(ConsoleCase):
         self.assertIn("no group nacos_config", self.group("call", "nacos_config", "x", code=1))
         self.ask("POST", "/admin/v1/groups/words/command", "x" * (2**20 + 1), status=413)
 
-    def test_the_console_shows_the_state_and_answers_as_text(self):
+    def test_the_console_shows_the_state_and_replies_as_text(self):
         self.go("group/counter")
         after = str(int(self.group("query", "counter")) + 1000)
         self.browser.wait_text(".calls", "a number to add")
