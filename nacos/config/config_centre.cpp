@@ -144,7 +144,7 @@ void config_centre::query_agreed(const exchange_ptr& call, config_dialect d, std
 }
 
 response config_centre::unreadable(config_dialect d, const codec::decode_error& why) {
-  const auto text = "the processor's answer cannot be read: " + why.what;
+  const auto text = "cannot decode the processor's reply: " + why.what;
   return config_refusal(d, 500, nacos_code::server_error,
                         d == config_dialect::v1 ? "caused: " + text + ";" : text);
 }

@@ -62,8 +62,8 @@ void publish_at(codec::group_level level, config_centre& centre, const publicati
   }
   // What is meant for some never goes to all.
   p->call->respond(config_invalid(p->said.dialect(),
-                                  "betaIps, tag: nodes of an earlier version know no releases for "
-                                  "some; nothing was published"));
+                                  "betaIps, tag: nodes of an earlier version do not support gray "
+                                  "releases; nothing was published"));
 }
 
 /// Older members know no such command, and have nothing that it could remove.

@@ -1,5 +1,5 @@
-// message: what Nacos clients and this node tell each other over gRPC: a type, headers, and a body
-// in JSON. Knows nothing of bytes and connections.
+// message: what a Nacos client and this node exchange over gRPC: a type, headers and a JSON body.
+// Independent of encoding and connections.
 #pragma once
 
 #include <string>
@@ -9,11 +9,11 @@
 namespace troupe::grpc {
 
 struct message {
-  std::string type;  ///< "InstanceRequest": the only thing that says what the body is
+  std::string type;  ///< "InstanceRequest"; determines the schema of the body
   std::string body;  ///< JSON
-  /// Tokens and the like; names without regard to case.
+  /// Tokens and similar. Names are case-insensitive.
   std::vector<std::pair<std::string, std::string>> headers;
-  std::string client_ip;  ///< what the sender believes to be its address; often empty
+  std::string client_ip;  ///< as reported by the sender; often empty
 
   friend bool operator==(const message&, const message&) = default;
 };

@@ -1,9 +1,9 @@
-// server: the port for clients of Nacos that speak gRPC: who connects, and how many. What clients
-// say goes to a link_events. Knows nothing of what it means.
+// server: the gRPC port for Nacos clients. Accepts and counts connections and passes their messages
+// to a link_events. Independent of the meaning of messages.
 //
-// Runs on the io_context that it is given, with as many threads as call run() there. Bounds:
-// connections_max connections, each within the limits of wire/connection.hpp; beyond it a
-// connection is closed at once.
+// Runs on the given io_context, on all threads that call run(). Limits: connections_max
+// connections, each within the limits of wire/connection.hpp; further connections are closed
+// immediately.
 #pragma once
 
 #include <cstddef>
@@ -23,20 +23,20 @@ namespace troupe::grpc {
 
 class server {
  public:
-  /// `io` must outlive the server and every answer that is still owed.
+  /// `io` must outlive the server and every pending response.
   server(boost::asio::io_context& io, server_options options, std::shared_ptr<link_events> events);
   ~server();  ///< stops
   server(const server&) = delete;
   server& operator=(const server&) = delete;
 
-  /// Binds and listens. The error names the setting, its value and what to do. Called once.
+  /// Binds and listens. An error names the setting, its value and the fix. Call once.
   raft::expected<void, error> start();
-  /// Nobody new is let in; who is connected stays. From any thread.
+  /// Stops accepting connections; existing ones stay open. Thread-safe.
   void close_port();
-  /// Closes the port and ends every connection, as client_link::end does. From any thread.
+  /// Closes the port and every connection, like client_link::end. Thread-safe.
   void stop();
 
-  [[nodiscard]] std::uint16_t port() const;  ///< that start() bound; 0 before
+  [[nodiscard]] std::uint16_t port() const;  ///< the bound port; 0 before start()
   [[nodiscard]] std::size_t connections() const;
 
  private:

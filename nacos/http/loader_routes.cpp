@@ -1,4 +1,4 @@
-// Clients that keep a connection, and their balance over the nodes: /nacos/v2/core/loader.
+// /nacos/v2/core/loader: lists gRPC clients and balances them over the nodes.
 // nacos-interfaces#balance.
 #include <algorithm>
 #include <charconv>
@@ -21,7 +21,7 @@ using json = nlohmann::ordered_json;
 
 constexpr const char* loader_path = "/nacos/v2/core/loader";
 constexpr double usual_tolerance = 0.1;
-/// For a node to take the order; what follows takes seconds.
+/// The timeout for a node to accept the request; the redirects then take seconds.
 constexpr std::chrono::seconds order_patience{3};
 
 json shown(const connected_client& c) {
@@ -36,7 +36,7 @@ json shown(const connected_client& c) {
                                 {"createTime", c.since_ms}}}};
 }
 
-/// Nodes that say how many connections they have.
+/// The nodes that report their connection count.
 std::vector<connection_load> loads_of(const std::vector<cluster_member>& members) {
   std::vector<connection_load> all;
   for (const auto& m : members) {
@@ -84,9 +84,9 @@ class loader_api : public std::enable_shared_from_this<loader_api> {
 
  private:
   using method = void (loader_api::*)(const exchange_ptr&, const naming_parameters&);
-  /// Reads the parameters. What changes something is asked by GET, too, and no foreign page may.
+  /// Parses the parameters. These routes change state even on GET, so cross-site requests fail.
   handler reading(method m, bool changes);
-  /// Where clients are to go, as the request says; nothing when it was refused.
+  /// The requested redirect target; nothing if the request was rejected.
   std::optional<std::string> destination(const exchange_ptr& call, const naming_parameters& p);
 
   void current(const exchange_ptr& call, const naming_parameters& p);
@@ -134,24 +134,25 @@ std::optional<std::string> loader_api::destination(const exchange_ptr& call,
                                                    const naming_parameters& p) {
   const auto others = clients_ ? clients_->elsewhere() : std::vector<std::string>();
   if (others.empty()) {
-    call->respond(plain_text(409, "no other node is heard and ready: clients stay here"));
+    call->respond(plain_text(409, "no other node is reachable and ready: clients stay here"));
     return std::nullopt;
   }
   auto to = p.text("redirectAddress");
   if (to.empty() || std::find(others.begin(), others.end(), to) != others.end()) return to;
-  // Some clients would try nothing else from then on.
+  // Some clients would keep trying only that address.
   std::string known;
   for (const auto& each : others) known.append(known.empty() ? "" : ", ").append(each);
-  call->respond(plain_text(
-      400,
-      "redirectAddress: " + to + " is no other node that is heard and ready; these are: " + known));
+  call->respond(
+      plain_text(400, "redirectAddress: " + to +
+                          " is not another reachable and ready node; valid addresses: " + known));
   return std::nullopt;
 }
 
 void loader_api::reload_current(const exchange_ptr& call, const naming_parameters& p) {
   const auto count = parse_number(p.text("count"), 0, UINT32_MAX);
   if (!count) {
-    return call->respond(plain_text(400, "count: has to say how many clients stay on this node"));
+    return call->respond(
+        plain_text(400, "count: must be the number of clients that stay on this node"));
   }
   const auto to = destination(call, p);
   if (!to) return;
@@ -177,7 +178,7 @@ void loader_api::balance_all(const exchange_ptr& call, const naming_parameters& 
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), tolerance);
   const bool is_number = failure == std::errc{} && end == text.data() + text.size();
   if (!text.empty() && (!is_number || !(tolerance >= 0 && tolerance <= 1))) {
-    return call->respond(plain_text(400, "loaderFactor: " + text + " is no number from 0 to 1"));
+    return call->respond(plain_text(400, "loaderFactor: " + text + " is not a number from 0 to 1"));
   }
   ask_own_view(view_, cluster_, [self = shared_from_this(), call, tolerance](const own_view& own) {
     const auto loads = loads_of(members_of(own, *self->cluster_.servers));
@@ -202,7 +203,7 @@ void loader_api::order(const connection_move& m, const std::string& own_address)
                      cluster_.tls};
   const auto& settings = who_->settings();
   if (settings.enabled) r.headers.emplace_back(settings.identity_key, settings.identity_value);
-  // Whether it went shows in the next counts.
+  // The next connection counts show whether it worked.
   post_json(io_, names_, std::move(r), order_patience, [](const incoming_answer&) {});
 }
 

@@ -29,13 +29,13 @@ response told(const std::string& failure) {
 
 /// What the other server answered, as a failure; empty: it did it.
 std::string failure_in(const incoming_answer& a) {
-  if (a.what != incoming_answer::outcome::answered) return "the node did not answer";
+  if (a.what != incoming_answer::outcome::answered) return "the node did not respond";
   const auto body = parse_json<json>(a.body);
   const bool is_result = body.is_object() && body.contains("code") && body["code"].is_number();
   if (is_result && body["code"] == 200) return {};
   const auto message = body.is_object() ? body.value("message", json()) : json();
   return message.is_string() ? message.get<std::string>()
-                             : "the node answered with status " + std::to_string(a.status);
+                             : "the node responded with status " + std::to_string(a.status);
 }
 
 operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_services& cluster,
@@ -44,7 +44,7 @@ operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_ser
   return [&io, names, servers = cluster.servers, tls = cluster.tls, who = access.who](
              raft::node_id to, const raft_operation& operation, const operation_done& done) {
     const auto server = servers->find(to);
-    if (!server) return done("node " + to_string(to) + " has not announced where it serves HTTP");
+    if (!server) return done("node " + to_string(to) + " has not announced its HTTP address");
     outgoing_request r{server->address, path_v1, {}, write_forwarded(operation), tls};
     const auto& settings = who->settings();
     if (settings.enabled) r.headers.emplace_back(settings.identity_key, settings.identity_value);
@@ -91,7 +91,7 @@ handler setting_log_level(response done) {
       return call->respond(done);
     }
     call->respond(result_error(400, nacos_code::parameter_validate_error,
-                               "logLevel: is not trace, debug, info, warn or error"));
+                               "logLevel: must be trace, debug, info, warn or error"));
   };
 }
 
@@ -119,7 +119,7 @@ void add_raft_operation_routes(router& routes, const view_ptr& view, boost::asio
   // What is served stands in memory by itself: there is nothing to read again.
   routes.add("POST", "/nacos/v1/cs/ops/localCache", answering(told_200()));
   const auto no_database =
-      rest_result(500, "there is no database here that SQL could be sent to", nullptr);
+      rest_result(500, "SQL is not supported: this server has no SQL database", nullptr);
   routes.add("GET", "/nacos/v1/cs/ops/derby", answering(no_database));
   routes.add("POST", "/nacos/v1/cs/ops/data/removal", answering(no_database));
   // Only clients that keep a connection could be asked for their state.

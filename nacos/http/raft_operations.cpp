@@ -75,8 +75,7 @@ std::string unparsable(const std::string& text) {
 }
 
 std::string unknown_node(const named_peer& peer) {
-  return "value: no node is known at " + peer.text +
-         "; say which one it is, as in 4=" + peer.address;
+  return "value: no node is known at " + peer.text + "; give its node ID, as in 4=" + peer.address;
 }
 
 plan plan_removal(const group_status& g, const std::vector<named_peer>& peers) {
@@ -105,7 +104,7 @@ plan plan_addition(const group_status& g, const std::vector<named_peer>& peers, 
 
 /// Compared with what the group has committed, not with what it began with.
 plan plan_exchange(const group_status& g, const std::vector<named_peer>& peers) {
-  if (peers.empty()) return fail("value: names no peer, and a group needs one that votes");
+  if (peers.empty()) return fail("value: names no peer; a group needs at least one voter");
   const auto& now = g.core.peers;
   auto made = plan_addition(g, peers, false);
   if (!made.failure.empty()) return made;
@@ -247,9 +246,9 @@ constexpr std::string_view commands[] = {
 std::string refusal_of(const std::string& command) {
   if (std::find(std::begin(commands), std::end(commands), command) != std::end(commands)) return {};
   if (command == "resetPeers") {
-    return "resetPeers is not offered: a configuration that no quorum agreed on can lose what was "
-           "acknowledged. While a majority lives use changePeers; else bring a majority of the "
-           "nodes back with their data directories, under whatever address";
+    return "resetPeers is not offered: a membership that no quorum agreed on can lose acknowledged "
+           "writes. If a majority is up, use changePeers; otherwise restart a majority of the "
+           "nodes with their data directories, at any address";
   }
   return "Not support command : " + command;
 }
@@ -260,7 +259,7 @@ raft::expected<raft_operation, std::string> read_operation(std::string_view body
   const auto parsed = parse_json(body);
   if (!parsed.is_object()) {
     return raft::unexpected<std::string>(
-        "body: is not {\"groupId\":\"…\",\"command\":\"…\",\"value\":\"…\"}");
+        "body: must be {\"groupId\":\"…\",\"command\":\"…\",\"value\":\"…\"}");
   }
   raft_operation o;
   const std::pair<const char*, std::string&> fields[] = {
@@ -269,7 +268,7 @@ raft::expected<raft_operation, std::string> read_operation(std::string_view body
     const auto given = parsed.find(name);
     if (given == parsed.end() || given->is_null()) continue;
     if (!given->is_string()) {
-      return raft::unexpected<std::string>(std::string(name) + ": is not a text");
+      return raft::unexpected<std::string>(std::string(name) + ": must be a string");
     }
     text = given->get<std::string>();
   }

@@ -6,7 +6,7 @@ namespace troupe::grpc {
 
 namespace {
 
-/// What some clients send for a configuration that they do not have.
+/// Some clients send this digest for a configuration that they do not have.
 constexpr std::string_view digest_of_nothing = "d41d8cd98f00b204e9800998ecf8427e";
 
 std::string_view believed(const http::config_belief& b) {
@@ -41,7 +41,7 @@ std::optional<std::vector<std::size_t>> config_watchers::listen(
       watches_[b.key][{who, b.form}].reminders = 0;
     }
   }
-  // A change that this does not see yet finds the watches.
+  // A change that this comparison misses will find the watches registered above.
   std::vector<std::size_t> differing;
   for (std::size_t i = 0; i < beliefs.size(); ++i) {
     if (table_->md5(beliefs[i].key, as) != believed(beliefs[i])) differing.push_back(i);
@@ -88,7 +88,7 @@ bool config_watchers::acknowledged(const session_ptr& who, std::uint64_t request
   const auto found = of->second.awaited.find(request);
   if (found == of->second.awaited.end()) return false;
   auto& w = watches_[found->second.first][{who, found->second.second}];
-  // He may have looked before it changed, and his answer have taken longer.
+  // The client may have compared before the change, with its acknowledgement arriving later.
   if (w.behind) behind_.emplace_back(who, found->second);
   w = {.reminders = w.reminders, .reminder_ms = time_ms + options_.pause_ms};
   if (w.reminders > 0) reminders_.emplace(w.reminder_ms, std::pair(who, found->second));
@@ -123,8 +123,8 @@ std::vector<std::string> config_watchers::listened_by(std::string_view ip) const
 // ---- changes ------------------------------------------------------------------------------------
 
 void config_watchers::changed(const http::config_table::changed_keys& keys) {
-  const std::lock_guard lock(news_mutex_);
-  news_.insert(news_.end(), keys.begin(), keys.end());
+  const std::lock_guard lock(changes_mutex_);
+  changes_.insert(changes_.end(), keys.begin(), keys.end());
   noted_ = true;
 }
 
@@ -140,8 +140,8 @@ bool config_watchers::has_work(std::uint64_t time_ms) const {
 void config_watchers::work(std::uint64_t time_ms) {
   http::config_table::changed_keys keys;
   {
-    const std::lock_guard lock(news_mutex_);
-    keys.swap(news_);
+    const std::lock_guard lock(changes_mutex_);
+    keys.swap(changes_);
     noted_ = false;
   }
   std::vector<notification> out;

@@ -9,9 +9,9 @@ namespace {
 
 http::connected_client seen(const session& who) {
   const auto& link = *who.link();
-  const auto& said = who.said();
-  return {link.id(),          said.version, said.app,     link.remote_ip(),
-          link.remote_port(), said.ip,      said.since_ms};
+  const auto& info = who.info();
+  return {link.id(),          info.version, info.app,     link.remote_ip(),
+          link.remote_port(), info.ip,      info.since_ms};
 }
 
 }  // namespace
@@ -46,21 +46,21 @@ std::vector<naming::service_key> connected::subscribed_by(std::string_view id) c
 
 void connected::send_away_all_but(std::size_t left, const std::string& to) {
   auto all = of_.sessions->all();
-  std::erase_if(all, [](const session_ptr& who) { return who->is_sent_away(); });
+  std::erase_if(all, [](const session_ptr& who) { return who->is_redirected(); });
   if (all.size() <= left) return;
   std::sort(all.begin(), all.end(), [](const session_ptr& a, const session_ptr& b) {
-    return std::tie(b->said().since_ms, b->name()) < std::tie(a->said().since_ms, a->name());
+    return std::tie(b->info().since_ms, b->name()) < std::tie(a->info().since_ms, a->name());
   });
   all.resize(all.size() - left);
-  for (const auto& who : all) who->send_away();
-  of_.leavers->add(all, to, of_.steady_ms());
+  for (const auto& who : all) who->mark_redirected();
+  of_.redirects->add(all, to, of_.steady_ms());
 }
 
 bool connected::send_away(std::string_view id, const std::string& to) {
   const auto who = of_.sessions->find(id);
   if (!who) return false;
-  who->send_away();
-  of_.leavers->add({who}, to, of_.steady_ms());
+  who->mark_redirected();
+  of_.redirects->add({who}, to, of_.steady_ms());
   return true;
 }
 

@@ -1,5 +1,5 @@
-// connected: the clients of this node as the HTTP interface sees them, and sends them to others.
-// Knows nothing of routes.
+// connected: implements connected_clients, through which HTTP routes list this node's gRPC clients
+// and redirect them to other nodes. Independent of routes.
 #pragma once
 
 #include <functional>
@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "nacos/grpc/requests/client_redirects.hpp"
 #include "nacos/grpc/requests/config_watchers.hpp"
-#include "nacos/grpc/requests/send_off.hpp"
 #include "nacos/grpc/requests/service_subscribers.hpp"
 #include "nacos/grpc/requests/session_table.hpp"
 #include "nacos/naming/connected_clients.hpp"
@@ -23,7 +23,7 @@ class connected final : public http::connected_clients {
     std::shared_ptr<service_subscribers> subscribers;
     std::shared_ptr<config_watchers> watchers;
     std::shared_ptr<const naming::ephemeral_instances> ephemeral;
-    std::shared_ptr<send_off> leavers;
+    std::shared_ptr<client_redirects> redirects;
     std::function<std::vector<std::string>()> elsewhere;
     std::function<std::uint64_t()> steady_ms;
   };
@@ -49,7 +49,7 @@ class connected final : public http::connected_clients {
   [[nodiscard]] std::vector<std::string> elsewhere() const override {
     return of_.elsewhere ? of_.elsewhere() : std::vector<std::string>();
   }
-  /// Those who came last go.
+  /// The most recently connected clients are redirected.
   void send_away_all_but(std::size_t left, const std::string& to) override;
   bool send_away(std::string_view id, const std::string& to) override;
 

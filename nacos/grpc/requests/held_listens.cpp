@@ -17,7 +17,7 @@ std::size_t bytes_held_by(const message& m) {
 bool held_listens::hold(const session_ptr& who, message& asked, answer& done,
                         std::uint64_t time_ms) {
   if (asked.type != "ConfigBatchListenRequest" || !who->is_java()) return false;
-  if (!who->note_listen() && !who->is_sent_away()) return false;
+  if (!who->note_listen() && !who->is_redirected()) return false;
   const auto bytes = bytes_held_by(asked);
   const std::lock_guard lock(mutex_);
   if (bytes_ + bytes > bytes_max || who->has_ended() || waiting_.contains(who.get())) return false;

@@ -1,15 +1,15 @@
-// held_listens: listen requests of Java clients that wait, because the client may be about to close
-// the connection. Told the time; knows nothing of configurations and sockets.
+// held_listens: delays listen requests of Java clients that may be about to close the connection.
+// The caller supplies the time. Independent of configurations and sockets.
 //
-// When the Java client closes a connection it marks its configurations as not listened to; when it
-// has handled the answer to a listen request it marks them as listened to, whichever connection
-// the answer came over. So an answer right before the close leaves it without notifications until
-// its next full comparison, 3 to 5 minutes later. A request without an answer is sent again.
+// When the Java client closes a connection, it marks its configurations as not listened to. When it
+// handles the response to a listen request, it marks them as listened to, whichever connection
+// delivered the response. So a response just before the close leaves it without notifications until
+// its next full comparison, 3 to 5 minutes later. A request without a response is resent.
 //
-// It closes a working connection when it was sent away, and a new one at once if the previous one
-// broke during a health check: the check and the stream each make it reconnect.
+// It closes a working connection after a redirect, and closes a new one immediately if the previous
+// one broke during a health check: the check and the stream each make it reconnect.
 //
-// From any thread. Bound: one for a client, bytes_max in all; beyond that requests do not wait.
+// Thread-safe. Limit: one request per client and bytes_max in total; further ones are not delayed.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,7 @@ namespace troupe::grpc {
 
 class held_listens {
  public:
-  /// Well above the time for a reconnect, well below the 3 s that the client waits.
+  /// Well above the time for a reconnect, well below the client's 3 s timeout.
   static constexpr std::uint64_t hold_ms = 500;
   static constexpr std::size_t bytes_max = 32U << 20U;
 
@@ -34,15 +34,15 @@ class held_listens {
     answer done;
     std::uint64_t due_ms = 0;
 
-    /// Its session has ended. Not with 301, on which the client would reconnect once more.
+    /// For an ended session. Avoids code 301, which would make the client reconnect again.
     void refuse() const;
   };
 
-  /// Whether the request has to wait; then `asked` and `done` are moved from.
+  /// Returns true if the request is delayed; `asked` and `done` are then moved from.
   bool hold(const session_ptr& who, message& asked, answer& done, std::uint64_t time_ms);
-  /// Those that have waited long enough, once. `time_ms` from any beginning.
+  /// Removes and returns the requests that are due. `time_ms` is monotonic, with any origin.
   std::vector<request> due(std::uint64_t time_ms);
-  /// After session::end(): refuses what waits, which would keep its connection alive.
+  /// Call after session::end(): rejects a delayed request, which would keep the connection alive.
   void forget(const session_ptr& who);
 
  private:

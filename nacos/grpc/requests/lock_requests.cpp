@@ -16,8 +16,8 @@ namespace {
 
 namespace locks = processors::locks;
 
-/// Clients wait 3 s for an answer: they are to hear why it failed.
-constexpr std::chrono::milliseconds lock_patience{2'500};
+/// Clients time out after 3 s and should receive the error before that.
+constexpr std::chrono::milliseconds lock_timeout{2'500};
 constexpr std::uint64_t held_ms_usual = 30'000;
 
 plain_request read_nothing(body_json&) {
@@ -46,11 +46,11 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   const http::view_ptr view_;
   const raft::node_id node_;
   const std::function<std::uint64_t()> now_ms_;
-  /// Starts by chance, so that a restarted node does not use an id again.
+  /// Starts at a random value, so that a restarted node does not reuse an ID.
   std::atomic<std::uint64_t> next_request_;
 };
 
-/// For how long, in ms; nothing when the client leaves it to us.
+/// The requested hold time in ms, or the default if the client gives none.
 std::uint64_t wanted_time(const body_json& instance) {
   for (const auto* name : {"expiredTime", "expireTimestamp"}) {
     const auto& value = field_at(instance, name);
@@ -67,9 +67,9 @@ void lock_api::operate(const call_ptr& call) {
   const auto kind = text_at(instance, "lockType");
   const auto what = text_at(call->body(), "lockOperationEnum");
   if (name.empty() || name.size() > locks::name_bytes_max || name.find('\0') != std::string::npos) {
-    return call->refuse(nacos_error::invalid, "key: has to have 1 to " +
-                                                  std::to_string(locks::name_bytes_max) +
-                                                  " bytes, none of them 0");
+    return call->refuse(
+        nacos_error::invalid,
+        "key: must have 1 to " + std::to_string(locks::name_bytes_max) + " bytes and no NUL byte");
   }
   if (!kind.empty() && kind != "NACOS_LOCK") {
     return call->refuse(nacos_error::invalid, "lockType: " + kind + " is not NACOS_LOCK");
@@ -89,11 +89,11 @@ void lock_api::operate(const call_ptr& call) {
 
 void lock_api::propose(const call_ptr& call, std::string command) {
   propose_options options;
-  options.timeout = lock_patience;
+  options.timeout = lock_timeout;
   const auto answered = [call](const troupe::response& r) {
     const auto said = locks::decode_reply(r.data.view());
     if (!said) {
-      return call->refuse(nacos_error::failed, "the answer cannot be read: " + said.error().what);
+      return call->refuse(nacos_error::failed, "cannot decode the reply: " + said.error().what);
     }
     json_members more;
     more.flag("result", said->done);

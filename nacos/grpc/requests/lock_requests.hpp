@@ -1,5 +1,5 @@
-// lock_requests: locks that clients take and free. nacos-interfaces#locks. Knows nothing of how
-// requests arrive.
+// lock_requests: handles requests to acquire and release locks. nacos-interfaces#locks. Independent
+// of how requests arrive.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace troupe::grpc {
 
-/// `now_ms`: on which the nodes agree.
+/// `now_ms` returns the cluster time.
 void add_lock_requests(request_kinds& kinds, const http::view_ptr& view, raft::node_id node,
                        std::function<std::uint64_t()> now_ms);
 

@@ -13,16 +13,16 @@
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
 #include "http/access/guard.hpp"
+#include "nacos/grpc/requests/client_redirects.hpp"
 #include "nacos/grpc/requests/config_requests.hpp"
 #include "nacos/grpc/requests/connected.hpp"
+#include "nacos/grpc/requests/fuzzy_watch_requests.hpp"
 #include "nacos/grpc/requests/held_listens.hpp"
 #include "nacos/grpc/requests/lock_requests.hpp"
-#include "nacos/grpc/requests/name_requests.hpp"
 #include "nacos/grpc/requests/naming_requests.hpp"
-#include "nacos/grpc/requests/send_off.hpp"
 #include "nacos/grpc/requests/session_table.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
-#include "nacos/grpc/wire/seldom.hpp"
+#include "nacos/grpc/wire/log_throttle.hpp"
 #include "nacos/http/nacos_access.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/http/server_status.hpp"
@@ -33,10 +33,10 @@ namespace {
 
 constexpr std::size_t long_answers_made = 2;
 constexpr std::size_t long_answers_max = 64;
-/// Reading more than that takes too long for a thread that serves sockets.
+/// Parsing a larger body takes too long for an I/O thread.
 constexpr std::size_t read_here_bytes_max = 64U << 10U;
 constexpr std::uint64_t session_look_ms = 1'000;
-/// Clients in Python look every 30 s whether they are registered.
+/// Python clients check their registration every 30 s.
 constexpr std::uint64_t left_kept_ms = 40'000;
 
 std::uint64_t steady_now_ms() {
@@ -53,7 +53,7 @@ http::server_options options_of(const nacos_options& o) {
   return out;
 }
 
-/// Refusals are texts here: the call puts them into the answer that belongs to the request.
+/// Returns plain text, which unary_call puts into the response type of the request.
 http::response plain_refusal(const http::request&, const http::denial& why) {
   return http::plain_text(why.status, why.text);
 }
@@ -73,12 +73,12 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         subscribers_(
             std::make_shared<service_subscribers>(naming_.catalogue, naming_.switches, now_ms_)),
         watchers_(std::make_shared<config_watchers>(parts.configs)),
-        service_names_(std::make_shared<name_watchers>(watched_services(naming_.catalogue))),
-        config_names_(std::make_shared<name_watchers>(watched_configurations(parts.configs))),
+        service_names_(std::make_shared<fuzzy_watchers>(watched_services(naming_.catalogue))),
+        config_names_(std::make_shared<fuzzy_watchers>(watched_configurations(parts.configs))),
         centre_(std::make_shared<http::config_centre>(view, options_of(o), parts.configs, nullptr)),
-        door_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
+        guard_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
         gate_(std::make_shared<const http::gate>(
-            [parts, door = door_](const http::exchange_ptr& call, std::function<void()> pass) {
+            [parts, door = guard_](const http::exchange_ptr& call, std::function<void()> pass) {
               const auto& r = call->request();
               if (auto closed = http::closed_to(r, parts.naming, parts.takes_part_in)) {
                 call->respond(std::move(*closed));
@@ -90,7 +90,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
     aside_->show_in(*parts.queues, "grpc_long_requests");
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
-    add_name_requests(*kinds_, service_names_, config_names_);
+    add_fuzzy_watch_requests(*kinds_, service_names_, config_names_);
     add_lock_requests(*kinds_, view, o.node, o.agreed_ms ? o.agreed_ms : now_ms_);
     (*kinds_)["ServerCheckRequest"].answer = "ServerCheckResponse";
     for (auto& [type, kind] : *kinds_) {
@@ -108,7 +108,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   [[nodiscard]] bool have_left() const { return sessions_->size() == 0; }
   [[nodiscard]] std::shared_ptr<http::connected_clients> seen() const {
     return std::make_shared<grpc::connected>(connected::parts{
-        sessions_, subscribers_, watchers_, naming_.ephemeral, leavers_, elsewhere_, steady_ms_});
+        sessions_, subscribers_, watchers_, naming_.ephemeral, redirects_, elsewhere_, steady_ms_});
   }
 
  private:
@@ -121,15 +121,15 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
                     const session_ptr& who, message m, answer done);
   void perform(const request_kind_ptr& kind, const client_link_ptr& from, const session_ptr& who,
                const message& m, answer done);
-  void give_up(const session_ptr& who);
+  void drop_unresponsive(const session_ptr& who);
   void withdraw(const session_ptr& who);
-  void take_away(const session_ptr& who);
-  void ask_to_go(const send_off::client& c);
+  void remove_instances(const session_ptr& who);
+  void send_redirect(const client_redirects::client& c);
   void warn_about_calls_without_stream(const client_link_ptr& from);
-  void see_off(std::uint64_t now);
+  void advance_redirects(std::uint64_t now);
   void resume(held_listens::request held);
   void push();
-  /// Null when nobody answers it.
+  /// Null if the type has no handler.
   [[nodiscard]] request_kind_ptr kind_of(const std::string& type) const {
     const auto found = kinds_->find(type);
     return found == kinds_->end() ? nullptr : request_kind_ptr(kinds_, &found->second);
@@ -142,29 +142,29 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   const std::function<std::uint64_t()> now_ms_;
   const std::function<std::vector<std::string>()> elsewhere_;
   const std::shared_ptr<session_table> sessions_;
-  const std::shared_ptr<send_off> leavers_ = std::make_shared<send_off>();
+  const std::shared_ptr<client_redirects> redirects_ = std::make_shared<client_redirects>();
   const std::shared_ptr<service_subscribers> subscribers_;
   const std::shared_ptr<config_watchers> watchers_;
-  const std::shared_ptr<name_watchers> service_names_;
-  const std::shared_ptr<name_watchers> config_names_;
+  const std::shared_ptr<fuzzy_watchers> service_names_;
+  const std::shared_ptr<fuzzy_watchers> config_names_;
   const http::config_centre_ptr centre_;
-  const std::shared_ptr<const http::guard> door_;
+  const std::shared_ptr<const http::guard> guard_;
   const std::shared_ptr<const http::gate> gate_;
   const std::shared_ptr<request_kinds> kinds_ = std::make_shared<request_kinds>();
   std::atomic<bool> push_asked_{false};
   std::atomic<std::uint64_t> looked_ms_{0};
-  seldom warnings_;
+  log_throttle warnings_;
   held_listens held_;
   std::atomic<bool> is_leaving_{false};
   std::mutex left_mutex_;
-  std::multimap<std::uint64_t, session_ptr> left_;  ///< by when what they registered goes
-  // End first: their jobs use the rest, and do not own it.
+  std::multimap<std::uint64_t, session_ptr> left_;  ///< by when their instances expire
+  // Declared last, so destroyed first: their jobs use the other members without owning them.
   const std::shared_ptr<naming::blocking_work> aside_ =
       std::make_shared<naming::blocking_work>(long_answers_made, long_answers_max);
   naming::blocking_work pusher_{1, 8};
 };
 
-/// Weakly: what is watched may live longer.
+/// Holds weak references, because the watched objects may live longer.
 void nacos_clients::inside::watch(const std::shared_ptr<http::config_table>& configs) {
   naming_.catalogue->watch([weak = weak_from_this()](const naming::service_key& key) {
     const auto self = weak.lock();
@@ -186,35 +186,34 @@ void nacos_clients::inside::watch(const std::shared_ptr<http::config_table>& con
 // ---- the stream ---------------------------------------------------------------------------------
 
 void nacos_clients::inside::streamed(const client_link_ptr& from, const message& m) {
-  // Nothing on the stream carries a token.
-  if (!door_->lets_strangers_send(m.body.size())) {
-    actors::log_warning(
-        "refused {} at the gRPC port: a message on its stream has more than {} bytes",
-        from->remote_ip(), http::stranger_bytes_max);
+  // Stream messages carry no token.
+  if (!guard_->lets_strangers_send(m.body.size())) {
+    actors::log_warning("refused {} at the gRPC port: a stream message exceeds {} bytes",
+                        from->remote_ip(), http::stranger_bytes_max);
     return from->end();
   }
   if (m.type == "ConnectionSetupRequest") return begin(from, m);
-  if (const auto who = sessions_->heard(from)) acknowledged(who, m);
+  if (const auto who = sessions_->touch(from)) acknowledged(who, m);
 }
 
 void nacos_clients::inside::begin(const client_link_ptr& from, const message& m) {
   const auto body = read_body(m.body);
   if (!body) {
-    actors::log_warning("{}: a client's setup cannot be read, its connection is closed",
+    actors::log_warning("{}: cannot parse the ConnectionSetupRequest; closing the connection",
                         from->id());
     return from->end();
   }
-  if (sessions_->heard(from)) return;  // a second one changes nothing
+  if (sessions_->touch(from)) return;  // a second setup is ignored
   if (is_leaving_ || !naming_.catalogue->is_loaded()) return from->end();
   const auto& labels = field_at(*body, "labels");
   const auto who =
       sessions_->begin(from, {text_at(*body, "clientVersion"), text_at(labels, "AppName"),
                               m.client_ip, text_at(labels, "app_Vipserver-Tag"), now_ms_()});
   if (!who) {
-    actors::log_warning("{}: too many clients over gRPC, its connection is closed", from->id());
+    actors::log_warning("{}: too many gRPC clients; closing the connection", from->id());
     return from->end();
   }
-  // Only who says what he can do understands it.
+  // Only clients that send an ability table understand SetupAckRequest.
   if (field_at(*body, "abilityTable").is_null()) return;
   json_members abilities;
   abilities.json("abilityTable",
@@ -222,8 +221,8 @@ void nacos_clients::inside::begin(const client_link_ptr& from, const message& m)
   who->push("SetupAckRequest", "internal", who->next_request(), abilities);
 }
 
-/// Clients answer with other types than they were asked with, and say "success":false beside
-/// "resultCode":200.
+/// Clients acknowledge with types that do not match the push, and send "success":false together
+/// with "resultCode":200.
 void nacos_clients::inside::acknowledged(const session_ptr& who, const message& m) {
   const auto body = read_body(m.body);
   if (!body) return;
@@ -244,8 +243,8 @@ void nacos_clients::inside::ended(const client_link_ptr& from) {
   if (const auto who = sessions_->end(from)) withdraw(who);
 }
 
-/// What a client registered goes with its connection, unless he was asked to leave it: then he
-/// needs a while to register elsewhere.
+/// A client's instances are removed with its connection. After a redirect they are kept for a
+/// while, so that it can register at another node.
 void nacos_clients::inside::withdraw(const session_ptr& who) {
   who->end();
   held_.forget(who);
@@ -254,20 +253,20 @@ void nacos_clients::inside::withdraw(const session_ptr& who) {
   service_names_->forget(who);
   config_names_->forget(who);
   if (is_leaving_) return;
-  if (!who->is_sent_away()) return take_away(who);
+  if (!who->is_redirected()) return remove_instances(who);
   naming_.ephemeral->leave(who->name());
   const std::lock_guard lock(left_mutex_);
   left_.emplace(steady_ms_() + left_kept_ms, who);
 }
 
-void nacos_clients::inside::take_away(const session_ptr& who) {
+void nacos_clients::inside::remove_instances(const session_ptr& who) {
   if (!naming_.ephemeral->end(who->name())) return;
-  boost::asio::post(io_, [self = shared_from_this(), who] { self->take_away(who); });
+  boost::asio::post(io_, [self = shared_from_this(), who] { self->remove_instances(who); });
 }
 
-void nacos_clients::inside::give_up(const session_ptr& who) {
-  actors::log_info("{} ({}) does not answer, its connection is closed", who->link()->id(),
-                   who->said().version);
+void nacos_clients::inside::drop_unresponsive(const session_ptr& who) {
+  actors::log_info("{} ({}) is unresponsive; closing the connection", who->link()->id(),
+                   who->info().version);
   ended(who->link());
   who->link()->end();
 }
@@ -276,11 +275,11 @@ void nacos_clients::inside::give_up(const session_ptr& who) {
 
 void nacos_clients::inside::requested(const client_link_ptr& from, message m, answer done) {
   if (m.type == "ServerCheckRequest") return check(from, m, std::move(done));
-  const auto who = sessions_->heard(from);
+  const auto who = sessions_->touch(from);
   if (m.type == "HealthCheckRequest") {
-    // Not 301: some clients take that for health, and stay where nobody knows them.
-    // Java moves on ConnectResetRequest: a failed check beside it would make it move twice.
-    const bool may_stay = who && (who->is_java() || (!who->is_sent_away() && !is_leaving_));
+    // Not 301: some clients treat it as healthy and stay on a node where they have no session.
+    // Java reconnects on ConnectResetRequest; a failed check too would make it reconnect twice.
+    const bool may_stay = who && (who->is_java() || (!who->is_redirected() && !is_leaving_));
     return done(may_stay ? succeeded("HealthCheckResponse")
                          : error_response(nacos_error::failed, "Connection is unregistered."));
   }
@@ -294,23 +293,22 @@ void nacos_clients::inside::requested(const client_link_ptr& from, message m, an
     kind->tally->add(http::request_outcome::refused, http::route_tally::clock::now());
     return done(error_response(nacos_error::unregistered, "Connection is unregistered."));
   }
-  if (door_->lets_strangers_send(m.body.size())) {
+  if (guard_->lets_strangers_send(m.body.size())) {
     return read_request(kind, from, who, std::move(m), std::move(done));
   }
   identify_sender(kind, from, who, std::move(m), std::move(done));
 }
 
-/// By the headers alone. What the sender may do depends on the body, and is judged after it is
-/// read.
+/// Authenticates by the headers alone. Authorization depends on the body and follows parsing.
 void nacos_clients::inside::identify_sender(const request_kind_ptr& kind,
                                             const client_link_ptr& from, const session_ptr& who,
                                             message m, answer done) {
   const auto call =
       std::make_shared<unary_call>(kind, from, who, m, body_json::object(), threads(), done);
   const auto held = std::make_shared<std::pair<message, answer>>(std::move(m), std::move(done));
-  door_->identify(
+  guard_->identify(
       call, *call->form(),
-      [weak = weak_from_this(), door = door_, kind, from, who, held](const std::string&) {
+      [weak = weak_from_this(), guard = guard_, kind, from, who, held](const std::string&) {
         if (const auto self = weak.lock()) {
           self->read_request(kind, from, who, std::move(held->first), std::move(held->second));
         }
@@ -327,13 +325,13 @@ void nacos_clients::inside::read_request(const request_kind_ptr& kind, const cli
     try {
       perform(kind, from, who, held->first, held->second);
     } catch (const std::exception& e) {
-      actors::log_error("a request over gRPC failed: {}", e.what());
+      actors::log_error("a gRPC request failed: {}", e.what());
     }
   });
   if (!taken) {
     kind->tally->add(http::request_outcome::overloaded, http::route_tally::clock::now());
     held->second(refused(kind->answer, nacos_error::too_much,
-                         "too many long requests are being read; try again later",
+                         "too many long requests are being parsed; try again later",
                          kind->refusal(body_json::object())));
   }
 }
@@ -343,7 +341,7 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   auto body = read_body(m.body);
   if (!body) {
     kind->tally->add(http::request_outcome::refused, http::route_tally::clock::now());
-    return done(error_response(nacos_error::unreadable, "the request's body cannot be read"));
+    return done(error_response(nacos_error::unreadable, "cannot parse the request body"));
   }
   const auto call = std::make_shared<unary_call>(kind, from, who, m, std::move(*body), threads(),
                                                  std::move(done));
@@ -351,7 +349,7 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   (*gate_)(call, [call, kind, gate = gate_] { kind->handle(call); });
 }
 
-/// Clients that are let in ask at once: this node has to know what stands.
+/// Clients send requests right after this check, so it fails until the node has caught up.
 void nacos_clients::inside::check(const client_link_ptr& from, const message& m, answer done) {
   const auto call = std::make_shared<unary_call>(kind_of(m.type), from, nullptr, m,
                                                  body_json::object(), threads(), std::move(done));
@@ -365,9 +363,9 @@ void nacos_clients::inside::check(const client_link_ptr& from, const message& m,
 void nacos_clients::inside::warn_about_calls_without_stream(const client_link_ptr& from) {
   if (!warnings_.passes(steady_ms_())) return;
   actors::log_warning(
-      "{}: a request came over a connection without a stream, its client has to connect anew; "
-      "where it happens again and again a proxy spreads requests over connections of its own: it "
-      "must pass TCP on as it is",
+      "{}: received a request on a connection without a stream; the client must reconnect. If this "
+      "repeats, a proxy spreads requests over its own connections: configure it for TCP "
+      "pass-through",
       from->id());
 }
 
@@ -378,9 +376,9 @@ void nacos_clients::inside::tick() {
   for (const auto& name : naming_.ephemeral->take_doubted()) sessions_->doubt(name);
   if (now - looked_ms_ >= session_look_ms) {
     looked_ms_ = now;
-    for (const auto& who : sessions_->silent()) give_up(who);
+    for (const auto& who : sessions_->unresponsive()) drop_unresponsive(who);
   }
-  see_off(now);
+  advance_redirects(now);
   for (auto& each : held_.due(now)) resume(std::move(each));
   if (subscribers_->has_work(now) || watchers_->has_work(now) || service_names_->has_work(now) ||
       config_names_->has_work(now)) {
@@ -394,7 +392,7 @@ void nacos_clients::inside::resume(held_listens::request held) {
       if (r.who->has_ended()) return r.refuse();
       self->requested(r.who->link(), std::move(r.asked), std::move(r.done));
     } catch (const std::exception& e) {
-      actors::log_error("a request over gRPC failed: {}", e.what());
+      actors::log_error("a gRPC request failed: {}", e.what());
     }
   });
 }
@@ -402,27 +400,27 @@ void nacos_clients::inside::resume(held_listens::request held) {
 void nacos_clients::inside::leave() {
   is_leaving_ = true;
   const auto all = sessions_->all();
-  for (const auto& who : all) who->send_away();
-  // Whoever is asked to go while there is nowhere to go tries again and again, without a pause.
-  if (!elsewhere_().empty()) return leavers_->add(all, {}, steady_ms_());
+  for (const auto& who : all) who->mark_redirected();
+  // A client that is redirected while no other node is available retries without a pause.
+  if (!elsewhere_().empty()) return redirects_->add(all, {}, steady_ms_());
   for (const auto& who : all) who->link()->end();
 }
 
-void nacos_clients::inside::ask_to_go(const send_off::client& c) {
+void nacos_clients::inside::send_redirect(const client_redirects::client& c) {
   const auto who = c.who.lock();
   if (!who) return;
   json_members to;
   if (const auto at = codec::split_address(c.to)) {
     to.text("serverIp", codec::with_brackets(at->host)).text("serverPort", at->port);
   }
-  who->send_away();
+  who->mark_redirected();
   who->push("ConnectResetRequest", "internal", who->next_request(),
             to.text("connectionId", who->link()->id()));
 }
 
-void nacos_clients::inside::see_off(std::uint64_t now) {
-  const auto due = leavers_->due(now);
-  for (const auto& each : due.told) ask_to_go(each);
+void nacos_clients::inside::advance_redirects(std::uint64_t now) {
+  const auto due = redirects_->due(now);
+  for (const auto& each : due.redirected) send_redirect(each);
   for (const auto& each : due.ended) {
     if (const auto who = each.who.lock()) who->link()->end();
   }
@@ -434,10 +432,10 @@ void nacos_clients::inside::see_off(std::uint64_t now) {
       left_.erase(left_.begin());
     }
   }
-  for (const auto& who : forgotten) take_away(who);
+  for (const auto& who : forgotten) remove_instances(who);
 }
 
-/// However often it is asked for, one round waits.
+/// At most one round of pushes is queued, however often this is called.
 void nacos_clients::inside::push() {
   if (push_asked_.exchange(true)) return;
   const bool taken = pusher_.post([this] {
@@ -448,7 +446,7 @@ void nacos_clients::inside::push() {
     service_names_->work(now);
     config_names_->work(now);
   });
-  if (!taken) push_asked_ = false;  // the next tick asks again
+  if (!taken) push_asked_ = false;  // the next tick retries
 }
 
 // ---- nacos_clients ------------------------------------------------------------------------------

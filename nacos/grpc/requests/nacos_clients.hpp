@@ -1,10 +1,10 @@
-// nacos_clients: answers the clients of Nacos that speak gRPC, and tells them what changes. Stands
-// on the same catalogue, configurations and rules as the HTTP interface. Knows nothing of HTTP/2.
+// nacos_clients: handles the requests of Nacos gRPC clients and pushes changes to them. Calls the
+// same operations as the HTTP interface. Independent of HTTP/2.
 //
-//   accepts  what client_link.hpp says, on threads that serve sockets
-//   blocks   nothing: long answers are made, and pushes written down, on three threads of its own
-//   bound    session_table, service_subscribers and config_watchers have theirs; 64 long answers
-//            wait, beyond which requests are refused
+//   accepts  the events of client_link.hpp, on I/O threads
+//   blocks   never: long responses and pushes are serialized on three threads of its own
+//   limits   those of session_table, service_subscribers and config_watchers; beyond 64 queued
+//            long responses, requests are rejected
 #pragma once
 
 #include <chrono>
@@ -21,24 +21,24 @@
 namespace troupe::grpc {
 
 struct nacos_options {
-  raft::node_id node;  ///< stamped into what this node proposes
-  /// As of http::server_options: how long a configuration waits for a leader.
+  raft::node_id node;  ///< recorded in this node's proposals
+  /// How long a configuration read waits for a leader, as in http::server_options.
   std::chrono::milliseconds agreed_wait{1'000};
-  /// Since the epoch; the system clock when empty.
+  /// Time since the epoch; the system clock if empty.
   std::function<std::uint64_t()> now_ms;
-  /// Only rises, from any beginning; the system's when empty.
+  /// Monotonic time with any origin; the system's steady clock if empty.
   std::function<std::uint64_t()> steady_ms;
-  /// Since the epoch, as the nodes agree on it; `now_ms` when empty. Locks end by it.
+  /// Cluster time since the epoch, used for lock expiry; `now_ms` if empty.
   std::function<std::uint64_t()> agreed_ms;
-  /// Other nodes to which clients can go, because they are heard and ready: the addresses of their
-  /// HTTP. Empty: there is none.
+  /// The HTTP addresses of the other reachable and ready nodes, to which clients can be redirected.
+  /// If empty, there are none.
   std::function<std::vector<std::string>()> elsewhere;
 };
 
 class nacos_clients final : public link_events {
  public:
-  /// `parts` are those of the HTTP server. Watches what they hold: make it before anything changes
-  /// there. `io` must outlive it and every completion that the view's groups still owe.
+  /// `parts` are shared with the HTTP server. Construct this before they first change, because it
+  /// watches them. `io` must outlive this object and every pending completion of the view's groups.
   nacos_clients(boost::asio::io_context& io, const std::shared_ptr<cluster_view>& view,
                 const http::nacos_parts& parts, const nacos_options& options);
   ~nacos_clients() override;
@@ -47,17 +47,17 @@ class nacos_clients final : public link_events {
   void requested(const client_link_ptr& from, message m, answer done) override;
   void stream_ended(const client_link_ptr& from) override;
 
-  /// What is due by time: to be called every 100 ms or so.
+  /// Runs timed work. Call about every 100 ms.
   void tick();
 
-  /// This node stops. Clients are asked to connect to others, where there are any, and their
-  /// connections are ended; what they registered is left to the other nodes. Takes as long as
-  /// send_off. From any thread.
+  /// Starts a graceful shutdown. Clients are redirected to other nodes, if there are any, and
+  /// disconnected; the other nodes keep their instances. See client_redirects for the duration.
+  /// Thread-safe.
   void leave();
-  /// Nobody is connected any more.
+  /// Whether all clients have disconnected.
   [[nodiscard]] bool have_left() const;
 
-  /// As the HTTP interface sees them.
+  /// The view of the clients for HTTP routes.
   [[nodiscard]] std::shared_ptr<http::connected_clients> connected() const;
 
  private:

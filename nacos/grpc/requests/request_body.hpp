@@ -1,5 +1,5 @@
-// request_body: the JSON of a client's message, read within bounds, and what its fields say. Absent
-// and null are the same everywhere. Knows nothing of what messages mean.
+// request_body: parses the JSON of a client's message within limits and reads its fields. An absent
+// field and null are equivalent. Independent of the meaning of messages.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -11,17 +11,17 @@ namespace troupe::grpc {
 
 using body_json = nlohmann::json;
 
-/// A parsed text takes many times its length where it holds many small values: beyond so many it is
-/// refused before it is read to its end. A client listens to 3,000 configurations at once.
+/// Parsed JSON with many small values takes many times its length, so parsing stops at this count.
+/// A client listens to up to 3,000 configurations in one request.
 constexpr std::size_t body_values_max = 200'000;
 
-/// Nothing when it is no JSON object, nests deeper than json_depth_max or holds too many values.
+/// Returns nothing unless it is a JSON object within json_depth_max and body_values_max.
 std::optional<body_json> read_body(std::string_view text);
 
-/// The field as a text, whatever it is written as; empty when there is none.
+/// The field as text, whatever its JSON type; empty if it is absent.
 std::string text_at(const body_json& object, const char* key);
 bool flag_at(const body_json& object, const char* key, bool otherwise = false);
-/// Null when there is none.
+/// Null if the field is absent.
 const body_json& field_at(const body_json& object, const char* key);
 
 }  // namespace troupe::grpc

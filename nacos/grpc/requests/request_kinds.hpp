@@ -13,8 +13,8 @@
 
 #include "http/wire/request_counts.hpp"
 #include "http/wire/text_forms.hpp"
-#include "nacos/grpc/requests/answer_body.hpp"
 #include "nacos/grpc/requests/request_body.hpp"
+#include "nacos/grpc/requests/response_body.hpp"
 
 namespace troupe::grpc {
 

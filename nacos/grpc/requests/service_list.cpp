@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "nacos/grpc/requests/answer_body.hpp"
+#include "nacos/grpc/requests/response_body.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/service_info.hpp"
 
@@ -21,7 +21,7 @@ service_list list_of(const naming::service_key& key, const naming::service* show
       .json("hosts", hosts)
       .number("lastRefTime", reference_ms)
       .text("checksum", "")
-      // Clients of 2.x know the one, those of 3.x the other.
+      // 2.x clients read the first spelling, 3.x clients the second.
       .flag("allIPs", false)
       .flag("allIps", false)
       .flag("reachProtectionThreshold", chosen.protects)

@@ -1,5 +1,5 @@
-// service_list: a list of a service's hosts as answers and pushes over gRPC show it. Knows nothing
-// of who gets it. nacos-interfaces#lists.
+// service_list: the JSON list of a service's hosts in gRPC responses and pushes. Independent of its
+// recipients. nacos-interfaces#lists.
 #pragma once
 
 #include <cstdint>
@@ -12,17 +12,17 @@ namespace troupe::grpc {
 
 struct service_list {
   std::string json;
-  /// Of what clients see of the hosts: the same number, the same list. Never 0.
+  /// A hash of the hosts as clients see them; equal for equal lists. Never 0.
   std::uint64_t digest = 0;
 };
 
 struct list_wanted {
-  std::string_view clusters;  ///< a comma list, echoed byte for byte; empty: all
+  std::string_view clusters;  ///< comma-separated, echoed unchanged; empty: all
   bool healthy_only = false;
   std::uint64_t cache_ms = 10'000;
 };
 
-/// `shown` may be null: nobody knows the service. `reference_ms`: see catalogue::find_stamped.
+/// `shown` is null for an unknown service. `reference_ms`: see catalogue::find_stamped.
 service_list list_of(const naming::service_key& key, const naming::service* shown,
                      std::uint64_t reference_ms, const list_wanted& wanted);
 

@@ -7,8 +7,8 @@ namespace troupe::grpc {
 
 namespace {
 
-/// Nothing came and nothing is another one: hosts went. Hosts of a service are sorted by client,
-/// and one that did not change is the same object.
+/// Whether hosts were only removed, with none added or changed. A service's hosts are sorted by
+/// client, and an unchanged host is the same object.
 bool only_got_shorter(const naming::service_ptr& before, const naming::service_ptr& now) {
   if (!before || before->hosts.empty()) return false;
   if (!now) return true;
@@ -41,7 +41,7 @@ service_list service_subscribers::render(const naming::service_key& key,
   return list_of(key, found.shown.get(), found.reference_ms, wanted);
 }
 
-// ---- who subscribes -----------------------------------------------------------------------------
+// ---- subscriptions ------------------------------------------------------------------------------
 
 std::optional<service_list> service_subscribers::subscribe(const session_ptr& who,
                                                            const naming::service_key& key,
@@ -65,12 +65,12 @@ std::optional<service_list> service_subscribers::subscribe(const session_ptr& wh
     s = mine;
     s->answering = true;
   }
-  // Whoever changes the service from here on finds the subscription.
+  // From here on, every change of the service finds the subscription.
   const auto found = catalogue_->find_stamped(key, now_ms_());
   auto list = render(key, found, clusters);
   const std::lock_guard lock(mutex_);
   s->shown = 0;
-  // A push that is under way may reach him behind this answer, and be older.
+  // An older push in flight may reach the client after this response.
   s->behind = s->behind || s->awaits != 0;
   const auto in = services_.find(key);
   if (in != services_.end() && !in->second.seen) in->second.seen = found.shown;
@@ -150,7 +150,7 @@ std::vector<naming::subscriber> service_subscribers::subscribers(
   if (in == services_.end()) return all;
   for (const auto& s : in->second.by) {
     const auto& link = *s->to->link();
-    const auto& said = s->to->said();
+    const auto& said = s->to->info();
     all.push_back(
         {link.remote_ip(), link.remote_port(), said.version, said.app, s->clusters, link.id()});
   }
@@ -213,7 +213,7 @@ void service_subscribers::work(std::uint64_t time_ms) {
     for (const auto& key : taken.keys) look(key, time_ms);
   }
   repeat(time_ms);
-  // What is held back is pushed once the switch is turned on again, as it is then.
+  // Changes are held back, and the current list is pushed when the switch is turned on again.
   if (!switches_->now()->push_enabled) return;
   std::vector<naming::service_key> now;
   {
@@ -230,7 +230,7 @@ void service_subscribers::work(std::uint64_t time_ms) {
   for (const auto& key : now) push_all(key, time_ms);
 }
 
-/// Decides when the change of a service is pushed.
+/// Schedules the push for a changed service.
 void service_subscribers::look(const naming::service_key& key, std::uint64_t time_ms) {
   const auto shown = catalogue_->find(key);
   const std::lock_guard lock(mutex_);
@@ -239,7 +239,7 @@ void service_subscribers::look(const naming::service_key& key, std::uint64_t tim
   due(key, only_got_shorter(in->second.seen, shown) ? time_ms + options_.merged_ms : time_ms);
 }
 
-/// Who has not answered is sent the list again, as it is by now.
+/// Resends the current list to clients that have not acknowledged a push.
 void service_subscribers::repeat(std::uint64_t time_ms) {
   const std::lock_guard lock(mutex_);
   while (!repeats_.empty() && repeats_.begin()->first <= time_ms) {
@@ -293,7 +293,7 @@ std::vector<service_subscribers::push> service_subscribers::pushes_of(
     if (s->answering || s->awaits != 0) {
       s->behind = true;
     } else if (list == rendered.end()) {
-      due(key, time_ms);  // subscribed and answered while the others' lists were made
+      due(key, time_ms);  // subscribed while the lists for the others were being built
     } else if (s->shown != list->second->digest) {
       s->shown = list->second->digest;
       s->awaits = s->to->next_request();

@@ -1,14 +1,14 @@
-// service_subscribers: who is told over his connection when a service changes, and what he was told
-// last. nacos-interfaces#lists. Told the time; knows nothing of sockets and of how clients
-// subscribe.
+// service_subscribers: pushes service changes to subscribed gRPC clients and tracks the last list
+// that each received. nacos-interfaces#lists. The caller supplies the time. Independent of sockets
+// and request formats.
 //
-// What a subscriber gets is the list as it is when it is sent, and only where it differs from what
-// he was pushed last. One push is unanswered at a time; what changes meanwhile follows the answer.
-// A list that only got shorter waits `merged_ms`: who changes an instance's metadata deregisters it
-// first, and callers must not see it missing.
+// A push carries the current list, and is sent only if that differs from the subscriber's last one.
+// At most one push is unacknowledged; later changes follow the acknowledgement. A list that only
+// got shorter is delayed by `merged_ms`: a client that changes an instance's metadata deregisters
+// it first, and callers must not see it missing.
 //
-// From any thread, but for work(): one at a time. Bound: subscriptions_max pairs of client and
-// service.
+// Thread-safe, but work() must not run concurrently with itself. Limit: subscriptions_max pairs of
+// client and service.
 #pragma once
 
 #include <atomic>
@@ -39,10 +39,10 @@ class service_subscribers {
   struct options {
     std::size_t subscriptions_max = 2'000'000;
     std::uint64_t merged_ms = 500;
-    std::uint64_t repeated_ms = 6'000;  ///< after a push that nobody answers
+    std::uint64_t repeated_ms = 6'000;  ///< after an unacknowledged push
   };
 
-  /// `now_ms` since the epoch, to stamp lists with.
+  /// `now_ms` returns the time since the epoch, for the timestamps of lists.
   service_subscribers(std::shared_ptr<const naming::catalogue> services,
                       std::shared_ptr<const naming::switch_board> switches,
                       std::function<std::uint64_t()> now_ms, options limits);
@@ -52,10 +52,10 @@ class service_subscribers {
       : service_subscribers(std::move(services), std::move(switches), std::move(now_ms),
                             options()) {}
 
-  /// Remembers him, and returns the list to answer with: no change falls between. Nothing is pushed
-  /// for this subscription before answered(); `merged_ms` later the list is, in any case: clients
-  /// that subscribe again after they have connected anew do not look at the answer. Nothing when
-  /// there are too many.
+  /// Adds a subscription and returns the list for the response, without missing a concurrent
+  /// change. Nothing is pushed before answered(). The list is always pushed `merged_ms` after that,
+  /// because clients that resubscribe after a reconnect ignore the response. Returns nothing if the
+  /// limit is reached.
   std::optional<service_list> subscribe(const session_ptr& who, const naming::service_key& key,
                                         const std::string& clusters);
   void answered(const session_ptr& who, const naming::service_key& key, const std::string& clusters,
@@ -63,14 +63,14 @@ class service_subscribers {
   void unsubscribe(const session_ptr& who, const naming::service_key& key,
                    const std::string& clusters);
   void forget(const session_ptr& who);
-  /// The client has answered a push; false when it was none of these.
+  /// Handles an acknowledgement. Returns false if it is not for one of these pushes.
   bool acknowledged(const session_ptr& who, std::uint64_t request, std::uint64_t time_ms);
 
-  /// Returns at once; whether anybody is to be told by work().
+  /// Does not block. Returns whether work() may have something to push.
   bool changed(const naming::service_key& key);
   /// Whether work() has something to do at this time.
   [[nodiscard]] bool has_work(std::uint64_t time_ms) const;
-  /// Pushes what is to be pushed. `time_ms` from any beginning.
+  /// Sends the pushes that are due. `time_ms` is monotonic, with any origin.
   void work(std::uint64_t time_ms);
 
   [[nodiscard]] std::size_t size() const;
@@ -84,10 +84,10 @@ class service_subscribers {
     naming::service_key service;
     std::string clusters;
     std::uint64_t shown = 0;   ///< digest of the list that the client has; 0: it needs one
-    std::uint64_t awaits = 0;  ///< the push that is not answered
+    std::uint64_t awaits = 0;  ///< the unacknowledged push
     std::uint64_t pushed_ms = 0;
-    bool answering = true;  ///< the subscription itself is not answered yet
-    bool behind = false;    ///< something changed since
+    bool answering = true;  ///< the subscribe request has no response yet
+    bool behind = false;    ///< changed again since the push
   };
   using subscription_ptr = std::shared_ptr<subscription>;
   struct client {
@@ -96,7 +96,7 @@ class service_subscribers {
   };
   struct watched {
     std::unordered_set<subscription_ptr> by;
-    naming::service_ptr seen;  ///< as it was pushed or subscribed last
+    naming::service_ptr seen;  ///< as of the last push or subscription
   };
   struct unanswered {
     std::weak_ptr<subscription> of;
@@ -133,8 +133,8 @@ class service_subscribers {
   std::map<naming::service_key, std::uint64_t> due_;
   std::multimap<std::uint64_t, unanswered> repeats_;
   std::size_t size_ = 0;
-  naming::push_counts counts_;      ///< without the last two
-  std::atomic<bool> noted_{false};  ///< changed_ holds something
+  naming::push_counts counts_;      ///< except for its last two fields
+  std::atomic<bool> noted_{false};  ///< changed_ is not empty
 };
 
 }  // namespace troupe::grpc

@@ -1,7 +1,7 @@
-// session: one client from its setup until its connection is given up: what it said of itself, when
-// it was heard, and how it is told something. Knows nothing of services and configurations.
+// session: one client from its setup request until it disconnects: the details that it reported,
+// its state, and its push channel. Independent of services and configurations.
 //
-// From any thread.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -12,56 +12,56 @@
 #include <utility>
 
 #include "nacos/grpc/client_link.hpp"
-#include "nacos/grpc/requests/answer_body.hpp"
+#include "nacos/grpc/requests/response_body.hpp"
 
 namespace troupe::grpc {
 
 class session {
  public:
-  /// What a client says when it connects.
+  /// The details from the setup request.
   struct client {
     std::string version;  ///< "Nacos-Java-Client:v3.0.3"
     std::string app;
-    std::string ip;   ///< what it believes to have
-    std::string tag;  ///< of releases that are for it; empty: none
+    std::string ip;   ///< as reported by the client
+    std::string tag;  ///< selects gray releases; empty: none
     std::uint64_t since_ms = 0;
   };
 
-  /// `name` differs from those of all other sessions, also of earlier ones of this connection.
-  session(client_link_ptr link, std::string name, client said)
-      : link_(std::move(link)), name_(std::move(name)), said_(std::move(said)) {}
+  /// `name` is unique, also among successive sessions of one connection.
+  session(client_link_ptr link, std::string name, client info)
+      : link_(std::move(link)), name_(std::move(name)), info_(std::move(info)) {}
 
   [[nodiscard]] const client_link_ptr& link() const { return link_; }
-  /// Whose ephemeral instances.
+  /// Identifies the owner of ephemeral instances.
   [[nodiscard]] const std::string& name() const { return name_; }
-  [[nodiscard]] const client& said() const { return said_; }
-  [[nodiscard]] bool is_java() const { return said_.version.starts_with("Nacos-Java-Client"); }
+  [[nodiscard]] const client& info() const { return info_; }
+  [[nodiscard]] bool is_java() const { return info_.version.starts_with("Nacos-Java-Client"); }
 
-  /// It asks to listen to configurations; true the first time.
+  /// Records a configuration listen request. Returns true for the first one.
   bool note_listen() { return !has_listened_.exchange(true); }
 
-  /// The number of the next push; clients name it in their answer.
+  /// The ID of the next push, which the client repeats in its acknowledgement.
   std::uint64_t next_request() { return ++requests_; }
   bool push(std::string_view type, std::string_view module, std::uint64_t request,
             const json_members& more = {}) {
     return link_->push(pushed(type, module, request, more));
   }
 
-  /// Whatever it registers from now on has to be taken away again by who registers it.
+  /// After this, a handler that registers something for the session must remove it again.
   void end() { ended_ = true; }
   [[nodiscard]] bool has_ended() const { return ended_; }
 
-  /// It was asked to connect to another node.
-  void send_away() { sent_away_ = true; }
-  [[nodiscard]] bool is_sent_away() const { return sent_away_; }
+  /// Marks the client as redirected to another node.
+  void mark_redirected() { redirected_ = true; }
+  [[nodiscard]] bool is_redirected() const { return redirected_; }
 
  private:
   const client_link_ptr link_;
   const std::string name_;
-  const client said_;
+  const client info_;
   std::atomic<std::uint64_t> requests_{0};
   std::atomic<bool> ended_{false};
-  std::atomic<bool> sent_away_{false};
+  std::atomic<bool> redirected_{false};
   std::atomic<bool> has_listened_{false};
 };
 

@@ -6,28 +6,28 @@ namespace troupe::grpc {
 
 namespace {
 
-void ask_whether_alive(session& who) {
+void probe(session& who) {
   who.push("ClientDetectionRequest", "internal", who.next_request());
 }
 
 }  // namespace
 
-session_ptr session_table::begin(const client_link_ptr& link, session::client said) {
+session_ptr session_table::begin(const client_link_ptr& link, session::client info) {
   const std::lock_guard lock(mutex_);
   const auto found = by_link_.find(link->id());
   if (found != by_link_.end()) return found->second.of;
   if (by_link_.size() >= options_.sessions_max) return nullptr;
   auto of =
-      std::make_shared<session>(link, link->id() + '_' + std::to_string(++begun_), std::move(said));
+      std::make_shared<session>(link, link->id() + '_' + std::to_string(++begun_), std::move(info));
   by_link_.emplace(link->id(), entry{of, time_ms_, {}});
   return of;
 }
 
-session_ptr session_table::heard(const client_link_ptr& link) {
+session_ptr session_table::touch(const client_link_ptr& link) {
   const std::lock_guard lock(mutex_);
   const auto found = by_link_.find(link->id());
   if (found == by_link_.end()) return nullptr;
-  found->second.heard_ms = time_ms_;
+  found->second.active_ms = time_ms_;
   found->second.asked_ms.reset();
   return found->second.of;
 }
@@ -51,15 +51,15 @@ void session_table::doubt(const std::string& name) {
   std::unique_lock lock(mutex_);
   const auto found = by_link_.find(name.substr(0, name.rfind('_')));
   if (found == by_link_.end() || found->second.asked_ms) return;
-  if (found->second.of->is_sent_away()) return;  // it is about to be ended anyway
+  if (found->second.of->is_redirected()) return;  // it is about to be disconnected anyway
   advance();
   found->second.asked_ms = time_ms_;
   const auto who = found->second.of;
   lock.unlock();
-  ask_whether_alive(*who);
+  probe(*who);
 }
 
-std::vector<session_ptr> session_table::silent() {
+std::vector<session_ptr> session_table::unresponsive() {
   std::vector<session_ptr> gone;
   std::vector<session_ptr> asked;
   {
@@ -68,13 +68,13 @@ std::vector<session_ptr> session_table::silent() {
     for (auto& [id, e] : by_link_) {
       if (e.asked_ms) {
         if (time_ms_ - *e.asked_ms >= options_.answer_wait_ms) gone.push_back(e.of);
-      } else if (time_ms_ - e.heard_ms >= options_.asked_after_ms) {
+      } else if (time_ms_ - e.active_ms >= options_.asked_after_ms) {
         e.asked_ms = time_ms_;
         asked.push_back(e.of);
       }
     }
   }
-  for (const auto& each : asked) ask_whether_alive(*each);
+  for (const auto& each : asked) probe(*each);
   return gone;
 }
 

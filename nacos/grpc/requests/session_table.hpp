@@ -1,8 +1,7 @@
-// session_table: the clients that are connected, and who of them is alive: one that has not been
-// heard for a while is asked, and given up when it does not answer. Told the time; knows nothing of
-// what clients want.
+// session_table: the connected clients and their liveness. An idle client is probed, and reported
+// as dead if it does not respond. The caller supplies the clock. Independent of request types.
 //
-// From any thread. Bound: sessions_max; beyond it nobody is let in.
+// Thread-safe. Limit: sessions_max; further clients are rejected.
 #pragma once
 
 #include <cstddef>
@@ -20,15 +19,15 @@ namespace troupe::grpc {
 
 class session_table {
  public:
-  /// Milliseconds that only rise, from any beginning.
+  /// Monotonic milliseconds with any origin.
   using clock = std::function<std::uint64_t()>;
 
   struct options {
     std::size_t sessions_max = 20'000;
-    std::uint64_t asked_after_ms = 20'000;  ///< of silence
+    std::uint64_t asked_after_ms = 20'000;  ///< idle time before a probe
     std::uint64_t answer_wait_ms = 5'000;
-    /// What the node slept through does not count: it heard nobody. Time advances by at most so
-    /// much between two calls of silent().
+    /// Time advances by at most this much between two calls of unresponsive(), so that a pause of
+    /// the node does not count against its clients.
     std::uint64_t gap_ms_max = 2'000;
   };
 
@@ -36,29 +35,28 @@ class session_table {
       : clock_(std::move(now)), options_(limits), clock_ms_(clock_()) {}
   explicit session_table(clock now) : session_table(std::move(now), options()) {}
 
-  /// Null when there are too many. The session that the link has already stays.
-  session_ptr begin(const client_link_ptr& link, session::client said);
-  /// Null when it has none; else it has been heard.
-  session_ptr heard(const client_link_ptr& link);
-  /// Takes the link's session out; null when it had none.
+  /// Returns null if the table is full, and the existing session if the link has one.
+  session_ptr begin(const client_link_ptr& link, session::client info);
+  /// Records activity on the link. Returns null if it has no session.
+  session_ptr touch(const client_link_ptr& link);
+  /// Removes and returns the link's session; null if it had none.
   session_ptr end(const client_link_ptr& link);
 
-  /// Asks who has not been heard for a while, and returns those who did not answer. To be called
-  /// every second or so.
-  std::vector<session_ptr> silent();
-  /// Asks the session of this name now, however recently it was heard.
+  /// Probes idle clients and returns those that did not respond. Call about once a second.
+  std::vector<session_ptr> unresponsive();
+  /// Probes the named session now, even if it was recently active.
   void doubt(const std::string& name);
 
   [[nodiscard]] std::size_t size() const;
   [[nodiscard]] std::vector<session_ptr> all() const;
-  /// By the id of its link; null when there is none. It was not heard by that.
+  /// Looks up by link ID without recording activity. Returns null if there is no session.
   [[nodiscard]] session_ptr find(std::string_view link) const;
 
  private:
   struct entry {
     session_ptr of;
-    std::uint64_t heard_ms = 0;
-    std::optional<std::uint64_t> asked_ms;  ///< unanswered
+    std::uint64_t active_ms = 0;
+    std::optional<std::uint64_t> asked_ms;  ///< of the pending probe
   };
 
   void advance();

@@ -44,8 +44,8 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
     }
   }
   // The same for all that a client asks: else what it reads would differ from what it waits for.
-  if (who_ && !who_->said().tag.empty()) {
-    plain_.headers.emplace_back("Vipserver-Tag", who_->said().tag);
+  if (who_ && !who_->info().tag.empty()) {
+    plain_.headers.emplace_back("Vipserver-Tag", who_->info().tag);
   }
   request_.method = kind_->method;
   request_.path = kind_->path;
@@ -91,7 +91,7 @@ std::function<void()> unary_call::caught(std::function<void()> work) {
     try {
       work();
     } catch (const std::exception& e) {
-      actors::log_error("a request over gRPC failed: {}", e.what());
+      actors::log_error("a gRPC request failed: {}", e.what());
       self->refuse(nacos_error::failed, "the server failed on this request");
     }
   };
@@ -104,7 +104,7 @@ void unary_call::post(std::function<void()> work) {
 void unary_call::post_aside(std::function<void()> work) {
   const auto aside = threads_.aside.lock();
   if (aside && aside->post(caught(std::move(work)))) return;
-  refuse(nacos_error::too_much, "too many long answers are being made; try again later");
+  refuse(nacos_error::too_much, "too many long responses are in progress; try again later");
 }
 
 }  // namespace troupe::grpc

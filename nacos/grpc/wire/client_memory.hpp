@@ -1,8 +1,7 @@
-// client_memory: what the messages of one client take, in one direction, and whether there is room
-// for more: within the client's own limit, and within that of all clients of the node. Knows
-// nothing of what is in them.
+// client_memory: accounts for the memory of one client's messages in one direction, against the
+// client's own limit and the node's budget for all clients. Independent of message contents.
 //
-// From any thread; nobody waits.
+// Thread-safe and non-blocking.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +12,7 @@ namespace troupe::grpc {
 
 class client_memory {
  public:
-  /// `of_all` must outlive it; null: only the client's own limit counts.
+  /// `of_all` must outlive this object; if null, only the client's own limit applies.
   client_memory(std::uint64_t bytes_max, actors::memory_budget* of_all)
       : of_one_(bytes_max), of_all_(of_all) {}
 
@@ -26,17 +25,17 @@ class client_memory {
   actors::memory_budget* of_all_;
 };
 
-/// Of one message, for as long as it is there. One thread at a time.
+/// Reserves memory for the lifetime of one message. One thread at a time.
 class client_claim {
  public:
   client_claim() = default;
   explicit client_claim(client_memory& of) : in_one_(&of.of_one_), in_all_(of.of_all_) {}
 
-  /// Asks for so many bytes in all. False: there is no room.
+  /// Grows the reservation to `bytes` in total. Returns false if a limit would be exceeded.
   [[nodiscard]] bool grow_to(std::uint64_t bytes) {
     return in_one_.grow_to(bytes) && in_all_.grow_to(bytes);
   }
-  /// Counts what is held in any case.
+  /// Counts `bytes` even if a limit is exceeded.
   void hold(std::uint64_t bytes) {
     in_one_.hold(bytes);
     in_all_.hold(bytes);

@@ -28,21 +28,21 @@ using boost::system::error_code;
 
 constexpr std::size_t read_bytes = 64U << 10U;
 constexpr std::size_t write_bytes = 64U << 10U;
-/// Then others have their turn.
+/// After this many writes the connection yields to others.
 constexpr int writes_max = 16;
-/// How often the limits of time of single calls are looked at.
+/// The interval between checks of per-call timeouts.
 constexpr std::chrono::seconds calls_checked_after{1};
 
-/// What libraries for gRPC read unless they are told otherwise.
+/// The default receive limit of gRPC libraries.
 constexpr std::size_t answer_bytes_usual = 4U << 20U;
 
-/// IPv4 as such also where the socket takes both.
+/// Formats an IPv4-mapped address of a dual-stack socket as IPv4.
 std::string text_of(const asio::ip::address& address) {
   if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address.to_string();
   return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string();
 }
 
-/// As the log tells it: what a client sent may hold any bytes.
+/// Sanitizes a message type for the log: a client can send arbitrary bytes.
 std::string printable(const std::string& type) {
   auto text = type.substr(0, 100);
   std::replace_if(
@@ -114,13 +114,13 @@ class connection final : public client_link, public std::enable_shared_from_this
     });
   }
 
-  /// What fails here ends this connection alone.
+  /// An exception closes only this connection.
   template <class Work>
   void guarded(const Work& work) {
-    if (!actors::contained(remote_ip_, work)) close("it failed");
+    if (!actors::contained(remote_ip_, work)) close("internal error");
   }
 
-  /// Binds a continuation to the life of the connection; does nothing once that is closed.
+  /// Wraps a continuation that keeps the connection alive and is skipped once it is closed.
   template <class Step>
   auto then(Step step) {
     return [self = shared_from_this(), step](error_code) {
@@ -130,7 +130,7 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   void accepted(error_code failure) {
     if (actors::is_tls_failure(failure)) return refuse(failure.message());
-    if (failure) return close("the client closed it");
+    if (failure) return close("closed by the client");
     if (stream_.tls() == nullptr && actors::is_at_least(options().tls, actors::tls_mode::all)) {
       return refuse("clients need TLS");
     }
@@ -149,18 +149,18 @@ class connection final : public client_link, public std::enable_shared_from_this
     static thread_local std::array<char, read_bytes> buffer;  // an idle connection needs none
     error_code failure;
     const auto size = stream_.read_some(asio::buffer(buffer), failure);
-    if (failure && failure != asio::error::would_block) return close("the client closed it");
+    if (failure && failure != asio::error::would_block) return close("closed by the client");
     const auto now = clock::now();
     if (size > 0) {
-      heard();
+      note_activity();
       if (!is_silent_) session_.receive({buffer.data(), size}, now);
     }
-    if (!keeps_time(now)) return close("what waits for the client, or from it, takes too long");
+    if (!keeps_time(now)) return close("timed out sending or receiving a message");
     settle();
     if (!is_closed_) await_bytes();
   }
 
-  void heard() {
+  void note_activity() {
     has_spoken_ = true;
     is_pinged_ = false;
     if (!is_leaving_) expect_bytes_within(options().silence_max);
@@ -174,23 +174,23 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   void expect_bytes_within(std::chrono::milliseconds limit) {
     deadline_.expires_after(limit, [self = shared_from_this()] {
-      if (!self->is_closed_) self->guarded([&self] { self->heard_nothing(); });
+      if (!self->is_closed_) self->guarded([&self] { self->idle_timeout(); });
     });
   }
 
-  void heard_nothing() {
-    if (is_leaving_) return close("the client did not take the end of its stream");
-    // This thread may have been late, and not the client.
+  void idle_timeout() {
+    if (is_leaving_) return close("the client did not read the end of its stream");
+    // The delay may have been this thread's rather than the client's.
     if (stream_.has_more()) return expect_bytes_within(options().silence_max);
-    if (!has_spoken_) return close("the client said nothing");
-    if (is_pinged_) return close("the client does not answer");
+    if (!has_spoken_) return close("the client sent no data");
+    if (is_pinged_) return close("the client did not respond to a ping");
     is_pinged_ = true;
     session_.ping();
     expect_bytes_within(options().silence_max);
     settle();
   }
 
-  /// Everything goes through here: what arrived is handed out, what was said meanwhile is written.
+  /// Runs after every event: dispatches received messages, then writes pending output.
   void settle() {
     outbox_.take_care();
     bool is_more = true;
@@ -249,7 +249,7 @@ class connection final : public client_link, public std::enable_shared_from_this
       if (written_.empty()) return all_written();
       error_code failure;
       const auto size = stream_.write_some(asio::buffer(written_), failure);
-      if (failure && failure != asio::error::would_block) return close("the client closed it");
+      if (failure && failure != asio::error::would_block) return close("closed by the client");
       written_.remove_prefix(size);
       if (!written_.empty()) return await_room();
     }
@@ -262,13 +262,13 @@ class connection final : public client_link, public std::enable_shared_from_this
 
   void await_room() {
     is_blocked_ = true;
-    stream_.wait_to_write(then(&connection::has_room));
+    stream_.wait_to_write(then(&connection::on_writable));
   }
 
-  /// The client has read something: that counts as a sign of it, too.
-  void has_room() {
+  /// The client has read some data, which also shows that it is alive.
+  void on_writable() {
     is_blocked_ = false;
-    heard();
+    note_activity();
     settle();
   }
 
@@ -277,9 +277,9 @@ class connection final : public client_link, public std::enable_shared_from_this
     if (is_leaving_ && !std::exchange(is_silent_, true)) stream_.end_writing();
   }
 
-  /// The client has to take what is under way before the socket is closed: that would destroy it.
+  /// Lets the client read the data in flight first: closing the socket would discard it.
   void leave() {
-    if (!is_accepted_) return close("it was ended before the client had begun");
+    if (!is_accepted_) return close("closed before the handshake");
     if (std::exchange(is_leaving_, true)) return;
     session_.end_stream(call_status::unavailable);
     expect_bytes_within(options().leave_timeout);
@@ -311,25 +311,25 @@ class connection final : public client_link, public std::enable_shared_from_this
   actors::byte_stream stream_;
   http::moving_deadline<actors::byte_stream::executor> deadline_;
   std::string out_;
-  std::string_view written_;  ///< what is left of `out_`
+  std::string_view written_;  ///< the unwritten rest of `out_`
   clock::time_point calls_checked_;
-  bool is_accepted_ = false;  ///< with TLS or without: nothing is written before that is known
+  bool is_accepted_ = false;  ///< nothing is written until it is known whether TLS is used
   bool has_spoken_ = false;
   bool is_pinged_ = false;
-  bool is_blocked_ = false;  ///< until the socket takes more
-  bool goes_on_ = false;     ///< with writing, after others
+  bool is_blocked_ = false;  ///< until the socket is writable again
+  bool goes_on_ = false;     ///< writing resumes after yielding
   bool is_leaving_ = false;
-  bool is_silent_ = false;  ///< nothing will be written any more
+  bool is_silent_ = false;  ///< nothing more will be written
   bool is_closed_ = false;
 };
 
-/// A unary call that somebody is to answer.
+/// A unary call that awaits its response.
 class connection::request {
  public:
   request(std::shared_ptr<connection> from, call_id call, client_claim memory)
       : from_(std::move(from)), call_(call), memory_(std::move(memory)) {}
-  ~request() {  // NOLINT(bugprone-exception-escape): only memory may lack
-    if (!is_answered_) from_->answer(call_, error_response("nobody answered the request"));
+  ~request() {  // NOLINT(bugprone-exception-escape): only if out of memory
+    if (!is_answered_) from_->answer(call_, error_response("the handler sent no response"));
   }
   request(const request&) = delete;
   request& operator=(const request&) = delete;
@@ -365,7 +365,8 @@ void connection::hand_out(arrival& one) {
 void connection::hand_out_request(arrival& asked) {
   const auto call =
       std::make_shared<request>(shared_from_this(), asked.call, std::move(asked.memory));
-  if (outgoing_.is_full()) return call->answer(error_response("too much waits to be read"));
+  if (outgoing_.is_full())
+    return call->answer(error_response("the client has too much unread data"));
   parts_->events->requested(shared_from_this(), std::move(asked.said),
                             [call](const message& m) { call->answer(m); });
 }
@@ -374,9 +375,9 @@ void connection::answer(call_id call, const message& m) {
   auto bytes = encode_message(m);
   if (bytes.size() > answer_bytes_usual) warn_about_size(m, bytes.size());
   client_claim memory(outgoing_);
-  // A small one may tell what was done: it goes out in any case.
+  // A small response may confirm a write, so it is always sent.
   if (bytes.size() > actors::memory_budget::small_bytes_max && !memory.grow_to(bytes.size())) {
-    bytes = encode_message(error_response("answers that wait to be read take all the memory"));
+    bytes = encode_message(error_response("unread responses exceed the memory limit"));
   }
   memory.hold(bytes.size());
   put({call, {std::move(bytes), std::move(memory), clock::now()}});
@@ -387,8 +388,8 @@ void connection::warn_about_size(const message& m, std::size_t bytes) {
       std::chrono::duration_cast<std::chrono::milliseconds>(clock::now().time_since_epoch());
   if (!parts_->warnings.passes(static_cast<std::uint64_t>(now.count()))) return;
   actors::log_warning(
-      "{}: {} of {} MiB: clients in C# and Rust read no more than {} MiB unless "
-      "they are told to",
+      "{}: {} of {} MiB exceeds the {} MiB that C# and Rust clients accept by default; "
+      "raise their receive limit",
       id_, printable(m.type), bytes >> 20U, answer_bytes_usual >> 20U);
 }
 

@@ -1,8 +1,9 @@
-// connection: one client: its socket, its calls and its limits of time. Hands out what arrives and
-// takes back what is answered and pushed. Knows nothing of ports, nor of what messages say.
+// connection: one client's socket, calls and timeouts. Dispatches received messages and sends
+// responses and pushes. Independent of ports and message contents.
 //
-// Has a strand and no thread of its own. Bounds: server_options; a push beyond them is refused, a
-// large answer becomes an ErrorResponse, and whoever neither reads nor speaks is dropped.
+// Runs on a strand and has no thread of its own. Limits: server_options. Beyond them a push is
+// rejected and a large response becomes an ErrorResponse. A client that neither reads nor sends is
+// disconnected.
 #pragma once
 
 #include <memory>
@@ -11,12 +12,12 @@
 #include "actors/tls/byte_stream.hpp"
 #include "nacos/grpc/client_link.hpp"
 #include "nacos/grpc/wire/connection_table.hpp"
-#include "nacos/grpc/wire/seldom.hpp"
+#include "nacos/grpc/wire/log_throttle.hpp"
 #include "nacos/grpc/wire/server_options.hpp"
 
 namespace troupe::grpc {
 
-/// What the connections of a server share.
+/// State shared by all connections of a server.
 struct connection_parts {
   connection_parts(server_options o, std::shared_ptr<link_events> e)
       : options(std::move(o)), events(std::move(e)) {}
@@ -24,10 +25,10 @@ struct connection_parts {
   const server_options options;
   const std::shared_ptr<link_events> events;
   connection_table open;
-  seldom warnings;  ///< about large answers
+  log_throttle warnings;  ///< about large responses
 };
 
-/// Takes the client over until its connection is closed.
+/// Serves the client until its connection closes.
 void serve_client(actors::tcp_socket socket, const std::shared_ptr<connection_parts>& parts);
 
 }  // namespace troupe::grpc

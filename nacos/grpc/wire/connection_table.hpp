@@ -1,5 +1,5 @@
-// connection_table: the connections that are open, and a way to end them together. Knows nothing of
-// what they carry. From any thread.
+// connection_table: the open connections, so that all can be closed together. Independent of their
+// traffic. Thread-safe.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// error_response: what a client is told when nobody can answer its request as it should be
-// answered. Knows nothing of requests.
+// error_response: the response to a request that cannot be handled normally. Independent of request
+// types.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace troupe::grpc {
 
-/// `why` stands in JSON as it is.
+/// `why` is inserted into the JSON without escaping.
 inline message error_response(std::string_view why) {
   return {
       "ErrorResponse",

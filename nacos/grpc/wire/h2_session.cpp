@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view unary_path = "/Request/request";
 constexpr std::string_view stream_path = "/BiRequestStream/requestBiStream";
 
-// A stall makes clients cancel many calls together: so many at once, and a second.
+// A stall makes clients cancel many calls at once. The allowed burst, and the rate per second:
 constexpr std::uint64_t resets_max = 2'000;
 constexpr std::uint64_t resets_rate = 100;
 constexpr std::size_t continuations_max = 8;
@@ -28,13 +28,13 @@ constexpr std::size_t settings_max = 32;             ///< in one frame
 constexpr std::int32_t call_window_bytes = 1 << 20;
 constexpr std::int32_t connection_window_bytes = 4 << 20;
 
-/// RFC 9113 §6.5.2 counts so much for each header.
+/// The overhead per header, as in RFC 9113 §6.5.2.
 constexpr std::size_t header_overhead_bytes = 32;
-/// Of one message: less is not counted, so that a node whose memory is full still tells its clients
-/// that it lives.
+/// Messages below this size are not counted, so that a node with a full memory budget still
+/// responds to health checks.
 constexpr std::size_t uncounted_bytes = 4U << 10U;
 
-/// The text is not copied: it has to last.
+/// The strings are not copied and must outlive the result.
 nghttp2_nv header(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
     return const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(text.data()));
@@ -60,7 +60,7 @@ const nghttp2_option* session_options() {
   static const auto all = [] {
     nghttp2_option* o = nullptr;
     nghttp2_option_new(&o);
-    // Else a busy connection keeps a quarter of a megabyte of what is over.
+    // Otherwise a busy connection retains 256 KiB of closed streams.
     nghttp2_option_set_no_closed_streams(o, 1);
     nghttp2_option_set_max_deflate_dynamic_table_size(o, 0);
     nghttp2_option_set_stream_reset_rate_limit(o, resets_max, resets_rate);
@@ -74,7 +74,7 @@ const nghttp2_option* session_options() {
 
 }  // namespace
 
-/// One stream of HTTP/2.
+/// One HTTP/2 stream.
 struct h2_session::call {
   enum class kind : std::uint8_t { unknown, unary, stream };
   struct ending {
@@ -98,14 +98,14 @@ struct h2_session::call {
   bool client_is_done = false;
 
   outgoing_queue out;
-  bool is_idle = false;           ///< the library waits to be told of more
-  std::optional<ending> ends_by;  ///< once all is written
+  bool is_idle = false;           ///< nghttp2 waits to be notified of more data
+  std::optional<ending> ends_by;  ///< applied once everything is written
 };
 
-/// What the library calls.
+/// The callbacks of nghttp2.
 struct h2_session::callbacks {
   static h2_session& session_of(void* self) { return *static_cast<h2_session*>(self); }
-  /// Null for frames of the connection, and of calls that are over.
+  /// Null for connection-level frames and for finished calls.
   static call* call_of(nghttp2_session* h2, call_id id) {
     return static_cast<call*>(nghttp2_session_get_stream_user_data(h2, id));
   }
@@ -163,7 +163,7 @@ struct h2_session::callbacks {
     });
   }
 
-  /// Who answers before the client is done has to say that it need not go on (RFC 9113 §8.1).
+  /// A server that responds early asks the client to stop sending (RFC 9113 §8.1).
   static int frame_sent(nghttp2_session* h2, const nghttp2_frame* frame, void*) {
     const bool is_last =
         frame->hd.type == NGHTTP2_HEADERS && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
@@ -256,7 +256,7 @@ void h2_session::opened(call& c) {
   if (path != stream_path) {
     end(c, call_status::unimplemented, "no such method");
   } else if (stream_ != nullptr) {
-    end(c, call_status::failed_precondition, "this connection has a stream");
+    end(c, call_status::failed_precondition, "this connection already has a stream");
   } else if (had_stream_) {
     end(c, call_status::unavailable, "the stream of this connection has ended");
     spent_ = true;
@@ -277,7 +277,7 @@ void h2_session::received(call& c, std::string_view bytes) {
     if (came == message_reader::outcome::too_large) return refuse(c, "the message is too large");
     const auto held = c.in.held_bytes();
     if (held > uncounted_bytes && !c.in_memory.grow_to(held)) {
-      return refuse(c, "requests of clients take all the memory that they may");
+      return refuse(c, "the memory limit for client requests is reached");
     }
     if (came == message_reader::outcome::whole) {
       completed(c, c.in.take());
@@ -291,7 +291,7 @@ void h2_session::completed(call& c, std::string_view payload) {
   auto said = decode_payload(payload);
   if (!said) return end(c, call_status::internal, "the message is not a Payload");
   if (c.what == call::kind::unary) {
-    if (c.asked) return end(c, call_status::internal, "a request is one message");
+    if (c.asked) return end(c, call_status::internal, "a request must be exactly one message");
     c.asked = std::move(said);
     return;
   }
@@ -305,16 +305,17 @@ void h2_session::all_received(call& c) {
   c.client_is_done = true;
   c.incomplete_since.reset();
   if (!c.ends_by && c.in.is_within()) {
-    end(c, call_status::internal, "the message is not complete");
+    end(c, call_status::internal, "the message is incomplete");
   }
   if (c.what == call::kind::unary) return request(c);
   end(c, call_status::ok);
 }
 
 void h2_session::request(call& c) {
-  if (!c.ends_by && !c.asked) end(c, call_status::internal, "a request is one message");
+  if (!c.ends_by && !c.asked)
+    end(c, call_status::internal, "a request must be exactly one message");
   if (!c.ends_by && in_work_ >= limits_.calls_max) {
-    refuse(c, "too many requests of this client are in work");
+    refuse(c, "this client has too many requests in flight");
   }
   if (c.ends_by) return respond(c);
   // Tracing agents set the call's metadata, programs the message's headers. The metadata wins.
@@ -364,7 +365,7 @@ void h2_session::refuse(call& c, std::string_view why) {
 void h2_session::end(call& c, call_status status, std::string_view why) {
   if (c.ends_by) return;
   c.ends_by = {std::to_string(static_cast<int>(status)), why};
-  c.in = message_reader(0);  // what still comes is not looked at
+  c.in = message_reader(0);  // further data is ignored
   c.in_memory = {};
   if (&c == stream_) {
     spent_ = spent_ || status != call_status::ok;

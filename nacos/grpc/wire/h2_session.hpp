@@ -1,10 +1,8 @@
-// h2_session: the calls of one client, out of the bytes of an HTTP/2 connection and back into them,
-// and the limits that keep a client harmless. Knows neither sockets nor clocks, nor what messages
-// say.
+// h2_session: converts between the bytes of an HTTP/2 connection and one client's calls, and
+// enforces the per-client limits. Independent of sockets, clocks and message contents.
 //
-// One thread at a time. Bounds: those of h2_limits, and the memory that messages may take. Whoever
-// breaks HTTP/2, or floods, is over at once; whoever goes beyond another limit has that call
-// refused.
+// One thread at a time. Limits: h2_limits and the memory budget for messages. A protocol violation
+// or a flood ends the session immediately; exceeding any other limit rejects only that call.
 #pragma once
 
 #include <chrono>
@@ -26,15 +24,15 @@ namespace troupe::grpc {
 
 struct h2_limits {
   std::size_t message_bytes_max = 32U << 20U;
-  std::size_t header_bytes_max = 16U << 10U;  ///< of one call, each header with 32 more
-  /// Open at a time, and handed out without an answer: who cancels a call has still caused its
-  /// work.
+  std::size_t header_bytes_max = 16U << 10U;  ///< per call, plus 32 bytes per header
+  /// Applies to open calls and to dispatched calls without a response: a cancelled call still
+  /// causes work.
   std::size_t calls_max = 1'000;
-  std::chrono::milliseconds message_timeout{60'000};  ///< for a message that has begun to arrive
-  std::chrono::milliseconds write_timeout{60'000};    ///< for a message that waits to be read
+  std::chrono::milliseconds message_timeout{60'000};  ///< to finish receiving a message
+  std::chrono::milliseconds write_timeout{60'000};    ///< for the client to read a message
 };
 
-/// How a call ends, https://github.com/grpc/grpc/blob/master/doc/statuscodes.md.
+/// The status of a call: https://github.com/grpc/grpc/blob/master/doc/statuscodes.md.
 enum class call_status : std::uint8_t {
   ok = 0,
   resource_exhausted = 8,
@@ -49,46 +47,46 @@ using call_id = std::int32_t;
 struct arrival {
   enum class kind : std::uint8_t {
     streamed,
-    requested,     ///< to be answered once
+    requested,     ///< needs exactly one response
     stream_ended,  ///< without a message
   };
   kind what;
   call_id call;
   message said;
-  client_claim memory;  ///< of what was said, until it is answered
+  client_claim memory;  ///< of the request, until the response
 };
 
 class h2_session {
  public:
   using time_point = std::chrono::steady_clock::time_point;
 
-  /// `incoming` counts what arrives, and must outlive it.
+  /// `incoming` accounts for received messages and must outlive the session.
   h2_session(const h2_limits& limits, client_memory& incoming);
   ~h2_session();
   h2_session(const h2_session&) = delete;
   h2_session& operator=(const h2_session&) = delete;
 
   void receive(std::string_view bytes, time_point now);
-  /// What happened since the last time. The first message of a stream stands before all requests.
+  /// The events since the last call. A stream's first message precedes all requests.
   [[nodiscard]] std::vector<arrival> take_arrivals();
 
-  /// Whether the client still waits for it or not.
+  /// Also required for a call that the client has cancelled.
   void answer(call_id call, outgoing m);
-  /// Nothing happens without a stream.
+  /// Does nothing without a stream.
   void push(outgoing m);
-  /// What was pushed and has not begun to be written is dropped.
+  /// Drops pushed messages that have not started to be written.
   void end_stream(call_status status);
   void ping();
 
-  /// Appends what there is to write until `to` has so many bytes.
+  /// Appends pending output until `to` holds `bytes_goal` bytes.
   void write_to(std::string& to, std::size_t bytes_goal);
 
-  /// Gives up requests that take too long to arrive. False: the client does not read, or stopped
-  /// within a message on its stream, and is to be dropped.
+  /// Aborts requests that take too long to arrive. Returns false if the client must be
+  /// disconnected: it does not read, or it stalled within a stream message.
   [[nodiscard]] bool keep_time(time_point now);
-  /// The stream has failed, or another is wanted after it: the client has to connect anew.
+  /// The stream failed or the client asked for a second one, so the client must reconnect.
   [[nodiscard]] bool is_spent() const { return spent_; }
-  /// Nothing will be read or written any more.
+  /// Nothing more will be read or written.
   [[nodiscard]] bool is_over() const;
 
  private:
@@ -98,7 +96,7 @@ class h2_session {
     void operator()(nghttp2_session* h2) const;
   };
 
-  // While bytes are received, for one call each.
+  // Called per call while bytes are received.
   void opened(call& c);
   void received(call& c, std::string_view bytes);
   void completed(call& c, std::string_view payload);
@@ -106,7 +104,7 @@ class h2_session {
   void closed(call& c);
 
   void request(call& c);
-  /// Answers with an ErrorResponse, or ends the stream.
+  /// Responds with an ErrorResponse, or ends the stream.
   void refuse(call& c, std::string_view why);
   void end(call& c, call_status status, std::string_view why = {});
   void respond(call& c);
@@ -119,8 +117,8 @@ class h2_session {
   std::unordered_map<call_id, std::unique_ptr<call>> calls_;
   call* stream_ = nullptr;
   std::vector<arrival> arrivals_;
-  std::size_t in_work_ = 0;  ///< requests without an answer
-  time_point now_;           ///< of the bytes that are being received
+  std::size_t in_work_ = 0;  ///< requests without a response
+  time_point now_;           ///< when the current bytes were received
   bool had_stream_ = false;
   bool stream_has_spoken_ = false;
   bool spent_ = false;

@@ -1,6 +1,5 @@
-// message_framing: gRPC's messages within the bytes of a call: before each stand one byte that says
-// whether it is compressed, and four with its length. Knows nothing of calls and of what is in a
-// message.
+// message_framing: gRPC's length-prefixed messages. Each is preceded by a one-byte compression flag
+// and a four-byte length. Independent of calls and message contents.
 #pragma once
 
 #include <array>
@@ -15,33 +14,33 @@ namespace troupe::grpc {
 
 constexpr std::size_t message_prefix_bytes = 5;
 
-/// As it goes over the wire.
+/// Returns the message with its prefix.
 std::string encode_message(const message& m);
 
-/// Puts together what arrives in pieces.
+/// Reassembles a message that arrives in pieces.
 class message_reader {
  public:
   enum class outcome : std::uint8_t {
-    incomplete,  ///< all bytes were taken
-    whole,       ///< take() has it; the bytes that are left belong to the next one
-    compressed,  ///< that nobody has agreed on
-    too_large,   ///< than `message_bytes_max`
+    incomplete,  ///< all bytes were consumed
+    whole,       ///< ready for take(); the remaining bytes belong to the next message
+    compressed,  ///< compression was not negotiated
+    too_large,   ///< larger than `message_bytes_max`
   };
 
   explicit message_reader(std::size_t message_bytes_max) : message_bytes_max_(message_bytes_max) {}
 
-  /// Takes bytes from the front, no further than a message goes. Not to be called any more after a
-  /// refusal.
+  /// Consumes bytes from the front, up to the end of one message. Do not call again after a
+  /// rejection.
   [[nodiscard]] outcome put(std::string_view& bytes);
-  /// The whole message, without the five bytes.
+  /// The complete message, without its prefix.
   [[nodiscard]] std::string take();
 
-  /// Some of a message is here, and not all.
+  /// Whether a message is partially received.
   [[nodiscard]] bool is_within() const { return prefix_size_ > 0; }
   [[nodiscard]] std::size_t held_bytes() const { return body_.size(); }
 
  private:
-  /// How long the message will be once all of it is here.
+  /// The size of the message according to its prefix.
   [[nodiscard]] std::size_t announced_bytes() const;
 
   std::size_t message_bytes_max_;

@@ -1,5 +1,5 @@
-// outbox: what any thread has for a client, until the client's strand takes it. Knows nothing of
-// sockets. Bound: that of the memory that outgoing messages claim.
+// outbox: queues messages from any thread until the client's strand takes them. Independent of
+// sockets. Limit: the memory budget for outgoing messages.
 #pragma once
 
 #include <mutex>
@@ -14,17 +14,17 @@ namespace troupe::grpc {
 class outbox {
  public:
   struct item {
-    call_id answers;  ///< 0: it is a push
+    call_id answers;  ///< 0 for a push
     outgoing said;
   };
 
-  /// True: the strand has to be woken.
+  /// Returns true if the strand must be woken.
   [[nodiscard]] bool put(item one) {
     const std::lock_guard lock(mutex_);
     waiting_.push_back(std::move(one));
     return !std::exchange(is_taken_care_of_, true);
   }
-  /// From now on nobody is woken, until nothing was left to take.
+  /// Suppresses wake-ups until the strand finds the queue empty.
   void take_care() {
     const std::lock_guard lock(mutex_);
     is_taken_care_of_ = true;

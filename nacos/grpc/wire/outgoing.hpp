@@ -1,5 +1,4 @@
-// outgoing: a message on its way to a client, encoded, and the messages that wait behind it. Knows
-// nothing of HTTP/2.
+// outgoing: an encoded message for a client, and the queue of such messages. Independent of HTTP/2.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +17,7 @@ namespace troupe::grpc {
 struct outgoing {
   std::string bytes;
   client_claim memory;
-  std::chrono::steady_clock::time_point since;  ///< when it began to wait
+  std::chrono::steady_clock::time_point since;  ///< when it was queued
 };
 
 class outgoing_queue {
@@ -29,7 +28,7 @@ class outgoing_queue {
     return waiting_.empty() ? std::nullopt : std::optional(waiting_.front().since);
   }
 
-  /// Copies as many bytes as there are, up to `room`.
+  /// Copies up to `room` bytes.
   std::size_t write_to(char* to, std::size_t room) {
     std::size_t written = 0;
     while (written < room && !waiting_.empty()) {
@@ -43,7 +42,7 @@ class outgoing_queue {
     return written;
   }
 
-  /// Forgets what was not begun: what was has to be whole to be read.
+  /// Drops messages that have not been started. A partly written one must be completed.
   void drop_waiting() { waiting_.resize(written_of_first_ > 0 ? 1 : 0); }
 
  private:

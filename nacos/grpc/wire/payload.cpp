@@ -7,7 +7,7 @@ namespace troupe::grpc {
 
 namespace {
 
-/// How long a field is: the lowest three bits of its tag.
+/// The lowest three bits of a field's tag, which determine its length.
 enum class wire_type : std::uint8_t { varint = 0, fixed64 = 1, delimited = 2, fixed32 = 5 };
 
 struct field {
@@ -15,13 +15,13 @@ struct field {
   std::string_view value;
 };
 
-/// The fields of one message that have a length; others are skipped.
+/// Reads the length-delimited fields of one message and skips the others.
 class field_reader {
  public:
-  /// `count` is shared with the readers of the messages around and within it.
+  /// `count` is shared with the readers of enclosing and nested messages.
   field_reader(std::string_view bytes, std::size_t& count) : left_(bytes), count_(&count) {}
 
-  /// Nothing at the end, and once something is wrong.
+  /// Returns nothing at the end or after an error.
   std::optional<field> next() {
     while (!left_.empty() && !broken_) {
       const auto tag = varint();
@@ -77,7 +77,7 @@ class field_reader {
   bool broken_ = false;
 };
 
-/// Calls `take` for each field. False: the bytes are not protobuf, or it said so.
+/// Calls `take` for each field. Returns false if the bytes are not protobuf or `take` fails.
 template <class Take>
 bool read_fields(std::string_view bytes, std::size_t& count, Take take) {
   field_reader fields(bytes, count);
@@ -118,12 +118,12 @@ std::size_t varint_size(std::size_t value) {
   return size;
 }
 
-/// With its tag, which is one byte for all of ours.
+/// Includes the tag, which is one byte for all fields used here.
 std::size_t field_size(std::size_t value_bytes) {
   return 1 + varint_size(value_bytes) + value_bytes;
 }
 
-/// Protobuf leaves out what is empty.
+/// Protobuf omits empty strings.
 std::size_t text_size(const std::string& text) {
   return text.empty() ? 0 : field_size(text.size());
 }

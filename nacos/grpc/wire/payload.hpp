@@ -1,5 +1,5 @@
-// payload: the bytes of a message as Nacos's protobuf has them: five fields, read and written by
-// hand. Knows neither gRPC nor what a body says.
+// payload: a hand-written codec for the five fields of Nacos's protobuf envelope. Independent of
+// gRPC and of the body's contents.
 //
 //   Payload   metadata = 2: Metadata    body = 3: Any
 //   Metadata  type = 3: text            headers = 7: map of texts    clientIp = 8: text
@@ -15,12 +15,12 @@
 
 namespace troupe::grpc {
 
-/// An empty header takes two bytes, and fifty times as much once it is read.
+/// An empty header takes two bytes on the wire and 50 times as much in memory.
 constexpr std::size_t headers_max = 1'000;
-/// At all depths together, known or not: they are read before the sender is known.
+/// Counts known and unknown fields at all depths, which are parsed before authentication.
 constexpr std::size_t fields_max = 4'096;
 
-/// Unknown fields are skipped. Nothing: it is not protobuf, or has too many headers or fields.
+/// Skips unknown fields. Returns nothing for invalid protobuf or too many headers or fields.
 std::optional<message> decode_payload(std::string_view bytes);
 
 [[nodiscard]] std::size_t payload_size(const message& m);

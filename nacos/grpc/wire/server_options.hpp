@@ -1,5 +1,4 @@
-// server_options: what can be set of the port for clients that speak gRPC. Knows nothing of who
-// reads it.
+// server_options: the settings of the gRPC port. Independent of the code that uses them.
 #pragma once
 
 #include <chrono>
@@ -18,26 +17,25 @@ namespace troupe::grpc {
 
 struct server_options {
   std::string address = "127.0.0.1";  ///< an IP address, or a name that resolves to one
-  /// That of HTTP and 1000: clients know no other. 0: any free one, see server::port().
+  /// Clients always use the HTTP port plus 1000. 0 picks a free port; see server::port().
   std::uint16_t port = 9848;
-  std::string setting = "--grpc";  ///< how messages call the setting that holds address and port
-  raft::node_id node;              ///< stands in the ids of connections
+  std::string setting = "--grpc";  ///< the name of the address setting, for error messages
+  raft::node_id node;              ///< appears in connection IDs
 
-  /// Never more than persistence/descriptor_share.hpp allows, and spare_descriptors.
+  /// Capped at the share from persistence/descriptor_share.hpp plus spare_descriptors.
   std::size_t connections_max = 20'000;
-  std::size_t spare_descriptors = 0;  ///< of the shares of other ports, which never use them
-  /// What the messages of all clients take together. Null: not counted.
+  std::size_t spare_descriptors = 0;  ///< unused descriptors from the shares of other ports
+  /// The memory budget for the messages of all clients. Null: unlimited.
   std::shared_ptr<actors::memory_budget> client_memory;
   h2_limits calls;
-  /// Of one client: messages that arrive or are being answered, and messages that it has not read.
+  /// Per client: requests being received or handled, and messages that it has not read.
   std::uint64_t incoming_bytes_max = 64U << 20U;
   std::uint64_t outgoing_bytes_max = 16U << 20U;
 
   std::chrono::milliseconds first_bytes_timeout{10'000};
-  /// After so long without a byte a client is pinged, and dropped when it says nothing for as long
-  /// again.
+  /// A client that is idle for this long is pinged, and disconnected after the same time again.
   std::chrono::milliseconds silence_max{10'000};
-  std::chrono::milliseconds leave_timeout{2'000};  ///< for a client to take the end of its stream
+  std::chrono::milliseconds leave_timeout{2'000};  ///< for a client to read the end of its stream
 
   /// Milliseconds since the epoch; the system clock when empty.
   std::function<std::uint64_t()> now_ms;

@@ -16,13 +16,13 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-// ---- answers ------------------------------------------------------------------------------------
+// ---- responses ----------------------------------------------------------------------------------
 
 bool is_json(const response& r) {
   return r.content_type.starts_with(json_type);
 }
 
-/// What a RestResult holds; others hold themselves.
+/// Extracts the data of a RestResult. Other responses are returned unchanged.
 response unwrapped(response r) {
   if (!r.body.starts_with(R"({"code":)")) return r;
   auto said = parse_json<json>(r.body);
@@ -34,7 +34,7 @@ response unwrapped(response r) {
   return json_answer(said["data"]);
 }
 
-/// Whatever earlier versions answer, in a Result.
+/// Wraps a response of an earlier API version in a Result.
 response in_result(response r, const parameters&) {
   if (r.status < 300) r = unwrapped(std::move(r));
   if (r.status >= 300) {
@@ -45,7 +45,7 @@ response in_result(response r, const parameters&) {
         r.body);
   }
   if (!is_json(r)) return result_ok(r.body);
-  // Lists may be long: as text, without reading them.
+  // Lists may be long, so they are wrapped as text without parsing.
   r.body = R"({"code":0,"message":"success","data":)" + r.body + '}';
   return r;
 }
@@ -54,7 +54,7 @@ std::uint64_t number_in(const parameters& sent, std::string_view name) {
   return parse_number(trimmed(sent.find(name).value_or("")), 1, UINT32_MAX).value_or(1);
 }
 
-/// {"count":…, NAME:[…]} as a page.
+/// Converts {"count":…, NAME:[…]} to a page.
 response as_page(response r, const parameters& sent, const char* list) {
   if (r.status >= 300) return in_result(std::move(r), sent);
   auto found = parse_json<json>(r.body);
@@ -77,7 +77,7 @@ response page_of_subscribers(response r, const parameters& sent) {
   return as_page(std::move(r), sent, "subscribers");
 }
 
-/// The hosts of a page alone.
+/// Extracts the hosts from a page.
 response hosts(response r, const parameters& sent) {
   if (r.status >= 300) return in_result(std::move(r), sent);
   auto found = parse_json<json>(r.body);
@@ -183,7 +183,7 @@ const alias aliases[] = {
 void add_v3_admin_routes(router& routes) {
   for (const auto& a : aliases) {
     const auto there = routes.find(a.of_method, std::string("/nacos") + a.of_path);
-    if (!there) codec::broken_invariant("another name for a route that is not there");
+    if (!there) codec::broken_invariant("an alias refers to a route that does not exist");
     routes.add(a.method, std::string("/nacos/v3") + a.path,
                [there, &how = a.how](const exchange_ptr& call, const std::string& captured) {
                  there(std::make_shared<translated_exchange>(call, how), captured);

@@ -1,13 +1,13 @@
-// admin_routes: the interface by which tools administrate Nacos 3, /nacos/v3/admin and
-// /nacos/v3/auth: other names for what earlier versions of the interface do. Knows nothing of how
-// it is done. Configurations have routes of their own under these names.
+// admin_routes: the Nacos 3 administration API, /nacos/v3/admin and /nacos/v3/auth, as aliases of
+// routes of earlier versions. Independent of how those are implemented. Configurations have their
+// own routes under these paths.
 #pragma once
 
 #include "http/wire/router.hpp"
 
 namespace troupe::http {
 
-/// Behind all others: their handlers do the work.
+/// Call after adding all other routes, whose handlers it reuses.
 void add_v3_admin_routes(router& routes);
 
 }  // namespace troupe::http

@@ -1,6 +1,6 @@
-// translated_exchange: a request of one version of the interface as a handler of another one sees
-// it: its parameters under other names, its answer in another form. Who may ask is judged before,
-// by what the handler will read. Knows nothing of paths.
+// translated_exchange: presents a request of one API version to the handler of another, with
+// renamed parameters and a converted response. Access is checked beforehand, on the parameters that
+// the handler will read. Independent of paths.
 #pragma once
 
 #include <initializer_list>
@@ -17,17 +17,17 @@ namespace troupe::http {
 struct translation {
   using names = std::vector<std::pair<std::string_view, std::string_view>>;
 
-  /// Parameters by their names here and there. One that is sent under the name of there means
-  /// nothing: it was not looked at when access was judged.
+  /// Pairs of external and internal parameter names. A parameter sent under its internal name is
+  /// ignored, because the access check did not see it.
   names renamed;
-  names fixed;   ///< values, whatever is sent
-  names absent;  ///< values where none are sent
+  names fixed;   ///< values that override the request
+  names absent;  ///< default values
   response (*answer)(response there, const parameters& sent) = nullptr;
 };
 
 class translated_exchange final : public exchange, public answers_aside {
  public:
-  /// `how` must outlive it.
+  /// `how` must outlive the exchange.
   translated_exchange(exchange_ptr of, const translation& how);
 
   [[nodiscard]] const http::request& request() const override { return of_->request(); }

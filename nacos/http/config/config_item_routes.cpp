@@ -200,7 +200,7 @@ void health(config_centre& centre, const exchange_ptr& call, const config_parame
 }
 
 void capacity(config_centre&, const exchange_ptr& call, const config_parameters&) {
-  call->respond(plain_text(501, "capacity limits of groups and namespaces are not served"));
+  call->respond(plain_text(501, "capacity limits of groups and namespaces are not supported"));
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ void poll(config_centre& centre, const exchange_ptr& call, const config_paramete
   const auto timeout = parse_number(trimmed(*wanted), 0, INT32_MAX);
   if (!timeout) {
     return call->respond(
-        plain_text(400, "Long-Pulling-Timeout : " + std::string(*wanted) + " is no number"));
+        plain_text(400, "Long-Pulling-Timeout : " + std::string(*wanted) + " is not a number"));
   }
   const auto no_hangup = r.header("Long-Pulling-Timeout-No-Hangup").value_or("");
   if (read_boolean(trimmed(no_hangup)).value_or(false)) {

@@ -216,7 +216,8 @@ config_read<cfg::page_wanted> read_config_page(const config_parameters& p, std::
         parse_number(trimmed(*text), value == &page.number ? 0 : 1, cfg::page_number_max);
     if (!number) {
       return raft::unexpected(config_invalid(
-          p.dialect(), std::string(name) + " : " + std::string(*text) + " is no number from 1"));
+          p.dialect(),
+          std::string(name) + " : " + std::string(*text) + " is not a positive number"));
     }
     *value = *number;
   }
@@ -254,7 +255,7 @@ config_read<std::uint64_t> read_config_number(const config_parameters& p, std::s
   const auto number = parse_number(trimmed(*text), 0, INT64_MAX);
   if (number) return *number;
   return raft::unexpected(config_invalid(
-      p.dialect(), std::string(name) + " : " + std::string(*text) + " is no number"));
+      p.dialect(), std::string(name) + " : " + std::string(*text) + " is not a number"));
 }
 
 config_read<std::vector<std::uint64_t>> read_config_ids(const config_parameters& p) {
@@ -265,7 +266,7 @@ config_read<std::vector<std::uint64_t>> read_config_ids(const config_parameters&
     const auto id = parse_number(element, 1, INT64_MAX);
     if (!id) {
       return raft::unexpected(
-          config_invalid(p.dialect(), "ids : " + std::string(element) + " is no id"));
+          config_invalid(p.dialect(), "ids : " + std::string(element) + " is not a valid ID"));
     }
     out.push_back(*id);
   }

@@ -20,7 +20,7 @@ config_task task_of(const request& r, const config_parameters& p) {
   if (path.ends_with("/config/clone")) return config_task::clone;
   if (path.ends_with("/config/import")) return config_task::import;
   if (path.ends_with("/config/export")) return config_task::export_all;
-  // One path of v1 serves all of them, told apart by parameters.
+  // In v1, one path serves all tasks, which parameters distinguish.
   if (!path.ends_with("/v1/cs/configs")) return config_task::one;
   if (r.method == "DELETE" && p.is("delType", "ids")) return config_task::remove_ids;
   if (is_post && p.is_on("import")) return config_task::import;

@@ -1,5 +1,5 @@
-// config_task: what a request to the configuration API is about, by its path and parameters: the
-// one decision that routes act by and that access is judged by. Knows nothing of who asks.
+// config_task: classifies a configuration API request by its path and parameters. Routing and
+// access control both use this classification. Independent of the user.
 #pragma once
 
 #include <cstdint>
@@ -9,18 +9,18 @@
 namespace troupe::http {
 
 enum class config_task : std::uint8_t {
-  one,         ///< the configuration, or the pattern, that it names
-  await,       ///< those that Listening-Configs lists
-  by_address,  ///< what an address waits for
-  list,        ///< all of a namespace
-  remove_ids,  ///< by numbers, in whatever namespaces
-  clone,       ///< the same, and writes into a namespace
-  import,      ///< whatever an archive holds, into a namespace
-  export_all,  ///< those that fit, of a namespace
+  one,         ///< the named configuration or pattern
+  await,       ///< the configurations in Listening-Configs
+  by_address,  ///< the configurations that an address listens to
+  list,        ///< all configurations of a namespace
+  remove_ids,  ///< by ID, in any namespace
+  clone,       ///< reads by ID, and writes into a namespace
+  import,      ///< writes the contents of an archive into a namespace
+  export_all,  ///< the matching configurations of a namespace
 };
 
 config_task task_of(const request& r, const config_parameters& p);
-/// Whether names in it may be patterns.
+/// Whether the names in the request may be patterns.
 bool is_search(const request& r, const config_parameters& p);
 
 }  // namespace troupe::http

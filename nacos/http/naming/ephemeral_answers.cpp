@@ -27,9 +27,9 @@ response ephemeral_failed(const naming_dialect& says, naming::ephemeral_failure 
     case naming::ephemeral_failure::too_many_in_service:
       return full(says, "service " + s.grouped() + " has " +
                             std::to_string(told::instances_per_service_max) +
-                            " instances already, the most that a service may have");
+                            " instances, the maximum per service");
     case naming::ephemeral_failure::too_many_on_node:
-      return full(says, "this node holds as many ephemeral instances as it takes");
+      return full(says, "this node has reached its limit of ephemeral instances");
   }
   return says.refused(nacos_code::server_error, "unknown failure");
 }

@@ -1,5 +1,5 @@
-// naming_handler: what every route of the naming API does before its own work: reads what the
-// request says, and picks the version to answer in. Knows nothing of what is asked.
+// naming_handler: the steps before every naming route: parse the parameters and select the API
+// version of the response. Independent of individual routes.
 #pragma once
 
 #include <functional>
@@ -16,14 +16,14 @@ namespace troupe::http {
 using naming_handler =
     std::function<void(const exchange_ptr&, const naming_parameters&, const naming_dialect&)>;
 
-/// Answers what cannot be read.
+/// Rejects parameters that cannot be parsed.
 handler read_by(naming_version v, naming_handler handle);
-/// Also answers what the parameter checks refuse. nacos-interfaces#parameter-checks.
+/// Also rejects parameters that fail the checks. nacos-interfaces#parameter-checks.
 handler checked_by(naming_version v, naming_handler handle);
-/// For what looks at all services: the same, but on a thread that serves no sockets.
+/// Like checked_by, but runs on a background thread, for handlers that scan all services.
 handler surveyed_by(naming_version v, naming_handler handle);
 
-/// Adds methods of one object to the router, which keeps it: add(verb, path, version, method).
+/// Returns add(verb, path, version, method), which routes to a method of `api` and keeps it alive.
 template <class Api>
 auto adding_to(router& routes, std::shared_ptr<Api> api,
                decltype(checked_by)& reader = checked_by) {
@@ -37,8 +37,8 @@ auto adding_to(router& routes, std::shared_ptr<Api> api,
   };
 }
 
-/// The service that a request is about, or the refusal. nacos-interfaces#answers: v2 words it
-/// differently.
+/// The service that a request names, or the error response in the request's API version.
+/// nacos-interfaces#answers.
 naming_read<service_name> service_of(const naming_parameters& p, const naming_dialect& says);
 
 }  // namespace troupe::http

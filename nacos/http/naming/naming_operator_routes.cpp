@@ -158,7 +158,7 @@ void operator_api::log_level(const exchange_ptr& call, const naming_parameters& 
   if (level == spdlog::level::off && lower != "off") {
     return call->respond(says.refused(
         nacos_code::parameter_validate_error,
-        "logLevel: '" + lower + "' is none of trace, debug, info, warn, error, critical, off"));
+        "logLevel: '" + lower + "' is not one of trace, debug, info, warn, error, critical, off"));
   }
   spdlog::set_level(level);
   call->respond(says.done());

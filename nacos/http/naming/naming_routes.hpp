@@ -1,5 +1,5 @@
-// naming_routes: what the service registry adds to the router: Nacos's /ns routes. Each function
-// stands in the file of its name.
+// naming_routes: adds Nacos's /ns routes to the router. Each function is defined in the file of the
+// same name.
 #pragma once
 
 #include "http/wire/on_strand.hpp"

@@ -111,7 +111,7 @@ void service_api::create(const exchange_ptr& call, const naming_parameters& p,
   if (p.flag("ephemeral").value_or(false)) {
     return call->respond(says.refused(
         nacos_code::parameter_validate_error,
-        "ephemeral: an ephemeral service comes with its first instance, it cannot be created"));
+        "ephemeral: cannot create an ephemeral service; register an instance instead"));
   }
   if (const auto known = find(*s); known && known->ephemeral) {
     return call->respond(

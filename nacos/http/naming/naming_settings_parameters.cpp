@@ -44,7 +44,8 @@ std::string text_member(const nlohmann::json& object, const char* name) {
 settings_read<health_checker> read_checker(std::string_view text) {
   const auto parsed = parse_json(text);
   if (!parsed.is_object()) {
-    return refuse(about::checker, "healthChecker: '" + std::string(text) + "' is no JSON object");
+    return refuse(about::checker,
+                  "healthChecker: '" + std::string(text) + "' is not a JSON object");
   }
   health_checker c;
   c.type = text_member(parsed, "type");
@@ -53,7 +54,7 @@ settings_read<health_checker> read_checker(std::string_view text) {
   }
   if (c.type != "TCP" && c.type != "HTTP" && c.type != "MYSQL" && c.type != "NONE") {
     return refuse(about::checker,
-                  "healthChecker: type '" + c.type + "' is none of TCP, HTTP, MYSQL and NONE");
+                  "healthChecker: type '" + c.type + "' is not one of TCP, HTTP, MYSQL, NONE");
   }
   if (c.type == "HTTP") {
     c.path = text_member(parsed, "path");
@@ -62,7 +63,8 @@ settings_read<health_checker> read_checker(std::string_view text) {
     const auto number =
         code.empty() ? std::optional<std::uint64_t>(200) : parse_number(code, 100, 599);
     if (!number)
-      return refuse(about::checker, "healthChecker: expectedResponseCode is not 100 to 599");
+      return refuse(about::checker,
+                    "healthChecker: expectedResponseCode must be between 100 and 599");
     c.expected_code = static_cast<std::uint32_t>(*number);
   }
   if (c.type == "MYSQL") {
@@ -91,7 +93,8 @@ settings_read<service_settings> read_settings(const naming_parameters& p) {
   if (!selector) return s;
   const auto parsed = parse_json(*selector);
   if (!parsed.is_object()) {
-    return refuse(about::selector, "selector: '" + std::string(*selector) + "' is no JSON object");
+    return refuse(about::selector,
+                  "selector: '" + std::string(*selector) + "' is not a JSON object");
   }
   s.selector_type = text_member(parsed, "type");
   for (const auto* known : {"none", "label"}) {

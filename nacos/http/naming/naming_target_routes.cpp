@@ -1,5 +1,5 @@
-// What Prometheus is to scrape: every instance that is not switched off, as its HTTP service
-// discovery reads it. nacos-interfaces#metrics.
+// Prometheus scrape targets: every enabled instance, in the format of HTTP service discovery.
+// nacos-interfaces#metrics.
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -19,13 +19,13 @@ using json = nlohmann::ordered_json;
 
 constexpr std::size_t looked_at_once = 1'000;
 
-/// Which services; empty texts: all.
+/// Selects services; an empty field matches all.
 struct wanted_targets {
   std::string namespace_id;
   std::string service;
 };
 
-/// Of "dev" or "dev/service/orders", behind /namespaceId/.
+/// Parses "dev" or "dev/service/orders", the path after /namespaceId/.
 wanted_targets read_targets(const std::string& path) {
   constexpr std::string_view between = "/service/";
   const auto at = path.find(between);
@@ -50,7 +50,7 @@ void append_targets(std::string& out, const naming::service& s) {
   }
 }
 
-/// As text, service by service: as values a million instances would take gigabytes.
+/// Serializes service by service: a JSON tree of a million instances would take gigabytes.
 response targets_of(const naming::catalogue& all, const wanted_targets& wanted) {
   std::string list;
   naming::service_key last;

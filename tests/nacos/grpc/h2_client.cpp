@@ -38,7 +38,7 @@ struct h2_client::callbacks {
     return 0;
   }
   static int frame(nghttp2_session*, const nghttp2_frame* frame, void* self) {
-    if (frame->hd.type == NGHTTP2_GOAWAY) client(self).told_to_go_ = true;
+    if (frame->hd.type == NGHTTP2_GOAWAY) client(self).received_goaway_ = true;
     if (frame->hd.type == NGHTTP2_PING) ++client(self).pings_;
     return 0;
   }

@@ -1,5 +1,5 @@
-// h2_client: the other side of a connection, without a socket: calls and their ends as a client of
-// gRPC makes them, and as it does not.
+// h2_client: the client side of a connection, without a socket. Makes both valid and invalid gRPC
+// calls.
 #pragma once
 
 #include <nghttp2/nghttp2.h>
@@ -20,11 +20,11 @@ namespace troupe::test {
 constexpr std::string_view unary_path = "/Request/request";
 constexpr std::string_view stream_path = "/BiRequestStream/requestBiStream";
 
-/// What came back for a call.
+/// The response to a call.
 struct h2_reply {
-  std::map<std::string, std::string> headers;  ///< those at the end, too
+  std::map<std::string, std::string> headers;  ///< including trailers
   std::string bytes;
-  std::optional<std::uint32_t> closed;  ///< the reason that HTTP/2 gives
+  std::optional<std::uint32_t> closed;  ///< the HTTP/2 error code
 
   [[nodiscard]] std::string status() const;
   [[nodiscard]] std::vector<grpc::message> messages() const;
@@ -45,14 +45,14 @@ class h2_client {
   void finish(call which);  ///< nothing more will be sent
   void reset(call which);
   void ping();
-  /// A whole unary call.
+  /// Sends a complete unary call.
   call ask(const grpc::message& m);
 
   [[nodiscard]] const h2_reply& reply(call to) { return replies_[to]; }
-  [[nodiscard]] bool was_told_to_go() const { return told_to_go_; }
+  [[nodiscard]] bool received_goaway() const { return received_goaway_; }
   [[nodiscard]] int pings() const { return pings_; }
 
-  /// What there is for the server.
+  /// The bytes to send to the server.
   std::string take_bytes();
   void put_bytes(std::string_view bytes);
 
@@ -66,7 +66,7 @@ class h2_client {
   nghttp2_session* h2_ = nullptr;
   std::map<call, h2_reply> replies_;
   std::map<call, std::unique_ptr<outbox>> outboxes_;
-  bool told_to_go_ = false;
+  bool received_goaway_ = false;
   int pings_ = 0;
 };
 

@@ -20,12 +20,12 @@ message said(const std::string& type) {
   return {type, "{}", {}, {}};
 }
 
-/// Both sides, and a clock that stands until it is moved.
+/// A client and a session, with a manual clock.
 struct connected {
   explicit connected(h2_limits limits = {}, std::uint64_t memory = 64U << 20U)
       : incoming(memory, nullptr), session(limits, incoming) {}
 
-  /// Until neither has anything to say.
+  /// Runs until neither side has output.
   void exchange() {
     for (;;) {
       const auto there = client.take_bytes();
@@ -84,7 +84,7 @@ TEST_CASE("a request is answered with one message and status 0") {
   CHECK(reply.closed == NGHTTP2_NO_ERROR);
 }
 
-TEST_CASE("a request is not handed out before the client is done") {
+TEST_CASE("a request is not dispatched until the client has finished sending") {
   connected both;
   const auto call = both.client.open(test::unary_path);
   both.client.send(call, encode_message(said("HealthCheckRequest")));
@@ -104,7 +104,7 @@ TEST_CASE("the first message of a stream comes before requests that arrive with 
   CHECK(arrived.front().said.type == "ConnectionSetupRequest");
 }
 
-TEST_CASE("pushes keep their order, and what follows the end of a stream is dropped") {
+TEST_CASE("pushes keep their order, and pushes after the end of the stream are dropped") {
   connected both;
   const auto stream = both.open_stream();
   for (const auto* type : {"A", "B", "C"}) both.session.push(both.out(said(type)));
@@ -117,10 +117,10 @@ TEST_CASE("pushes keep their order, and what follows the end of a stream is drop
   CHECK(reply.messages() == std::vector{said("A"), said("B"), said("C")});
   CHECK(reply.status() == "14");
   CHECK(reply.closed == NGHTTP2_NO_ERROR);
-  CHECK_FALSE(both.client.was_told_to_go());
+  CHECK_FALSE(both.client.received_goaway());
 }
 
-TEST_CASE("a stream ends once, whoever ends it") {
+TEST_CASE("the end of a stream is reported once, whichever side ends it") {
   connected both;
   const auto stream = both.open_stream();
   SECTION("the client is done") {
@@ -136,7 +136,7 @@ TEST_CASE("a stream ends once, whoever ends it") {
   CHECK(both.arrivals().empty());
 }
 
-TEST_CASE("a connection has one stream in its life") {
+TEST_CASE("a connection allows only one stream in its lifetime") {
   connected both;
   const auto first = both.open_stream();
   const auto beside = both.client.open(test::stream_path);
@@ -151,7 +151,7 @@ TEST_CASE("a connection has one stream in its life") {
   CHECK(both.session.is_spent());
 }
 
-TEST_CASE("what is not served is unimplemented") {
+TEST_CASE("unsupported calls get the status UNIMPLEMENTED") {
   connected both;
   const auto unknown = both.client.open("/Request/other");
   const auto compressed = both.client.open(test::unary_path);
@@ -162,7 +162,7 @@ TEST_CASE("what is not served is unimplemented") {
   CHECK(both.client.reply(compressed).status() == "12");
 }
 
-TEST_CASE("a request that is not one whole message is refused") {
+TEST_CASE("a request that is not one complete message is rejected") {
   connected both;
   const auto one = encode_message(said("A"));
   for (const auto& bytes : {std::string(), one.substr(0, 3), one.substr(0, 9), one + one,
@@ -175,7 +175,7 @@ TEST_CASE("a request that is not one whole message is refused") {
   }
 }
 
-TEST_CASE("a request that is too large gets an answer that clients understand") {
+TEST_CASE("a request that is too large gets a response that clients understand") {
   h2_limits limits;
   limits.message_bytes_max = 100'000;
   connected both(limits, 50'000);
@@ -215,7 +215,7 @@ TEST_CASE("calls that were cancelled count until they are answered") {
   CHECK(both.arrivals().size() == 1);
 }
 
-TEST_CASE("headers beyond their limit cost the call alone") {
+TEST_CASE("oversized headers fail only their own call") {
   connected both;
   const auto call = both.client.open(
       test::unary_path, {{"a", std::string(9'000, 'x')}, {"b", std::string(9'000, 'x')}});
@@ -225,7 +225,7 @@ TEST_CASE("headers beyond their limit cost the call alone") {
   CHECK(both.arrivals().size() == 1);
 }
 
-TEST_CASE("a client may ping for as long as it likes, without a word beside") {
+TEST_CASE("a client may ping indefinitely without sending anything else") {
   connected c;
   c.open_stream();
   for (int i = 0; i < 5'000; ++i) {
@@ -234,24 +234,24 @@ TEST_CASE("a client may ping for as long as it likes, without a word beside") {
     c.now += 10s;
     REQUIRE(c.session.keep_time(c.now));
   }
-  CHECK_FALSE(c.client.was_told_to_go());
+  CHECK_FALSE(c.client.received_goaway());
   CHECK_FALSE(c.session.is_over());
 }
 
-TEST_CASE("whoever cancels without end is told to go") {
+TEST_CASE("a client that floods cancellations gets GOAWAY") {
   connected both;
-  // 2,000 at once, and 100 more with each second that this takes.
-  for (int i = 0; i < 50'000 && !both.client.was_told_to_go(); ++i) {
+  // The limit is a burst of 2,000 plus 100 per elapsed second.
+  for (int i = 0; i < 50'000 && !both.client.received_goaway(); ++i) {
     const auto call = both.client.open(test::unary_path);
-    both.exchange();  // else nobody would hear of it
+    both.exchange();  // otherwise the server would not see the call
     both.client.reset(call);
     both.exchange();
   }
-  CHECK(both.client.was_told_to_go());
+  CHECK(both.client.received_goaway());
   CHECK(both.session.is_over());
 }
 
-TEST_CASE("a request that stops half-way is given up, and a stream with its connection") {
+TEST_CASE("a stalled request is aborted, and a stalled stream ends its connection") {
   connected both;
   const auto half = encode_message(said("InstanceRequest")).substr(0, 9);
   const auto call = both.client.open(test::unary_path);
@@ -275,10 +275,10 @@ TEST_CASE("a request that stops half-way is given up, and a stream with its conn
   CHECK_FALSE(both.session.keep_time(both.now));
 }
 
-TEST_CASE("whoever does not read in time is dropped") {
+TEST_CASE("a client that does not read in time is disconnected") {
   connected both;
   both.open_stream();
-  // More than the windows that a client opens by itself.
+  // More than a client's initial flow-control windows.
   both.session.push(both.out({"A", std::string(100'000, 'x'), {}, {}}));
   std::string unread;
   both.session.write_to(unread, SIZE_MAX);
@@ -288,7 +288,7 @@ TEST_CASE("whoever does not read in time is dropped") {
   CHECK_FALSE(both.session.keep_time(both.now));
 }
 
-TEST_CASE("what is not HTTP/2 ends the session") {
+TEST_CASE("input that is not HTTP/2 ends the session") {
   connected both;
   both.session.receive("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", both.now);
   CHECK(both.session.is_over());

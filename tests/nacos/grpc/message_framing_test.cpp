@@ -1,4 +1,4 @@
-// Messages within the bytes of a call.
+// The framing of messages within a call.
 #include "nacos/grpc/wire/message_framing.hpp"
 
 #include <catch2/catch.hpp>
@@ -20,13 +20,13 @@ message check() {
 
 }  // namespace
 
-TEST_CASE("a message stands behind its length") {
+TEST_CASE("a message is prefixed with its length") {
   using namespace std::string_literals;
   CHECK(encode_message(check()) ==
         "\0\0\0\0\x1c\x12\x14\x1a\x12ServerCheckRequest\x1a\x04\x12\x02{}"s);
 }
 
-TEST_CASE("messages are read whole, whatever pieces they arrive in") {
+TEST_CASE("messages are reassembled from pieces of any size") {
   const auto second = message{"HealthCheckRequest", std::string(300, ' '), {}, {}};
   const auto sent = encode_message(check()) + encode_message(second);
   for (std::size_t piece = 1; piece <= sent.size(); ++piece) {
@@ -49,7 +49,7 @@ TEST_CASE("messages are read whole, whatever pieces they arrive in") {
   }
 }
 
-TEST_CASE("an empty message is whole once its length is there") {
+TEST_CASE("an empty message is complete after its prefix") {
   message_reader reader(bytes_max);
   std::string_view bytes("\0\0\0\0\0more", 9);
   CHECK(reader.put(bytes) == outcome::whole);
@@ -57,7 +57,7 @@ TEST_CASE("an empty message is whole once its length is there") {
   CHECK(bytes == "more");
 }
 
-TEST_CASE("compressed and oversized messages are refused by their first five bytes") {
+TEST_CASE("compressed and oversized messages are rejected after their first five bytes") {
   std::string_view compressed("\1\0\0\0\1", 5);
   CHECK(message_reader(bytes_max).put(compressed) == outcome::compressed);
   std::string_view largest("\0\0\0\x03\xe8", 5);

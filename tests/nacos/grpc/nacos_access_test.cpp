@@ -1,4 +1,4 @@
-// Who may ask what over gRPC, by the rules of the HTTP interface.
+// Access control over gRPC, which follows the rules of the HTTP interface.
 #include "tests/http/secured_server.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
@@ -28,7 +28,8 @@ struct secured_rig : nacos_rig {
 
 }  // namespace
 
-TEST_CASE("without a token a request is refused in its own type, connecting is not") {
+TEST_CASE(
+    "without a token a request is rejected with its own response type, but connecting works") {
   secured_rig rig;
   nacos_client c(rig, "one");
   CHECK(c.ask("ServerCheckRequest", json::object(), "ServerCheckResponse")["success"] == true);
@@ -45,7 +46,7 @@ TEST_CASE("without a token a request is refused in its own type, connecting is n
   CHECK(deaf["changedConfigs"] == json::array());
 }
 
-TEST_CASE("a token, or a name with its password, lets requests pass") {
+TEST_CASE("requests are accepted with a token or with a username and password") {
   secured_rig rig;
   nacos_client c(rig, "one");
   SECTION("a token") {
@@ -61,7 +62,7 @@ TEST_CASE("a token, or a name with its password, lets requests pass") {
         403);
 }
 
-TEST_CASE("the header by which servers know each other means nothing over gRPC") {
+TEST_CASE("the server identity header is ignored over gRPC") {
   secured_rig rig;
   nacos_client c(rig, "one");
   c.headers = {{"Troupe-Server", "swordfish"}};

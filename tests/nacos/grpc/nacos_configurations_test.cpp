@@ -65,7 +65,7 @@ TEST_CASE("a configuration is published, read and removed") {
                             {"isBeta", false}});
 }
 
-TEST_CASE("contents come back as they were published, whatever bytes and however many") {
+TEST_CASE("content is returned unchanged, whatever its bytes and size") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const std::string large(3U << 20U, 'x');
@@ -78,7 +78,7 @@ TEST_CASE("contents come back as they were published, whatever bytes and however
   }
 }
 
-TEST_CASE("compare-and-set goes by what stands, and creates where nothing does") {
+TEST_CASE("compare-and-set checks the current digest and creates a missing configuration") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto cas = [&](const std::string& content, const std::string& expected) {
@@ -93,7 +93,7 @@ TEST_CASE("compare-and-set goes by what stands, and creates where nothing does")
   CHECK(get(c, "a")["content"] == "3");
 }
 
-TEST_CASE("a configuration that is released to some reaches those and nobody else") {
+TEST_CASE("a gray release reaches only its target clients") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto release = [&](const std::string& content, const char* kind, const char* to) {
@@ -109,7 +109,7 @@ TEST_CASE("a configuration that is released to some reaches those and nobody els
   CHECK(get(c, "a")["content"] == "4");
 }
 
-TEST_CASE("while this node may lack configurations it does not say that one does not exist") {
+TEST_CASE("a node that is catching up does not report a configuration as missing") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   rig.web.cluster->reasons = {"nacos_config: has not applied what was committed"};
@@ -119,7 +119,7 @@ TEST_CASE("while this node may lack configurations it does not say that one does
   CHECK(json::parse(m.body)["errorCode"] == 300);
 }
 
-TEST_CASE("who listens is told what differs, and repeats the namespace as he wrote it") {
+TEST_CASE("a listen response lists the differences with the client's namespace spelling") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   publish(c, "a", "1");
@@ -137,7 +137,7 @@ TEST_CASE("who listens is told what differs, and repeats the namespace as he wro
   CHECK(listen(c, json::array()) == json::array());
 }
 
-TEST_CASE("a change is told to each who listens, by the name that he gave the namespace") {
+TEST_CASE("each listener is notified of a change with its own namespace spelling") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   nacos_client bare(rig, "bare");
@@ -151,7 +151,7 @@ TEST_CASE("a change is told to each who listens, by the name that he gave the na
   CHECK(told["group"] == "g");
   CHECK(told["tenant"] == "");
   CHECK(full.next("ConfigChangeNotifyRequest")["tenant"] == "public");
-  // Over HTTP likewise.
+  // The same for a change over HTTP.
   CHECK(rig.web.send("DELETE", "/nacos/v1/cs/configs?dataId=a&group=g").body == "true");
   bare.next("ConfigChangeNotifyRequest");
   full.next("ConfigChangeNotifyRequest");
@@ -161,7 +161,7 @@ TEST_CASE("a change is told to each who listens, by the name that he gave the na
   CHECK(bare.link->waiting() == 0);
 }
 
-TEST_CASE("whatever a content holds, a listener is told once, reads it once and agrees with it") {
+TEST_CASE("for any content, a listener is in sync after one notification and one read") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   nacos_client reader(rig, "reader");
@@ -178,7 +178,7 @@ TEST_CASE("whatever a content holds, a listener is told once, reads it once and 
   }
 }
 
-TEST_CASE("what changes before a listener has answered is told behind his answer") {
+TEST_CASE("a change during an unacknowledged notification follows the acknowledgement") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   nacos_client slow(rig, "slow");
@@ -196,7 +196,7 @@ TEST_CASE("what changes before a listener has answered is told behind his answer
   CHECK_FALSE(slow.was_told());
 }
 
-TEST_CASE("a listener that answers a notification is reminded until it compares, three times") {
+TEST_CASE("a listener that acknowledges without comparing is reminded up to three times") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   listen(c, json::array({named("a")}));
@@ -213,7 +213,7 @@ TEST_CASE("a listener that answers a notification is reminded until it compares,
   }
 }
 
-TEST_CASE("a notification that nobody answers is repeated, and then left") {
+TEST_CASE("an unacknowledged notification is repeated, then dropped") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   nacos_client deaf(rig, "deaf");

@@ -1,9 +1,8 @@
-// Clients that are to connect to another node: because this one stops, or because somebody wants it
-// so.
+// Redirecting clients to another node, at shutdown or at an operator's request.
 #include <set>
 
+#include "nacos/grpc/requests/client_redirects.hpp"
 #include "nacos/grpc/requests/held_listens.hpp"
-#include "nacos/grpc/requests/send_off.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
 namespace nacos_leaving_test {
@@ -38,7 +37,7 @@ bool is_healthy(nacos_client& c) {
 constexpr auto java = "Nacos-Java-Client:v2.5.1";
 constexpr auto listen_request = "ConfigBatchListenRequest";
 
-/// The type of the answer. It listens to nothing, which is answered within the call unless held.
+/// Returns the response type. An empty listen request completes synchronously unless it is held.
 std::future<std::string> begin_listen(nacos_rig& rig, const nacos_client& c) {
   const auto answered = std::make_shared<std::promise<std::string>>();
   auto type = answered->get_future();
@@ -53,20 +52,20 @@ bool is_answered(const std::future<std::string>& type) {
 
 }  // namespace
 
-TEST_CASE("clients are sent off one after the other, and whoever stays is ended") {
+TEST_CASE("clients are redirected one by one, and those that stay are disconnected") {
   std::vector<grpc::session_ptr> all;
   all.reserve(4);
   for (int i = 0; i < 4; ++i) {
     all.push_back(
         std::make_shared<grpc::session>(nullptr, std::to_string(i), grpc::session::client()));
   }
-  grpc::send_off leavers;
-  leavers.add(all, "127.0.0.1:1", 10'000);
+  grpc::client_redirects redirects;
+  redirects.add(all, "127.0.0.1:1", 10'000);
   std::vector<std::pair<std::size_t, std::size_t>> steps;
   for (std::uint64_t now = 10'000; now <= 14'000; now += 500) {
-    const auto due = leavers.due(now);
-    steps.emplace_back(due.told.size(), due.ended.size());
-    for (const auto& each : due.told) CHECK(each.to == "127.0.0.1:1");
+    const auto due = redirects.due(now);
+    steps.emplace_back(due.redirected.size(), due.ended.size());
+    for (const auto& each : due.redirected) CHECK(each.to == "127.0.0.1:1");
   }
   const std::vector<std::pair<std::size_t, std::size_t>> expected{
       {1, 0}, {1, 0}, {1, 0}, {1, 0}, {0, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 0}};
@@ -81,7 +80,7 @@ TEST_CASE(
   nacos_client stays(rig, "two");
   enroll(c);
   rig.clients->leave();
-  // So that clients leave that do not understand what they are told.
+  // This makes clients leave that do not understand the redirect.
   CHECK_FALSE(is_healthy(c));
   CHECK(hosts(c) == 1);
   nacos_client late(rig, "late", nullptr);
@@ -94,7 +93,7 @@ TEST_CASE(
   CHECK(told["headers"] == json::object());
   CHECK_FALSE(told.contains("serverIp"));
   c.leave();
-  // The other nodes show it until its client has registered there.
+  // The other nodes keep listing it until its client has registered there.
   CHECK(hosts(stays) == 1);
   CHECK_FALSE(rig.clients->have_left());
   rig.pass(2'000);
@@ -103,7 +102,7 @@ TEST_CASE(
   CHECK(rig.clients->have_left());
 }
 
-TEST_CASE("a Java client gets no answer to a listen request while it may close the connection") {
+TEST_CASE("a Java client gets no response to a listen request while it may close the connection") {
   nacos_rig rig;
   rig.have_others({other_node});
   nacos_client c(rig, "one", {{"clientVersion", java}});
@@ -117,7 +116,7 @@ TEST_CASE("a Java client gets no answer to a listen request while it may close t
   rig.clients->leave();
   auto last = begin_listen(rig, c);
   c.late("ConnectResetRequest");
-  CHECK(is_healthy(c));  // else it would move twice
+  CHECK(is_healthy(c));  // otherwise it would reconnect twice
   rig.pass_until([&] { return c.link->has_ended(); });
   c.leave();
   rig.pass_until([&] { return is_answered(last); });
@@ -139,7 +138,7 @@ TEST_CASE("listen requests are not held beyond a limit of bytes") {
   CHECK(holds());
 }
 
-TEST_CASE("who has nowhere to go is not asked to, his connection is ended at once") {
+TEST_CASE("with no other node reachable, a client is disconnected without a redirect") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   rig.clients->leave();
@@ -149,7 +148,7 @@ TEST_CASE("who has nowhere to go is not asked to, his connection is ended at onc
   CHECK(c.link->waiting() == 0);
 }
 
-TEST_CASE("an operator sends a client to a node, and its instance stays while it moves") {
+TEST_CASE("an operator redirects a client to a node, and its instance stays while it moves") {
   nacos_rig rig;
   rig.have_others({other_node});
   nacos_client watcher(rig, "watcher");
@@ -168,14 +167,14 @@ TEST_CASE("an operator sends a client to a node, and its instance stays while it
   CHECK(c.link->has_ended());
   c.leave();
   CHECK(hosts(watcher) == 1);
-  SECTION("it never comes") {
+  SECTION("the client never reconnects") {
     for (int i = 0; i < 39; ++i) {
       rig.pass(1'000);
       CHECK(hosts(watcher) == 1);
     }
     rig.pass(2'000);
   }
-  SECTION("it comes back and stops") {
+  SECTION("the client reconnects and stops") {
     nacos_client again(rig, "again");
     enroll(again);
     CHECK(hosts(watcher) == 1);
@@ -184,7 +183,7 @@ TEST_CASE("an operator sends a client to a node, and its instance stays while it
   CHECK(hosts(watcher) == 0);
 }
 
-TEST_CASE("an operator may say how many clients stay, and the latest go") {
+TEST_CASE("an operator sets how many clients stay, and the newest are redirected") {
   nacos_rig rig;
   rig.have_others({other_node});
   std::vector<std::unique_ptr<nacos_client>> all;
@@ -198,17 +197,17 @@ TEST_CASE("an operator may say how many clients stay, and the latest go") {
   for (std::size_t i = 0; i < 5; ++i) CHECK(all[i]->link->waiting() == (i < 3 ? 0 : 1));
 }
 
-TEST_CASE("clients are sent nowhere but to nodes that are ready, and by no foreign page") {
+TEST_CASE("clients are redirected only to ready nodes, and not by cross-site requests") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto alone = rig.web.get(loader + "/reloadCurrent?count=0");
   CHECK(alone.status == 409);
-  CHECK(alone.body == "no other node is heard and ready: clients stay here");
+  CHECK(alone.body == "no other node is reachable and ready: clients stay here");
   rig.have_others({other_node});
   const auto wrong = rig.web.get(loader + "/reloadCurrent?count=0&redirectAddress=127.0.0.1:1");
   CHECK(wrong.status == 400);
   CHECK(wrong.body ==
-        "redirectAddress: 127.0.0.1:1 is no other node that is heard and ready; these are: " +
+        "redirectAddress: 127.0.0.1:1 is not another reachable and ready node; valid addresses: " +
             other_node);
   CHECK(rig.web.get(loader + "/reloadCurrent").status == 400);
   CHECK(rig.web.get(loader + "/reloadCurrent?count=0", {{"Sec-Fetch-Site", "cross-site"}}).status ==

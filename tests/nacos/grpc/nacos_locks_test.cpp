@@ -18,7 +18,7 @@ json operate(nacos_client& c, const char* what, const json& instance) {
 
 }  // namespace
 
-TEST_CASE("a client takes a lock, keeps it without its connection, and its time ends it") {
+TEST_CASE("a lock outlives its client's connection and expires after its hold time") {
   nacos_rig rig;
   const json lock{{"key", "l"}, {"expiredTime", 5'000}, {"lockType", "NACOS_LOCK"}};
   {
@@ -40,7 +40,7 @@ TEST_CASE("a client takes a lock, keeps it without its connection, and its time 
   CHECK(operate(c, "RELEASE", lock)["result"] == false);
 }
 
-TEST_CASE("what is no lock is refused, and so is everything while nobody leads") {
+TEST_CASE("invalid lock requests are rejected, and all fail without a leader") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   for (const auto& [what, instance] :
@@ -56,7 +56,7 @@ TEST_CASE("what is no lock is refused, and so is everything while nobody leads")
   CHECK(failed["message"] == "no_leader");
 }
 
-TEST_CASE("with accounts only who is signed in takes locks") {
+TEST_CASE("with authentication on, only signed-in users acquire locks") {
   nacos_rig rig(test::secured_server::settings());
   nacos_client c(rig, "one");
   CHECK(operate(c, "ACQUIRE", {{"key", "l"}})["errorCode"] == 403);

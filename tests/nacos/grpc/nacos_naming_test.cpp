@@ -1,4 +1,4 @@
-// Services over gRPC: instances that live as long as their connection, lists.
+// Naming over gRPC: instances tied to a connection, and service lists.
 #include "tests/nacos/grpc/nacos_rig.hpp"
 #include "tests/nacos/http/naming_client.hpp"
 
@@ -52,7 +52,7 @@ using numbers = std::vector<int>;
 
 }  // namespace
 
-TEST_CASE("an instance is registered with nothing but its address") {
+TEST_CASE("an instance is registered with only its address") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   CHECK(
@@ -84,7 +84,7 @@ TEST_CASE("HTTP and gRPC show the same instances") {
   CHECK(list(c)["hosts"].size() == 2);
 }
 
-TEST_CASE("an instance needs no beats and goes with its connection") {
+TEST_CASE("an instance needs no heartbeats and is removed with its connection") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   nacos_client c(rig, "one");
@@ -100,7 +100,7 @@ TEST_CASE("an instance needs no beats and goes with its connection") {
   CHECK(list(watcher)["hosts"].empty());
 }
 
-TEST_CASE("of two single registrations of one service the later one counts, a batch has them all") {
+TEST_CASE("a single registration replaces the previous one, and a batch keeps all its instances") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   enroll(c, instance(80));
@@ -114,7 +114,7 @@ TEST_CASE("of two single registrations of one service the later one counts, a ba
   CHECK(list(c)["hosts"].empty());
 }
 
-TEST_CASE("deregistering takes what the connection has there, whatever address is named") {
+TEST_CASE("deregistering removes the connection's instances, whatever address it names") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   enroll(c, instance(80));
@@ -136,7 +136,7 @@ TEST_CASE("an instance that its client registered on a new connection outlives t
   CHECK(list(newer)["hosts"][0]["weight"] == 2.0);
 }
 
-TEST_CASE("what an operator switched off stays off when its client connects anew") {
+TEST_CASE("an instance that an operator disabled stays disabled when its client reconnects") {
   nacos_rig rig;
   test::naming_client h(rig.web);
   nacos_client watcher(rig, "watcher");
@@ -154,7 +154,7 @@ TEST_CASE("what an operator switched off stays off when its client connects anew
   CHECK(list(watcher)["hosts"].size() == 1);
 }
 
-TEST_CASE("every field that strict clients want is there, also in refusals") {
+TEST_CASE("responses and rejections contain every field that strict clients require") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const json nobody{{"name", "none"},
@@ -189,7 +189,7 @@ TEST_CASE("every field that strict clients want is there, also in refusals") {
   CHECK(names["serviceNames"] == json::array());
 }
 
-TEST_CASE("all names of a group come on one page when that is what a client asks for") {
+TEST_CASE("a client can request all service names of a group on one page") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   for (const auto* name : {"b", "a", "other@@c", "providers:x:1.0:"}) enroll(c, instance(80), name);
@@ -217,7 +217,7 @@ TEST_CASE("persistent instances go through their group and outlive the connectio
   }
   REQUIRE(list(watcher, "db")["hosts"].size() == 1);
   CHECK(list(watcher, "db")["hosts"][0]["ephemeral"] == false);
-  // A service has one kind.
+  // A service is either persistent or ephemeral.
   const auto refused = enroll(watcher, instance(81), "db");
   CHECK(refused["errorCode"] == 400);
   CHECK(has(refused["message"], "is persistent service, can't register ephemeral instance"));
@@ -227,7 +227,7 @@ TEST_CASE("persistent instances go through their group and outlive the connectio
   CHECK(ask(watcher, "registerInstance")["errorCode"] == 500);
 }
 
-TEST_CASE("rules on instances are those of HTTP, but for longer metadata") {
+TEST_CASE("instances are validated by the same rules as over HTTP") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto with = [&](const char* key, const json& value) {

@@ -1,4 +1,4 @@
-// What operators see over HTTP of clients that are connected over gRPC.
+// How the HTTP interface shows gRPC clients to operators.
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
 namespace nacos_operators_test {
@@ -41,7 +41,7 @@ struct shop {
 
 }  // namespace
 
-TEST_CASE("clients over gRPC are listed by their connection, and not by addresses beside") {
+TEST_CASE("gRPC clients are listed by connection, and not also by address") {
   const shop s;
   CHECK(s.get("/v2/ns/client/list") == json::array({"consumer", "provider"}));
   CHECK(s.get("/v2/ns/client?clientId=provider") == json{{"clientId", "provider"},
@@ -70,7 +70,7 @@ TEST_CASE("requests over gRPC are counted by their type and outcome") {
                         {"SubscribeServiceRequest", {{"ok", 1}}}});
 }
 
-TEST_CASE("who publishes and who subscribes is told with the connection") {
+TEST_CASE("publishers and subscribers are listed with their connection") {
   const shop s;
   const json service{{"namespace", "public"}, {"group", "DEFAULT_GROUP"}, {"serviceName", "cart"}};
   auto published = service;
@@ -93,7 +93,7 @@ TEST_CASE("who publishes and who subscribes is told with the connection") {
   CHECK(all["subscribers"][0]["cluster"] == "DEFAULT");
 }
 
-TEST_CASE("who listens to a configuration over gRPC stands in the list of listeners") {
+TEST_CASE("a gRPC listener appears in the listeners of a configuration") {
   shop s;
   CHECK(s.rig.web.send("POST", "/nacos/v1/cs/configs?dataId=a&group=g&content=1").body == "true");
   s.consumer.ask("ConfigBatchListenRequest",
@@ -105,7 +105,7 @@ TEST_CASE("who listens to a configuration over gRPC stands in the list of listen
   CHECK(s.get("/v1/cs/listener?ip=127.0.0.1")["lisentersGroupkeyStatus"] == json{{"a+g", md5}});
 }
 
-TEST_CASE("the connections of a node are listed, counted, and part of its figures") {
+TEST_CASE("the connections of a node are listed, counted, and included in its metrics") {
   const shop s;
   const auto current = s.get("/v2/core/loader/current");
   CHECK(current.size() == 2);

@@ -1,4 +1,4 @@
-// Changes of services that are pushed over connections.
+// Pushes of service changes to gRPC clients.
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
 namespace nacos_pushes_test {
@@ -12,7 +12,7 @@ namespace {
 
 constexpr const char* push = "NotifySubscriberRequest";
 
-/// One change each: another address would be one that comes and one that goes.
+/// Each call is one change: a new address would be an addition and a removal.
 json enroll(nacos_client& c, int port, const json& metadata = json::object()) {
   const json instance{{"ip", "127.0.0.1"}, {"port", port}, {"metadata", metadata}};
   return c.ask("InstanceRequest",
@@ -31,7 +31,7 @@ json subscribe_alone(nacos_client& c, const std::string& clusters = {}, bool yes
                "SubscribeServiceResponse")["serviceInfo"];
 }
 
-/// Also hears what is pushed behind each subscription.
+/// Also consumes the push that follows each subscription.
 json subscribe(nacos_client& c, const std::string& clusters = {}) {
   auto info = subscribe_alone(c, clusters);
   CHECK(c.late(push)["serviceInfo"]["hosts"] == info["hosts"]);
@@ -40,7 +40,7 @@ json subscribe(nacos_client& c, const std::string& clusters = {}) {
 
 }  // namespace
 
-TEST_CASE("a subscriber of an unknown service hears of its first instance") {
+TEST_CASE("a subscriber of an unknown service is notified of its first instance") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   const auto before = subscribe(watcher);
@@ -55,7 +55,7 @@ TEST_CASE("a subscriber of an unknown service hears of its first instance") {
   CHECK(info["lastRefTime"] > before["lastRefTime"]);
 }
 
-TEST_CASE("a client that looks at no answer to its subscription is pushed the list, he alone") {
+TEST_CASE("after subscribing, only the new subscriber is pushed the list") {
   nacos_rig rig;
   nacos_client other(rig, "other");
   nacos_client c(rig, "one");
@@ -71,7 +71,7 @@ TEST_CASE("a client that looks at no answer to its subscription is pushed the li
   CHECK_FALSE(other.was_told());
 }
 
-TEST_CASE("each push carries a later time than the one before, though the clock stands still") {
+TEST_CASE("each push has a later timestamp than the previous one, even if the clock is stopped") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   nacos_client c(rig, "one");
@@ -85,7 +85,7 @@ TEST_CASE("each push carries a later time than the one before, though the clock 
   }
 }
 
-TEST_CASE("a list that only got shorter waits half a second, so that nobody sees a gap") {
+TEST_CASE("a list that only got shorter is delayed by half a second to hide re-registrations") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   nacos_client c(rig, "one");
@@ -102,7 +102,7 @@ TEST_CASE("a list that only got shorter waits half a second, so that nobody sees
   CHECK(watcher.next(push)["serviceInfo"]["hosts"].empty());
 }
 
-TEST_CASE("a client that moves to another connection is no news") {
+TEST_CASE("a client that moves to another connection causes no push") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   nacos_client old(rig, "old");
@@ -114,11 +114,11 @@ TEST_CASE("a client that moves to another connection is no news") {
   rig.pass(1'000);
   nacos_client another(rig, "another");
   enroll(another, 81);
-  // The first push is of what differs.
+  // The first push is for an actual difference.
   CHECK(watcher.next(push)["serviceInfo"]["hosts"].size() == 2);
 }
 
-TEST_CASE("who has not answered gets one push more, with the list as it is then") {
+TEST_CASE("a client with an unacknowledged push gets one more push, with the latest list") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   subscribe(watcher);
@@ -128,16 +128,16 @@ TEST_CASE("who has not answered gets one push more, with the list as it is then"
   for (int i = 1; i <= 5; ++i) enroll(c, 80, {{"n", i}});
   rig.pass(200);
   CHECK(watcher.link->waiting() == 0);
-  SECTION("he answers") {
+  SECTION("it acknowledges") {
     watcher.acknowledge(first);
   }
-  SECTION("he does not") {
+  SECTION("it does not acknowledge") {
     rig.pass(6'000);
   }
   CHECK(watcher.next(push)["serviceInfo"]["hosts"].at(0)["metadata"]["n"] == "5");
 }
 
-TEST_CASE("a client may subscribe a service for several sets of clusters") {
+TEST_CASE("a client may subscribe to a service with several sets of clusters") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   subscribe(watcher, "DEFAULT");

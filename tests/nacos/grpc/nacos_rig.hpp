@@ -1,6 +1,5 @@
-// nacos_rig: clients that speak gRPC to a node, without sockets between them: a link that keeps
-// what it is told. The node has an HTTP server, too, and a clock that the test turns. Knows nothing
-// of what is tested.
+// nacos_rig: a node with gRPC clients connected by in-memory links that record pushes. The node
+// also has an HTTP server and a manual clock. Independent of individual tests.
 #pragma once
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -55,7 +54,7 @@ class fake_link final : public grpc::client_link {
   std::atomic<bool> ended_{false};
 };
 
-/// For the HTTP server, which is there before those who are connected.
+/// A proxy for the HTTP server, which is constructed before the gRPC clients.
 class late_clients final : public http::connected_clients {
  public:
   std::shared_ptr<http::connected_clients> are;
@@ -125,7 +124,7 @@ class nacos_rig {
     thread_ = std::thread([this] { io_.run(); });
   }
   ~nacos_rig() {
-    // As a server does: else the thread that checked a password may have to join itself.
+    // As a server does; otherwise the thread that checked a password might join itself.
     who_->stop();
     web.cluster->release();
     web.cluster->group("kv").query(std::string()).wait();
@@ -136,7 +135,7 @@ class nacos_rig {
   nacos_rig(const nacos_rig&) = delete;
   nacos_rig& operator=(const nacos_rig&) = delete;
 
-  /// Time passes, in steps of a tick.
+  /// Advances the clock, one tick at a time.
   void pass(std::uint64_t ms) {
     constexpr std::uint64_t step = 100;
     for (std::uint64_t passed = 0; passed < ms; passed += step) {
@@ -145,7 +144,7 @@ class nacos_rig {
     }
   }
 
-  /// Time passes until it holds.
+  /// Advances the clock until the condition holds.
   void pass_until(const std::function<bool()>& holds) {
     const auto end = std::chrono::steady_clock::now() + patience;
     while (!holds()) {
@@ -155,7 +154,7 @@ class nacos_rig {
     }
   }
 
-  /// Other nodes that clients could go to.
+  /// Other nodes to which clients can be redirected.
   struct other_nodes {
     std::mutex mutex;
     std::vector<std::string> addresses;
@@ -193,7 +192,7 @@ class nacos_client {
   nacos_client(const nacos_client&) = delete;
   nacos_client& operator=(const nacos_client&) = delete;
 
-  /// On the stream.
+  /// Sends a message on the stream.
   void say(const std::string& type, const json& body) {
     rig_.clients->streamed(link, {type, body.dump(), {}, "127.0.0.9"});
   }
@@ -205,13 +204,13 @@ class nacos_client {
     REQUIRE(answer.wait_for(patience) == std::future_status::ready);
     return answer.get();
   }
-  /// The body of an answer of this type.
+  /// Returns the body of the response, which must have the type `answer`.
   json ask(const std::string& type, const json& body, const std::string& answer) {
     const auto m = send(type, body.dump());
     CHECK(m.type == answer);
     return json::parse(m.body);
   }
-  /// The next push, which has to be of this type but for questions whether he is there; answered.
+  /// Acknowledges and returns the next push, which must have this type. Skips liveness probes.
   json next(const std::string& type) {
     while (true) {
       const auto m = link->next();
@@ -221,7 +220,7 @@ class nacos_client {
       REQUIRE(m.type == "ClientDetectionRequest");
     }
   }
-  /// Time passes until there is a push.
+  /// Advances the clock until a push arrives.
   json late(const std::string& type) {
     rig_.pass_until([this] { return link->waiting() != 0; });
     return next(type);
@@ -229,12 +228,12 @@ class nacos_client {
   void acknowledge(const json& push) {
     say("AnyResponse", {{"resultCode", 200}, {"success", false}, {"requestId", push["requestId"]}});
   }
-  /// Shows that it is alive, so that nobody asks, and says whether it was told something.
+  /// Sends a health check to avoid liveness probes, and returns whether a push is waiting.
   bool was_told() {
     send("HealthCheckRequest", {});
     return link->waiting() != 0;
   }
-  /// The connection ends.
+  /// Closes the connection.
   void leave() {
     if (!std::exchange(left_, true)) rig_.clients->stream_ended(link);
   }
@@ -247,7 +246,7 @@ class nacos_client {
   bool left_ = false;
 };
 
-/// No field of it, however deep.
+/// Whether any field at any depth is null.
 inline bool has_null(const json& j) {
   if (!j.is_structured()) return j.is_null();
   return std::any_of(j.begin(), j.end(), [](const json& each) { return has_null(each); });

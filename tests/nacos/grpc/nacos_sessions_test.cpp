@@ -1,4 +1,4 @@
-// Clients that connect over gRPC, stay, and go.
+// The life cycle of gRPC client sessions.
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
 namespace nacos_sessions_test {
@@ -22,7 +22,7 @@ TEST_CASE("a client connects: check, setup, health") {
   CHECK(health == json{{"resultCode", 200}, {"errorCode", 0}, {"success", true}});
 }
 
-TEST_CASE("abilities are told to clients that tell theirs, and to no others") {
+TEST_CASE("the ability table is sent only to clients that send theirs") {
   nacos_rig rig;
   nacos_client old(rig, "old", {{"abilityTable", nullptr}});
   CHECK(old.link->waiting() == 0);
@@ -41,7 +41,7 @@ TEST_CASE("a second setup changes nothing") {
   CHECK(c.link->waiting() == 0);
 }
 
-TEST_CASE("whoever has no stream has to connect anew, and is not told that he is healthy") {
+TEST_CASE("a client without a stream must reconnect and fails its health check") {
   nacos_rig rig;
   nacos_client c(rig, "one", nullptr);
   const auto refused = c.ask("ServiceQueryRequest", {{"serviceName", "a"}}, "ErrorResponse");
@@ -56,7 +56,7 @@ TEST_CASE("whoever has no stream has to connect anew, and is not told that he is
   CHECK(c.ask("HealthCheckRequest", json::object(), "ErrorResponse")["errorCode"] == 500);
 }
 
-TEST_CASE("what nobody answers, and what cannot be read, is refused as a whole") {
+TEST_CASE("an unknown type or an unparsable body gets an ErrorResponse") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   CHECK(c.ask("ServerReloadRequest", json::object(), "ErrorResponse")["errorCode"] == 302);
@@ -71,7 +71,7 @@ TEST_CASE("what nobody answers, and what cannot be read, is refused as a whole")
   CHECK(c.ask("HealthCheckRequest", json::object(), "HealthCheckResponse")["success"] == true);
 }
 
-TEST_CASE("a silent client is asked, and stays when it answers") {
+TEST_CASE("an idle client is probed and stays connected if it responds") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   rig.pass(19'000);
@@ -85,7 +85,7 @@ TEST_CASE("a silent client is asked, and stays when it answers") {
   CHECK(c.ask("HealthCheckRequest", json::object(), "HealthCheckResponse")["success"] == true);
 }
 
-TEST_CASE("a client that answers no more is given up with its connection") {
+TEST_CASE("an unresponsive client loses its session and its connection") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   rig.pass(21'000);
@@ -97,7 +97,7 @@ TEST_CASE("a client that answers no more is given up with its connection") {
   CHECK(c.ask("HealthCheckRequest", json::object(), "ErrorResponse")["errorCode"] == 500);
 }
 
-TEST_CASE("what the node sleeps through does not count against its clients") {
+TEST_CASE("a pause of the node does not count against its clients") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   rig.pass(10'000);
@@ -107,7 +107,7 @@ TEST_CASE("what the node sleeps through does not count against its clients") {
   CHECK_FALSE(c.link->has_ended());
 }
 
-TEST_CASE("a node that does not know yet what stands sends clients to the next one") {
+TEST_CASE("a node that is still starting sends clients to the next node") {
   nacos_rig rig;
   rig.web.cluster->reasons = {"nacos_config: has not applied what was committed"};
   nacos_client c(rig, "one", nullptr);

@@ -1,5 +1,4 @@
-// What clients drop a message for that lacks it, or has it otherwise: for each request that they
-// send, and each push that they get.
+// Strict clients drop a message with a missing or mistyped field. Covers every response and push.
 #include "nacos/operations/naming_services.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
@@ -15,9 +14,9 @@ namespace {
 struct request_of {
   const char* type;
   const char* answer;
-  json least;  ///< all that is required
-  json wrong;  ///< what is refused
-  json also;   ///< beside what every refusal has
+  json least;  ///< only the required fields
+  json wrong;  ///< an invalid request
+  json also;   ///< extra fields of its rejection
 };
 
 const json one_instance{{"ip", "127.0.0.1"}, {"port", 80}};
@@ -88,7 +87,7 @@ const request_of requests[] = {
      {{"changedConfigs", json::array()}}},
 };
 
-/// With null for whatever a client could leave out.
+/// Sets every optional field to null.
 json with_nulls(json least) {
   for (const auto* name : {"headers", "requestId", "module", "namespace", "groupName", "clusters",
                            "cluster", "tenant", "tag", "casMd5", "additionMap", "healthyOnly"}) {
@@ -100,7 +99,7 @@ json with_nulls(json least) {
 
 }  // namespace
 
-TEST_CASE("each request is understood with nothing but what it requires") {
+TEST_CASE("each request is accepted with only its required fields") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   for (const auto& r : requests) {
@@ -115,7 +114,7 @@ TEST_CASE("each request is understood with nothing but what it requires") {
   }
 }
 
-TEST_CASE("a refusal has the type of the answer, and every field that clients read") {
+TEST_CASE("a rejection has the normal response type and every field that clients read") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   for (const auto& r : requests) {
@@ -129,7 +128,7 @@ TEST_CASE("a refusal has the type of the answer, and every field that clients re
   }
 }
 
-TEST_CASE("every push has a number, headers and a module, and no null") {
+TEST_CASE("every push has an ID, headers and a module, and no null") {
   nacos_rig rig;
   nacos_client c(rig, "one", {{"abilityTable", json::object()}});
   c.ask("SubscribeServiceRequest", {{"serviceName", "a"}, {"subscribe", true}},
@@ -157,7 +156,7 @@ TEST_CASE("every push has a number, headers and a module, and no null") {
                                        "ConfigChangeNotifyRequest", "ClientDetectionRequest"});
 }
 
-TEST_CASE("a client that wants all services gets 25,000 at once") {
+TEST_CASE("a client that requests all services gets 25,000 at once") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   constexpr int count = 25'000;

@@ -1,4 +1,4 @@
-// The bytes of messages.
+// The protobuf encoding of messages.
 #include "nacos/grpc/wire/payload.hpp"
 
 #include <catch2/catch.hpp>
@@ -21,7 +21,7 @@ message sample() {
 
 }  // namespace
 
-TEST_CASE("a payload has the bytes that protobuf gives it") {
+TEST_CASE("a payload is encoded as standard protobuf") {
   using namespace std::string_literals;
   CHECK(encode({"ServerCheckRequest", "{}", {}, {}}) ==
         "\x12\x14\x1a\x12ServerCheckRequest\x1a\x04\x12\x02{}"s);
@@ -31,7 +31,7 @@ TEST_CASE("a payload has the bytes that protobuf gives it") {
   CHECK(encode({}) == "\x12\0\x1a\0"s);
 }
 
-TEST_CASE("a payload is read as it was written, whatever its length") {
+TEST_CASE("a payload of any length survives a round trip") {
   auto m = sample();
   for (const std::size_t size : {0, 1, 127, 128, 16'383, 16'384, 3'000'000}) {
     m.body.assign(size, 'x');
@@ -51,7 +51,7 @@ TEST_CASE("fields of later versions are skipped") {
   CHECK(*read == sample());
 }
 
-TEST_CASE("a payload that ends early is refused, wherever that is within a field") {
+TEST_CASE("a payload truncated anywhere within a field is rejected") {
   const auto bytes = encode(sample());
   const auto metadata_end = bytes.find("\x1a\x13\x12");
   REQUIRE(metadata_end != std::string::npos);
@@ -62,16 +62,16 @@ TEST_CASE("a payload that ends early is refused, wherever that is within a field
   }
 }
 
-TEST_CASE("what is not protobuf is refused") {
+TEST_CASE("invalid protobuf is rejected") {
   using namespace std::string_literals;
   CHECK_FALSE(decode_payload("\x02\x01x"s));                                     // field 0
   CHECK_FALSE(decode_payload("\x13"s));                                          // a group
   CHECK_FALSE(decode_payload("\x12\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"s));  // 2^64 - 1 bytes
   CHECK_FALSE(decode_payload(std::string(11, '\x80')));
-  CHECK_FALSE(decode_payload("\x12\x02\x1a\x05zzzzz"s));  // longer than what it stands in
+  CHECK_FALSE(decode_payload("\x12\x02\x1a\x05zzzzz"s));  // longer than its enclosing message
 }
 
-TEST_CASE("a payload has no more headers than its limit") {
+TEST_CASE("a payload with too many headers is rejected") {
   message m;
   m.headers.resize(headers_max);
   CHECK(decode_payload(encode(m)));
@@ -79,7 +79,7 @@ TEST_CASE("a payload has no more headers than its limit") {
   CHECK_FALSE(decode_payload(encode(m)));
 }
 
-TEST_CASE("a payload has no more fields than its limit, unknown ones included") {
+TEST_CASE("a payload with too many fields is rejected, counting unknown ones") {
   const std::string unknown = "\x08\x01";
   std::string bytes;
   for (std::size_t i = 0; i < fields_max; ++i) bytes += unknown;

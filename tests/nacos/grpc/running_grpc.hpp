@@ -1,6 +1,5 @@
-// running_grpc: a port for clients that speak gRPC on loopback, with two threads, and somebody who
-// answers: requests get back what they said, and links and their ends are kept for the test. And a
-// client with a socket.
+// running_grpc: a gRPC server on loopback with two threads, a handler that echoes requests and
+// records links and stream ends, and a socket client.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -18,19 +17,19 @@
 
 namespace troupe::test {
 
-/// What is waited for comes at once; on a busy machine it takes its time.
+/// Expected events are normally immediate, but can be slow on a busy machine.
 constexpr std::chrono::seconds wire_patience{30};
 
-/// Echoes requests, except those of type "Drop", "Throw" and "End". "Stand" keeps the thread.
+/// Echoes requests, except the types "Drop", "Throw" and "End". "Stand" blocks the thread.
 class echoing_events final : public grpc::link_events {
  public:
   void streamed(const grpc::client_link_ptr& from, grpc::message m) override;
   void requested(const grpc::client_link_ptr& from, grpc::message m, grpc::answer done) override;
   void stream_ended(const grpc::client_link_ptr& from) override;
 
-  /// The link whose stream has had so many messages. Waits for them.
+  /// Waits for this many stream messages and returns the link.
   grpc::client_link_ptr link(std::size_t messages = 1);
-  /// Waits for so many ends, and says whether there are no more of them.
+  /// Waits for this many streams to end, and returns whether no more than that have.
   bool has_ended(std::size_t streams = 1);
 
  private:
@@ -62,12 +61,12 @@ class grpc_client {
  public:
   explicit grpc_client(std::uint16_t port);
 
-  /// Speaks and listens until it holds; false when the server closed the connection before.
+  /// Sends and receives until the condition holds; false if the server closes the connection first.
   bool until(const std::function<bool()>& holds);
   bool until_closed() {
     return !until([] { return false; });
   }
-  /// The one message that answers it.
+  /// Sends a request and returns its response.
   grpc::message ask(const grpc::message& m);
   h2_client::call open_stream();
   [[nodiscard]] std::uint16_t port() const { return socket_.local_endpoint().port(); }

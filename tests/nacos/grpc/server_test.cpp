@@ -29,7 +29,7 @@ std::vector<std::string> types_of(const std::vector<message>& all) {
 
 }  // namespace
 
-TEST_CASE("requests and the stream of a client know its connection") {
+TEST_CASE("a client's requests and stream share one link") {
   running_grpc node;
   grpc_client client(node.server.port());
   client.open_stream();
@@ -43,7 +43,7 @@ TEST_CASE("requests and the stream of a client know its connection") {
   CHECK(node.server.connections() == 2);
 }
 
-TEST_CASE("what is pushed arrives in its order, from any thread") {
+TEST_CASE("pushes from any thread arrive in order") {
   running_grpc node;
   grpc_client client(node.server.port());
   const auto stream = client.open_stream();
@@ -58,7 +58,7 @@ TEST_CASE("what is pushed arrives in its order, from any thread") {
   CHECK(types_of(reply.messages()) == types);
 }
 
-TEST_CASE("there is nothing to push to without a stream") {
+TEST_CASE("a push fails without a stream") {
   running_grpc node;
   grpc_client client(node.server.port());
   const auto stream = client.open_stream();
@@ -69,7 +69,7 @@ TEST_CASE("there is nothing to push to without a stream") {
   CHECK_FALSE(link->push(said("NotifySubscriberRequest")));
 }
 
-TEST_CASE("a request that nobody answers gets an error") {
+TEST_CASE("a request that its handler drops gets an error") {
   running_grpc node;
   grpc_client client(node.server.port());
   for (const auto* type : {"Drop", "Throw"}) {
@@ -79,11 +79,11 @@ TEST_CASE("a request that nobody answers gets an error") {
   }
 }
 
-TEST_CASE("a connection that is ended closes its stream first, and tells nobody to go") {
+TEST_CASE("closing a connection ends its stream first and sends no GOAWAY") {
   running_grpc node;
   grpc_client client(node.server.port());
   const auto stream = client.open_stream();
-  SECTION("by who answers it") {
+  SECTION("by the handler") {
     node.events->link()->end();
   }
   SECTION("within a request") {
@@ -94,11 +94,11 @@ TEST_CASE("a connection that is ended closes its stream first, and tells nobody 
   }
   CHECK(client.until_closed());
   CHECK(client.h2.reply(stream).status() == "14");
-  CHECK_FALSE(client.h2.was_told_to_go());
+  CHECK_FALSE(client.h2.received_goaway());
   CHECK(node.events->has_ended());
 }
 
-TEST_CASE("a client that is gone has no stream any more") {
+TEST_CASE("the stream ends when the client disconnects") {
   running_grpc node;
   grpc_client client(node.server.port());
   client.open_stream();
@@ -108,7 +108,7 @@ TEST_CASE("a client that is gone has no stream any more") {
   CHECK_FALSE(link->push(said("NotifySubscriberRequest")));
 }
 
-TEST_CASE("a client that says nothing is asked, and dropped when it does not answer") {
+TEST_CASE("an idle client is pinged, and disconnected if it does not respond") {
   grpc::server_options options;
   options.silence_max = 1s;
   running_grpc node(options);
@@ -116,10 +116,10 @@ TEST_CASE("a client that says nothing is asked, and dropped when it does not ans
   client.open_stream();
   REQUIRE(client.until([&] { return client.h2.pings() == 2; }));
   CHECK(client.ask(said("HealthCheckRequest")).type == "HealthCheckRequest");
-  CHECK(node.events->has_ended());  // the client stands still from here on
+  CHECK(node.events->has_ended());  // the client is idle from here on
 }
 
-TEST_CASE("while the node stands still nobody is dropped who speaks") {
+TEST_CASE("an active client is not disconnected while the node is stalled") {
   grpc::server_options options;
   options.silence_max = 600ms;
   running_grpc node(options);
@@ -137,7 +137,7 @@ TEST_CASE("while the node stands still nobody is dropped who speaks") {
   CHECK(client.ask(said("HealthCheckRequest")).type == "HealthCheckRequest");
 }
 
-TEST_CASE("whoever connects and says nothing is closed") {
+TEST_CASE("a connection that sends nothing is closed") {
   grpc::server_options options;
   options.first_bytes_timeout = 10ms;
   running_grpc node(options);
@@ -150,7 +150,7 @@ TEST_CASE("whoever connects and says nothing is closed") {
   CHECK(failure == boost::asio::error::eof);
 }
 
-TEST_CASE("pushes are refused while too much waits to be read, and none is lost") {
+TEST_CASE("pushes are rejected while too much is unread, and none is lost") {
   grpc::server_options options;
   options.outgoing_bytes_max = 1U << 20U;
   options.client_memory = std::make_shared<actors::memory_budget>(1U << 30U);
@@ -169,12 +169,12 @@ TEST_CASE("pushes are refused while too much waits to be read, and none is lost"
   CHECK(link->push(said("NotifySubscriberRequest")));
 }
 
-TEST_CASE("an answer that finds no memory becomes an error") {
+TEST_CASE("a response that exceeds the memory limit becomes an error") {
   grpc::server_options options;
   options.client_memory = std::make_shared<actors::memory_budget>(1U << 20U);
   running_grpc node(options);
   grpc_client client(node.server.port());
-  // Its echo needs as much again while the request is still there.
+  // The echo needs the same amount again while the request is still held.
   CHECK(client.ask({"Large", std::string(600'000, ' '), {}, {}}).type == "ErrorResponse");
   CHECK(client.ask({"Small", std::string(300'000, ' '), {}, {}}).type == "Small");
   CHECK(client.until([&] { return options.client_memory->used_bytes() == 0; }));
@@ -190,7 +190,7 @@ TEST_CASE("connections beyond the limit are closed") {
   CHECK(first.ask(said("ServerCheckRequest")).type == "ServerCheckRequest");
 }
 
-TEST_CASE("a port for gRPC that cannot be had is named with its setting") {
+TEST_CASE("a bind error names the gRPC port and its setting") {
   running_grpc node;
   boost::asio::io_context io;
   grpc::server_options options;

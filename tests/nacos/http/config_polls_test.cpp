@@ -96,7 +96,7 @@ TEST_CASE("a poll that says nothing readable is refused", "[config][polls]") {
   CHECK(s.send("POST", path).body == "invalid probeModify");
   const auto r = poll(c, line("a", ""), "Long-Pulling-Timeout: soon\r\n");
   CHECK(r.status == 400);
-  CHECK(r.body == "Long-Pulling-Timeout : soon is no number");
+  CHECK(r.body == "Long-Pulling-Timeout : soon is not a number");
 }
 
 TEST_CASE("a poll whose text was encoded twice is understood", "[config][polls]") {

@@ -1,4 +1,4 @@
-// Releases of configurations for some, as clients and consoles of Nacos ask for them.
+// Gray releases of configurations, as Nacos clients and consoles request them.
 // nacos-interfaces#releases.
 #include <nlohmann/json.hpp>
 
@@ -29,11 +29,11 @@ class released_configs {
     return server.send("POST", v1 + key + "&content=" + http::percent_encode(content) + more, {},
                        h);
   }
-  /// As a client at this address reads it.
+  /// Reads the configuration as a client at this address.
   [[nodiscard]] http_reply get(const std::string& address, const std::string& more = {}) const {
     return server.get(v1 + key + more, {{"X-Forwarded-For", address}});
   }
-  /// Whether a poll of a client that believes this content is answered with a change.
+  /// Whether a poll by a client that has this content reports a change.
   [[nodiscard]] bool differs(const std::string& content, http_headers who) const {
     who.emplace_back("Content-Type", "application/x-www-form-urlencoded");
     const auto line = "a\x02g\x02" + processors::md5_hex(content) + "\x01";
@@ -48,8 +48,7 @@ class released_configs {
 
 }  // namespace
 
-TEST_CASE_METHOD(released_configs, "a beta is read by its addresses and by nobody else",
-                 "[config]") {
+TEST_CASE_METHOD(released_configs, "a beta release is served only to its addresses", "[config]") {
   CHECK(publish("for two", {{"betaIps", "127.0.1.1,127.0.1.2"}}).body == "true");
   const auto chosen = get("127.0.1.2");
   CHECK(chosen.body == "for two");
@@ -68,7 +67,7 @@ TEST_CASE_METHOD(released_configs, "a beta is read by its addresses and by nobod
   CHECK(server.get(v1 + key + "&beta=true").body == R"({"code":200,"message":null,"data":null})");
 }
 
-TEST_CASE_METHOD(released_configs, "what is released under a tag is for who sends it", "[config]") {
+TEST_CASE_METHOD(released_configs, "a tag release is served to clients with the tag", "[config]") {
   CHECK(publish("for blue", {}, "&tag=blue").body == "true");
   CHECK(get("127.0.1.1").body == "for all");
   CHECK(get("127.0.1.1", "&tag=blue").body == "for blue");
@@ -101,14 +100,14 @@ TEST_CASE_METHOD(released_configs, "a poll is compared with what its client woul
   CHECK(differs("for one", others));
 }
 
-TEST_CASE("while a node knows no releases for some nothing is published to them", "[config]") {
+TEST_CASE("gray releases are rejected until all nodes support them", "[config]") {
   const released_configs old(codec::group_level::first);
   const auto refused = old.publish("for one", {{"betaIps", "127.0.1.1"}});
   CHECK(refused.status == 400);
   CHECK(refused.body.find("nothing was published") != std::string::npos);
   CHECK(old.publish("for blue", {}, "&tag=blue").status == 400);
   CHECK(old.get("127.0.1.1").body == "for all");
-  // The rest is as it is with the newest version.
+  // Everything else works as at the newest feature level.
   CHECK(old.publish("{}", {}, "&type=json").body == "true");
   CHECK(old.publish("[]").body == "true");
   CHECK(old.get("127.0.1.1").header("Config-Type") == "json");

@@ -134,7 +134,7 @@ TEST_CASE("v1: the answers that clients compare byte for byte", "[config]") {
        "Param 'beta' is illegal, the value should be true or false."},
       {get + "?search=exact&dataId=a&group=g", 400, "search : exact is neither accurate nor blur"},
       {"/nacos/v1/cs/health", 200, "UP"},
-      {"/nacos/v1/cs/capacity", 501, "capacity limits of groups and namespaces are not served"},
+      {"/nacos/v1/cs/capacity", 501, "capacity limits of groups and namespaces are not supported"},
   };
   for (const auto& e : gets) {
     INFO(e.target);
@@ -236,7 +236,8 @@ TEST_CASE("v1: several are removed by their ids", "[config]") {
   const auto r = c.send("DELETE", std::string(v1) + "?delType=ids&ids=1,2,99");
   CHECK(r.body == R"({"code":200,"message":null,"data":true})");
   CHECK(c.get(std::string(v1) + "?dataId=b&group=g").status == 404);
-  CHECK(c.send("DELETE", std::string(v1) + "?delType=ids&ids=1,x").body == "ids : x is no id");
+  CHECK(c.send("DELETE", std::string(v1) + "?delType=ids&ids=1,x").body ==
+        "ids : x is not a valid ID");
 }
 
 TEST_CASE("v1: the details of one configuration", "[config]") {
@@ -287,7 +288,7 @@ TEST_CASE("v1: searches answer pages in Nacos's form", "[config]") {
   CHECK(c.get(std::string(v1) + "?search=blur&dataId=&group=&pageNo=0&pageSize=1").body ==
         c.get(std::string(v1) + "?search=blur&dataId=&group=&pageNo=1&pageSize=1").body);
   CHECK(c.get(std::string(v1) + "?search=blur&dataId=&group=&pageNo=1&pageSize=0").body ==
-        "pageSize : 0 is no number from 1");
+        "pageSize : 0 is not a positive number");
 }
 
 TEST_CASE("v1: history tells what stood before each change", "[config]") {

@@ -1,4 +1,4 @@
-// How many clients each node is to have.
+// The plan for balancing clients over nodes.
 #include "nacos/http/connection_balance.hpp"
 
 #include <catch2/catch.hpp>
@@ -19,13 +19,13 @@ std::string moves(const std::vector<connection_load>& nodes, double tolerance = 
 
 }  // namespace
 
-TEST_CASE("what a full node has beyond the average goes to the emptiest") {
+TEST_CASE("the fullest node redirects its excess to the emptiest") {
   CHECK(moves({{"a", 300}, {"b", 0}, {"c", 0}}) == "a keeps 110, the rest to b; ");
   CHECK(moves({{"a", 50}, {"b", 200}, {"c", 10}, {"d", 140}}) ==
         "b keeps 110, the rest to c; d keeps 110, the rest to a; ");
 }
 
-TEST_CASE("nodes that have about as many keep them") {
+TEST_CASE("nodes within the tolerance keep their clients") {
   CHECK(moves({{"a", 105}, {"b", 95}, {"c", 100}}).empty());
   CHECK(moves({{"a", 130}, {"b", 90}, {"c", 90}}, 0.5).empty());
   CHECK(moves({{"a", 7}}).empty());

@@ -204,8 +204,7 @@ TEST_CASE("beyond the limits of a service or of the node a registration is 500")
   const auto r = c.enroll_ephemeral();
   CHECK(r.status == 500);
   CHECK(r.body ==
-        "caused: service DEFAULT_GROUP@@orders has 20000 instances already, the most that a "
-        "service may have;");
+        "caused: service DEFAULT_GROUP@@orders has 20000 instances, the maximum per service;");
 }
 
 TEST_CASE("operators' switches say what is the default, how often to beat and whether lightly") {

@@ -117,7 +117,7 @@ TEST_CASE("a cluster cannot be set for an unknown service, nor to an unknown che
   c.enroll();
   const auto bad = set_cluster(c, "&healthChecker=%7B%22type%22%3A%22ICMP%22%7D");
   CHECK(bad.status == 400);
-  CHECK(bad.body == "healthChecker: type 'ICMP' is none of TCP, HTTP, MYSQL and NONE");
+  CHECK(bad.body == "healthChecker: type 'ICMP' is not one of TCP, HTTP, MYSQL, NONE");
   CHECK(set_cluster(c, "&healthChecker=x").status == 400);
 }
 

@@ -116,7 +116,7 @@ TEST_CASE_METHOD(operator_of_groups, "peers and learners are added once", "[oper
 
 TEST_CASE_METHOD(operator_of_groups, "a node that nobody knows has to be said", "[operations]") {
   CHECK(failure("addPeer", "127.0.0.9:7848") ==
-        "value: no node is known at 127.0.0.9:7848; say which one it is, as in 4=127.0.0.9:7848");
+        "value: no node is known at 127.0.0.9:7848; give its node ID, as in 4=127.0.0.9:7848");
 }
 
 TEST_CASE_METHOD(operator_of_groups, "without a group every group is changed, up to a failure",
@@ -151,7 +151,7 @@ TEST_CASE_METHOD(operator_of_groups, "a snapshot of another node is made there",
 
 TEST_CASE_METHOD(operator_of_groups, "a snapshot of a node that nobody reaches is refused",
                  "[operations]") {
-  CHECK(failure("doSnapshot", "127.0.0.2:7848") == "node 2 has not announced where it serves HTTP");
+  CHECK(failure("doSnapshot", "127.0.0.2:7848") == "node 2 has not announced its HTTP address");
   CHECK(failure("doSnapshot", "127.0.0.9:7848") == "Fail to find node 127.0.0.9:7848 in group kv");
   // Two nodes that take each other for a third one must not send it round.
   const auto sent_on =
@@ -167,7 +167,7 @@ TEST_CASE_METHOD(operator_of_groups, "what cannot be done is said in Nacos's wor
   CHECK(failure("transferLeader", "127.0.0.2:7848", "none") == "not this raft group : none");
   CHECK(failure("dance", "") == "Not support command : dance");
   CHECK(failure("removePeer", "nowhere") == "Fail to parse peer: nowhere");
-  CHECK(failure("changePeers", "") == "value: names no peer, and a group needs one that votes");
+  CHECK(failure("changePeers", "") == "value: names no peer; a group needs at least one voter");
   CHECK(failure("resetPeers", "127.0.0.1:7848").rfind("resetPeers is not offered", 0) == 0);
   server.cluster->change_error = {error_code::change_pending, "another change is not done", {}};
   CHECK(failure("removePeer", "127.0.0.3:7848") == "kv: another change is not done");
@@ -183,8 +183,8 @@ TEST_CASE_METHOD(operator_of_groups, "v2 says the same in the same words", "[ope
   CHECK(r.status == 200);
   CHECK(r.body == R"({"code":500,"message":"Not support command : dance","data":null})");
   CHECK(json::parse(ask_v2("[]").body)["message"] ==
-        R"(body: is not {"groupId":"…","command":"…","value":"…"})");
-  CHECK(json::parse(ask_v2(R"({"command":7})").body)["message"] == "command: is not a text");
+        R"(body: must be {"groupId":"…","command":"…","value":"…"})");
+  CHECK(json::parse(ask_v2(R"({"command":7})").body)["message"] == "command: must be a string");
 }
 
 TEST_CASE_METHOD(operator_of_groups, "the log's level comes as a parameter or as JSON",

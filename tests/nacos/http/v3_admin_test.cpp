@@ -1,4 +1,4 @@
-// The names that tools of Nacos 3 have for what is done elsewhere: nacos-interfaces#versions.
+// The Nacos 3 aliases of earlier routes: nacos-interfaces#versions.
 #include <nlohmann/json.hpp>
 
 #include "tests/http/running_server.hpp"
@@ -94,8 +94,8 @@ TEST_CASE("Nacos 3: namespaces, state and accounts") {
   CHECK(json::parse(again.body).at("data") == "caused: user 'ann' already exist!;");
 }
 
-TEST_CASE_METHOD(secured_server, "Nacos 3: a parameter under its older name opens nothing",
-                 "[access]") {
+TEST_CASE_METHOD(secured_server,
+                 "Nacos 3: a parameter under its older name bypasses no access check", "[access]") {
   add_user("ann", "developer", "dev:g:config/mine", "rw");
   const auto ann = as("ann");
   const std::string mine = "dataId=mine&groupName=g&namespaceId=dev";

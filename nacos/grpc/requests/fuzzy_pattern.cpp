@@ -1,8 +1,8 @@
-#include "nacos/grpc/requests/name_pattern.hpp"
+#include "nacos/grpc/requests/fuzzy_pattern.hpp"
 
 namespace troupe::grpc {
 
-std::optional<name_pattern> name_pattern::read(std::string_view text) {
+std::optional<fuzzy_pattern> fuzzy_pattern::read(std::string_view text) {
   constexpr std::string_view splitter = ">>";
   const auto first = text.find(splitter);
   if (first == std::string_view::npos) return std::nullopt;
@@ -15,10 +15,10 @@ std::optional<name_pattern> name_pattern::read(std::string_view text) {
     return std::nullopt;
   }
   const auto in = text.substr(0, first);
-  return name_pattern(in.empty() ? "public" : in, group, name);
+  return fuzzy_pattern(in.empty() ? "public" : in, group, name);
 }
 
-name_pattern::part::part(std::string_view text) {
+fuzzy_pattern::part::part(std::string_view text) {
   if (!text.empty() && text.front() == '*') {
     open_before_ = true;
     text.remove_prefix(1);
@@ -30,7 +30,7 @@ name_pattern::part::part(std::string_view text) {
   text_ = text;
 }
 
-bool name_pattern::part::matches(std::string_view text) const {
+bool fuzzy_pattern::part::matches(std::string_view text) const {
   if (text_.empty() && (open_before_ || open_behind_)) return true;
   if (open_before_ && open_behind_) return text.find(text_) != std::string_view::npos;
   if (open_before_) return text.ends_with(text_);
@@ -38,7 +38,7 @@ bool name_pattern::part::matches(std::string_view text) const {
   return text == text_;
 }
 
-bool name_pattern::matches(const resource_name& n) const {
+bool fuzzy_pattern::matches(const resource_name& n) const {
   return n.namespace_id == namespace_id_ && group_.matches(n.group) && name_.matches(n.name);
 }
 

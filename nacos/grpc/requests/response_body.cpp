@@ -1,4 +1,4 @@
-#include "nacos/grpc/requests/answer_body.hpp"
+#include "nacos/grpc/requests/response_body.hpp"
 
 #include "nacos/naming/json_text.hpp"
 

@@ -1,8 +1,8 @@
-// Clients that want to know which services and configurations there are under a pattern.
-#include "nacos/grpc/requests/name_pattern.hpp"
+// Fuzzy watches: the names of the services and configurations that match a pattern.
+#include "nacos/grpc/requests/fuzzy_pattern.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
-namespace nacos_names_test {
+namespace nacos_fuzzy_watch_test {
 
 using namespace troupe;
 using test::json;
@@ -15,7 +15,7 @@ const char* const services = "NamingFuzzyWatch";
 const char* const configurations = "ConfigFuzzyWatch";
 
 bool fits(const char* pattern, const grpc::resource_name& name) {
-  return grpc::name_pattern::read(pattern).value().matches(name);
+  return grpc::fuzzy_pattern::read(pattern).value().matches(name);
 }
 
 void enroll(nacos_client& c, const std::string& service, const char* type = "registerInstance") {
@@ -32,7 +32,7 @@ json watch(nacos_client& c, const std::string& what, const std::string& pattern,
   return c.ask(what + "Request", body, what + "Response");
 }
 
-/// What several pushes have told until the mark, or until none is left.
+/// Collects the names from pushes until the end marker or the last push.
 std::set<std::string> first_names(nacos_rig& rig, nacos_client& c, const std::string& what,
                                   const char* key) {
   std::set<std::string> all;
@@ -49,7 +49,7 @@ std::set<std::string> first_names(nacos_rig& rig, nacos_client& c, const std::st
 
 }  // namespace
 
-TEST_CASE("patterns fit names by their beginning, their end, or any part") {
+TEST_CASE("patterns match names by prefix, suffix or substring") {
   const grpc::resource_name name{"public", "g", "orders"};
   for (const auto* fitting : {"public>>g>>orders", "public>>*>>*", "public>>g>>ord*",
                               "public>>*>>*ers", "public>>g*>>*rde*", ">>g>>orders"}) {
@@ -60,11 +60,11 @@ TEST_CASE("patterns fit names by their beginning, their end, or any part") {
     CHECK_FALSE(fits(other, name));
   }
   for (const auto* none : {"", "public>>g", "public>>g>>", "a>>b>>c>>d"}) {
-    CHECK_FALSE(grpc::name_pattern::read(none));
+    CHECK_FALSE(grpc::fuzzy_pattern::read(none));
   }
 }
 
-TEST_CASE("who watches services hears of all there are, then of each that comes and goes") {
+TEST_CASE("a service watcher receives all existing names, then each addition and removal") {
   nacos_rig rig;
   std::vector<std::unique_ptr<nacos_client>> providers;
   std::set<std::string> expected;
@@ -90,7 +90,7 @@ TEST_CASE("who watches services hears of all there are, then of each that comes 
   CHECK(watcher.next("NamingFuzzyWatchChangeNotifyRequest")["changedType"] == "DELETE_SERVICE");
 }
 
-TEST_CASE("a client that connects anew hears what it missed, and what went as a change") {
+TEST_CASE("a client that reconnects receives missed names, and removals as changes") {
   nacos_rig rig;
   nacos_client provider(rig, "provider");
   enroll(provider, "a");
@@ -112,7 +112,7 @@ TEST_CASE("a client that connects anew hears what it missed, and what went as a 
   CHECK_FALSE(watcher.was_told());
 }
 
-TEST_CASE("configurations are watched likewise, by keys that name the namespace last") {
+TEST_CASE("configuration watches use keys that end with the namespace") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto publish = [&](const char* id, const char* tenant) {
@@ -136,7 +136,7 @@ TEST_CASE("configurations are watched likewise, by keys that name the namespace 
   CHECK(watcher.next("ConfigFuzzyWatchChangeNotifyRequest")["changeType"] == "DELETE_CONFIG");
 }
 
-TEST_CASE("the mark behind the first names is told again until it is answered") {
+TEST_CASE("the end marker of the initial names is repeated until it is acknowledged") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   watch(watcher, services, "public>>*>>none");
@@ -150,7 +150,7 @@ TEST_CASE("the mark behind the first names is told again until it is answered") 
   CHECK(watcher.next("NamingFuzzyWatchSyncRequest")["requestId"] == first["requestId"]);
 }
 
-TEST_CASE("patterns and names have their limits, which clients know by number") {
+TEST_CASE("exceeding the pattern or name limit returns the codes that clients expect") {
   nacos_rig rig;
   nacos_client watcher(rig, "watcher");
   nacos_client other(rig, "other");
@@ -174,4 +174,4 @@ TEST_CASE("patterns and names have their limits, which clients know by number") 
   CHECK(first_names(rig, late, services, "serviceKey").size() == 500);
 }
 
-}  // namespace nacos_names_test
+}  // namespace nacos_fuzzy_watch_test

@@ -1,4 +1,4 @@
-#include "nacos/grpc/requests/name_watchers.hpp"
+#include "nacos/grpc/requests/fuzzy_watchers.hpp"
 
 #include <algorithm>
 
@@ -12,25 +12,26 @@ std::uint64_t digest_of(std::string_view name) {
   return std::hash<std::string_view>{}(name);
 }
 
-bool knows(const std::vector<std::uint64_t>& told, std::string_view name) {
-  return std::binary_search(told.begin(), told.end(), digest_of(name));
+bool knows(const std::vector<std::uint64_t>& sent, std::string_view name) {
+  return std::binary_search(sent.begin(), sent.end(), digest_of(name));
 }
 
-void learn(std::vector<std::uint64_t>& told, std::string_view name, bool is_there) {
+void learn(std::vector<std::uint64_t>& sent, std::string_view name, bool is_there) {
   const auto digest = digest_of(name);
-  const auto at = std::lower_bound(told.begin(), told.end(), digest);
-  const bool is_known = at != told.end() && *at == digest;
-  if (is_there && !is_known) told.insert(at, digest);
-  if (!is_there && is_known) told.erase(at);
+  const auto at = std::lower_bound(sent.begin(), sent.end(), digest);
+  const bool is_known = at != sent.end() && *at == digest;
+  if (is_there && !is_known) sent.insert(at, digest);
+  if (!is_there && is_known) sent.erase(at);
 }
 
 }  // namespace
 
-// ---- who watches --------------------------------------------------------------------------------
+// ---- watches ------------------------------------------------------------------------------------
 
-name_watchers::outcome name_watchers::watch(const session_ptr& who, const std::string& pattern,
-                                            bool is_first, const std::vector<std::string>& known) {
-  auto read = name_pattern::read(pattern);
+fuzzy_watchers::outcome fuzzy_watchers::watch(const session_ptr& who, const std::string& pattern,
+                                              bool is_first,
+                                              const std::vector<std::string>& known) {
+  auto read = fuzzy_pattern::read(pattern);
   if (!read) return outcome::unreadable;
   const watch_key key{who.get(), pattern};
   {
@@ -45,12 +46,12 @@ name_watchers::outcome name_watchers::watch(const session_ptr& who, const std::s
       size_ = watches_.size();
     }
     auto& w = *at->second;
-    w.told.clear();
-    for (const auto& name : known) learn(w.told, name, true);
+    w.sent.clear();
+    for (const auto& name : known) learn(w.sent, name, true);
     w.pending.clear();
     w.is_listing = true;
   }
-  // What comes or goes from here on finds the watch.
+  // From here on, every addition or removal finds the watch.
   std::vector<std::string> there;
   bool is_all = true;
   of_.each(read->namespace_id(), [&](const resource_name& n) {
@@ -72,12 +73,12 @@ name_watchers::outcome name_watchers::watch(const session_ptr& who, const std::s
   w.is_first = w.is_first || is_first;
   const auto added = std::count_if(w.pending.begin(), w.pending.end(),
                                    [](const auto& each) { return each.second; });
-  w.portions = (static_cast<std::size_t>(added) + of_.portion - 1) / of_.portion;
-  w.portion = 0;
+  w.batches = (static_cast<std::size_t>(added) + of_.batch_size - 1) / of_.batch_size;
+  w.batch = 0;
   return is_all ? outcome::watching : outcome::too_many_names;
 }
 
-void name_watchers::ignore(const session_ptr& who, const std::string& pattern) {
+void fuzzy_watchers::ignore(const session_ptr& who, const std::string& pattern) {
   const std::lock_guard lock(mutex_);
   if (watches_.erase({who.get(), pattern}) == 0) return;
   const auto of = patterns_.find(pattern);
@@ -85,7 +86,7 @@ void name_watchers::ignore(const session_ptr& who, const std::string& pattern) {
   size_ = watches_.size();
 }
 
-void name_watchers::forget(const session_ptr& who) {
+void fuzzy_watchers::forget(const session_ptr& who) {
   std::vector<std::string> mine;
   {
     const std::lock_guard lock(mutex_);
@@ -97,7 +98,7 @@ void name_watchers::forget(const session_ptr& who) {
   for (const auto& pattern : mine) ignore(who, pattern);
 }
 
-bool name_watchers::acknowledged(const session_ptr& who, std::uint64_t request) {
+bool fuzzy_watchers::acknowledged(const session_ptr& who, std::uint64_t request) {
   const std::lock_guard lock(mutex_);
   for (auto at = watches_.lower_bound({who.get(), {}});
        at != watches_.end() && at->first.first == who.get(); ++at) {
@@ -111,7 +112,7 @@ bool name_watchers::acknowledged(const session_ptr& who, std::uint64_t request) 
 
 // ---- changes ------------------------------------------------------------------------------------
 
-bool name_watchers::changed(const resource_name& n) {
+bool fuzzy_watchers::changed(const resource_name& n) {
   if (size_ == 0) return false;
   const std::lock_guard lock(mutex_);
   changed_.emplace(names{std::string(n.namespace_id), std::string(n.group), std::string(n.name)},
@@ -119,16 +120,16 @@ bool name_watchers::changed(const resource_name& n) {
   return true;
 }
 
-/// What changed back before it was told is no news.
-void name_watchers::note(watch_of& w, const std::string& name, bool is_there) const {
-  if (knows(w.told, name) == is_there) {
+/// A change that was reverted before it was pushed is dropped.
+void fuzzy_watchers::note(watch_of& w, const std::string& name, bool is_there) const {
+  if (knows(w.sent, name) == is_there) {
     w.pending.erase(name);
-  } else if (!is_there || w.told.size() + w.pending.size() < options_.names_max) {
+  } else if (!is_there || w.sent.size() + w.pending.size() < options_.names_max) {
     w.pending[name] = is_there;
   }
 }
 
-bool name_watchers::has_work(std::uint64_t time_ms) const {
+bool fuzzy_watchers::has_work(std::uint64_t time_ms) const {
   if (size_ == 0) return false;
   const std::lock_guard lock(mutex_);
   return !changed_.empty() || std::any_of(watches_.begin(), watches_.end(), [&](const auto& each) {
@@ -138,18 +139,18 @@ bool name_watchers::has_work(std::uint64_t time_ms) const {
   });
 }
 
-void name_watchers::work(std::uint64_t time_ms) {
-  std::map<names, bool> news;
+void fuzzy_watchers::work(std::uint64_t time_ms) {
+  std::map<names, bool> changes;
   {
     const std::lock_guard lock(mutex_);
-    news.swap(changed_);
+    changes.swap(changed_);
   }
-  for (auto& [name, is_there] : news) is_there = of_.exists(name.view());
+  for (auto& [name, is_there] : changes) is_there = of_.exists(name.view());
   std::vector<std::pair<session_ptr, push>> out;
   {
     const std::lock_guard lock(mutex_);
     for (auto& [key, w] : watches_) {
-      for (const auto& [name, is_there] : news) {
+      for (const auto& [name, is_there] : changes) {
         if (w->pattern.matches(name.view())) note(*w, of_.text(name.view()), is_there);
       }
       if (w->unanswered) {
@@ -165,28 +166,28 @@ void name_watchers::work(std::uint64_t time_ms) {
   for (const auto& [who, p] : out) who->push(p.type, of_.module, p.request, p.members);
 }
 
-std::optional<name_watchers::push> name_watchers::next_push(watch_of& w) const {
+std::optional<fuzzy_watchers::push> fuzzy_watchers::next_push(watch_of& w) const {
   if (w.is_listing) return std::nullopt;
-  if (w.portion < w.portions) return several(w);
+  if (w.batch < w.batches) return several(w);
   const bool was_first = std::exchange(w.is_first, false);
   if (was_first) {
-    w.portions = w.portion = 0;
+    w.batches = w.batch = 0;
     return several(w);
   }
   if (w.pending.empty()) return std::nullopt;
   const auto [name, is_there] = *w.pending.begin();
   w.pending.erase(w.pending.begin());
-  learn(w.told, name, is_there);
+  learn(w.sent, name, is_there);
   return one(w, name, is_there);
 }
 
-/// A portion of the first names, or the mark behind them when there is none left.
-name_watchers::push name_watchers::several(watch_of& w) const {
-  const bool is_mark = w.portion == w.portions;
+/// The next batch of initial names, or the end marker if none is left.
+fuzzy_watchers::push fuzzy_watchers::several(watch_of& w) const {
+  const bool is_mark = w.batch == w.batches;
   std::string all;
   std::size_t count = 0;
-  for (auto at = w.pending.begin(); !is_mark && at != w.pending.end() && count < of_.portion;) {
-    // Clients pass over those that went.
+  for (auto at = w.pending.begin(); !is_mark && at != w.pending.end() && count < of_.batch_size;) {
+    // Clients ignore removals in a batch.
     if (!at->second) {
       ++at;
       continue;
@@ -194,23 +195,24 @@ name_watchers::push name_watchers::several(watch_of& w) const {
     json_members each;
     each.text(of_.key, at->first).text("changedType", of_.added);
     all.append(all.empty() ? "[{" : ",{").append(each.str().substr(1)).append("}");
-    learn(w.told, at->first, true);
+    learn(w.sent, at->first, true);
     at = w.pending.erase(at);
     ++count;
   }
-  if (!is_mark) ++w.portion;
+  if (!is_mark) ++w.batch;
   push p{w.who->next_request(), of_.sync_type, {}};
   p.members.text("groupKeyPattern", w.text)
       .text("syncType", is_mark      ? "FINISH_FUZZY_WATCH_INIT_NOTIFY"
                         : w.is_first ? "FUZZY_WATCH_INIT_NOTIFY"
                                      : "FUZZY_WATCH_DIFF_SYNC_NOTIFY")
       .json("contexts", all.empty() ? "[]" : all + ']')
-      .number("totalBatch", w.portions)
-      .number("currentBatch", w.portion);
+      .number("totalBatch", w.batches)
+      .number("currentBatch", w.batch);
   return p;
 }
 
-name_watchers::push name_watchers::one(watch_of& w, const std::string& name, bool is_there) const {
+fuzzy_watchers::push fuzzy_watchers::one(watch_of& w, const std::string& name,
+                                         bool is_there) const {
   push p{w.who->next_request(), of_.change_type, {}};
   p.members.text(of_.key, name)
       .text(of_.change_member, is_there ? of_.added : of_.removed)

@@ -1,6 +1,5 @@
-// name_pattern: which services or configurations somebody wants to know of, as clients write it:
-// "namespace>>group>>name", where group and name may begin or end with '*'. Knows nothing of what
-// there is.
+// fuzzy_pattern: the pattern of a fuzzy watch, "namespace>>group>>name", where group and name may
+// begin or end with '*'. Independent of which services and configurations exist.
 #pragma once
 
 #include <optional>
@@ -15,10 +14,10 @@ struct resource_name {
   std::string_view name;
 };
 
-class name_pattern {
+class fuzzy_pattern {
  public:
-  /// Nothing when it has not three parts.
-  static std::optional<name_pattern> read(std::string_view text);
+  /// Returns nothing unless the text has three parts.
+  static std::optional<fuzzy_pattern> read(std::string_view text);
 
   [[nodiscard]] bool matches(const resource_name& n) const;
   [[nodiscard]] const std::string& namespace_id() const { return namespace_id_; }
@@ -36,7 +35,7 @@ class name_pattern {
     bool open_behind_ = false;
   };
 
-  name_pattern(std::string_view namespace_id, std::string_view group, std::string_view name)
+  fuzzy_pattern(std::string_view namespace_id, std::string_view group, std::string_view name)
       : namespace_id_(namespace_id), group_(group), name_(name) {}
 
   std::string namespace_id_;

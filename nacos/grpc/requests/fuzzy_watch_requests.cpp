@@ -1,4 +1,4 @@
-#include "nacos/grpc/requests/name_requests.hpp"
+#include "nacos/grpc/requests/fuzzy_watch_requests.hpp"
 
 #include <utility>
 
@@ -18,7 +18,7 @@ std::string_view tenant_of(std::string_view namespace_id) {
 /// Who may see all names of the namespace may watch them.
 plain_request read_namespace(const body_json& body, const char* parameter) {
   plain_request r;
-  const auto pattern = name_pattern::read(text_at(body, "groupKeyPattern"));
+  const auto pattern = fuzzy_pattern::read(text_at(body, "groupKeyPattern"));
   r.form->add(parameter, pattern ? pattern->namespace_id() : std::string());
   return r;
 }
@@ -29,7 +29,7 @@ plain_request read_configuration_pattern(body_json& body) {
   return read_namespace(body, "tenant");
 }
 
-void watch(const std::shared_ptr<name_watchers>& by, const call_ptr& call) {
+void watch(const std::shared_ptr<fuzzy_watchers>& by, const call_ptr& call) {
   const auto pattern = text_at(call->body(), "groupKeyPattern");
   const auto& who = call->who();
   if (text_at(call->body(), "watchType") == "CANCEL_WATCH") {
@@ -43,21 +43,21 @@ void watch(const std::shared_ptr<name_watchers>& by, const call_ptr& call) {
   const auto seen = by->watch(who, pattern, flag_at(call->body(), "initializing"), known);
   if (who->has_ended()) by->forget(who);
   switch (seen) {
-    case name_watchers::outcome::watching:
+    case fuzzy_watchers::outcome::watching:
       return call->succeed();
-    case name_watchers::outcome::unreadable:
+    case fuzzy_watchers::outcome::unreadable:
       return call->refuse(nacos_error::invalid,
                           "groupKeyPattern: " + pattern + " is not namespace>>group>>name");
-    case name_watchers::outcome::too_many_patterns:
+    case fuzzy_watchers::outcome::too_many_patterns:
       return call->refuse(nacos_error::too_many_patterns,
-                          "this node has no room for another pattern");
-    case name_watchers::outcome::too_many_names:
+                          "this node has reached its limit of patterns");
+    case fuzzy_watchers::outcome::too_many_names:
       return call->refuse(nacos_error::too_many_names,
-                          "more names fit the pattern than are told: it needs to say more");
+                          "too many names match the pattern; use a more specific one");
   }
 }
 
-std::function<void(const call_ptr&)> watching(const std::shared_ptr<name_watchers>& by) {
+std::function<void(const call_ptr&)> watching(const std::shared_ptr<fuzzy_watchers>& by) {
   // Looks at all there are.
   return [by](const call_ptr& call) { call->post_aside([by, call] { watch(by, call); }); };
 }
@@ -73,7 +73,7 @@ watched_names watched_services(const std::shared_ptr<const naming::catalogue>& s
   w.change_member = "changedType";
   w.added = "ADD_SERVICE";
   w.removed = "DELETE_SERVICE";
-  w.portion = 10;
+  w.batch_size = 10;
   w.text = [](const resource_name& n) {
     std::string out(n.namespace_id);
     return out.append("@@").append(n.group).append("@@").append(n.name);
@@ -99,7 +99,7 @@ watched_names watched_configurations(const std::shared_ptr<const http::config_ta
   w.change_member = "changeType";
   w.added = "ADD_CONFIG";
   w.removed = "DELETE_CONFIG";
-  w.portion = 20;
+  w.batch_size = 20;
   w.text = [](const resource_name& n) {
     // None of them may hold what parts them.
     std::string out(n.name);
@@ -122,8 +122,8 @@ resource_name watched_name(std::string_view config_key) {
           names.data_id};
 }
 
-void add_name_requests(request_kinds& kinds, const std::shared_ptr<name_watchers>& services,
-                       const std::shared_ptr<name_watchers>& configurations) {
+void add_fuzzy_watch_requests(request_kinds& kinds, const std::shared_ptr<fuzzy_watchers>& services,
+                              const std::shared_ptr<fuzzy_watchers>& configurations) {
   kinds["NamingFuzzyWatchRequest"] = {
       "NamingFuzzyWatchResponse", "GET",        "/nacos/v1/ns/catalog/services",
       read_service_pattern,       nothing_more, watching(services)};

@@ -1,5 +1,5 @@
-// seldom: lets one of many pass a minute, for lines of the log that each client could cause. Told
-// the time. From any thread.
+// log_throttle: allows one event per minute, for log messages that every client could trigger. The
+// caller supplies the time. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -7,9 +7,9 @@
 
 namespace troupe::grpc {
 
-class seldom {
+class log_throttle {
  public:
-  /// `time_ms` from any beginning.
+  /// `time_ms` is monotonic, with any origin.
   [[nodiscard]] bool passes(std::uint64_t time_ms) {
     auto next = next_ms_.load();
     return time_ms >= next && next_ms_.compare_exchange_strong(next, time_ms + pause_ms);

@@ -1,12 +1,12 @@
-// name_requests: clients that want to know which services, or configurations, there are under a
-// pattern. nacos-interfaces#names-under-a-pattern. Knows nothing of how requests arrive.
+// fuzzy_watch_requests: clients that want to know which services, or configurations, there are
+// under a pattern. nacos-interfaces#names-under-a-pattern. Knows nothing of how requests arrive.
 #pragma once
 
 #include <memory>
 #include <string_view>
 
 #include "nacos/config/config_table.hpp"
-#include "nacos/grpc/requests/name_watchers.hpp"
+#include "nacos/grpc/requests/fuzzy_watchers.hpp"
 #include "nacos/grpc/requests/request_kinds.hpp"
 #include "nacos/naming/catalogue.hpp"
 
@@ -18,7 +18,7 @@ watched_names watched_configurations(const std::shared_ptr<const http::config_ta
 /// Of a configuration, by its key: see http::config_key(). Points into the key.
 resource_name watched_name(std::string_view config_key);
 
-void add_name_requests(request_kinds& kinds, const std::shared_ptr<name_watchers>& services,
-                       const std::shared_ptr<name_watchers>& configurations);
+void add_fuzzy_watch_requests(request_kinds& kinds, const std::shared_ptr<fuzzy_watchers>& services,
+                              const std::shared_ptr<fuzzy_watchers>& configurations);
 
 }  // namespace troupe::grpc
