@@ -1,6 +1,6 @@
 # state/, naming/ and grpc/ are libraries of their own.
 file(GLOB_RECURSE other_sources CONFIGURE_DEPENDS state/*.cpp naming/*.cpp grpc/*.cpp module/*.cpp)
-troupe_unit(services operations/* http/naming/* http/server_status)
+troupe_unit(services operations/* http/naming/*)
 troupe_unit(configurations config/* http/config/* http/namespace_table http/nacos_access)
 troupe_unit(operating COLD http/administration/* http/connection_balance http/raft_operations
             http/*_routes http/nacos_extension http/nacos_metrics

@@ -4,7 +4,6 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
-#include "nacos/http/config/config_task.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -21,6 +20,10 @@ constexpr std::chrono::seconds leaderless_pause{3};
 std::uint64_t any_number() {
   std::random_device chance;
   return std::uint64_t{chance()} << 32U | chance();
+}
+
+auto failed_in(const caller& by) {
+  return [format = by.format](const error& e) { return format(failure_of(e, group_name)); };
 }
 
 }  // namespace
@@ -41,33 +44,31 @@ processors::stamp config_centre::next_stamp() {
   return {now_ms_(), next_request_++, node_};
 }
 
-void config_centre::when_current(const exchange_ptr& call, config_dialect d,
-                                 std::function<void()> then) {
+void config_centre::when_current(const caller& by, std::function<void()> then) {
   if (is_current_) return then();
-  view_->readiness([self = shared_from_this(), call, d,
+  view_->readiness([self = shared_from_this(), by,
                     then = std::move(then)](const std::vector<std::string>& reasons) {
     const bool is_behind = std::any_of(reasons.begin(), reasons.end(), [](const std::string& why) {
       return why.rfind(group_name + ":", 0) == 0;
     });
     if (is_behind || !self->table_->is_loaded()) {
-      return call->respond(config_refusal(d, 503, nacos_code::server_error,
-                                          "server is STARTINGnow, please try again later!"));
+      return by.refuse(
+          {503, nacos_code::server_error, "server is STARTINGnow, please try again later!"});
     }
     self->is_current_ = true;
-    call->post(then);
+    by.call->post(then);
   });
 }
 
-void config_centre::when_agreed(const exchange_ptr& call, config_dialect d,
-                                std::function<void()> then) {
+void config_centre::when_agreed(const caller& by, std::function<void()> then) {
   // Any question will do: it is answered once this node has applied what the leader had committed.
   cfg::get any;
   any.key.config_group = any.key.data_id = "any";
-  query_agreed(call, d, cfg::encode(any),
-               [self = shared_from_this(), call, d, then = std::move(then)](std::string_view,
-                                                                            bool is_agreed) {
-                 is_agreed ? then() : self->when_current(call, d, then);
-               });
+  query_agreed(
+      by, cfg::encode(any),
+      [self = shared_from_this(), by, then = std::move(then)](std::string_view, bool is_agreed) {
+        is_agreed ? then() : self->when_current(by, then);
+      });
 }
 
 void config_centre::when_level_known(const exchange_ptr& call,
@@ -82,56 +83,56 @@ void config_centre::when_level_known(const exchange_ptr& call,
   });
 }
 
-void config_centre::get(const exchange_ptr& call, config_dialect d,
-                        std::optional<consistency> wanted, const cfg::item_key& key,
+void config_centre::get(const caller& by, std::optional<consistency> wanted,
+                        const cfg::item_key& key,
                         std::function<void(const cfg::get_reply&, bool is_agreed)> then) const {
-  auto found = [call, d, then = std::move(then)](std::string_view bytes, bool is_agreed) {
+  auto found = [by, then = std::move(then)](std::string_view bytes, bool is_agreed) {
     const auto reply = cfg::decode_get_reply(bytes);
-    reply ? then(*reply, is_agreed) : call->respond(unreadable(d, reply.error()));
+    reply ? then(*reply, is_agreed) : by.refuse(unreadable(reply.error()));
   };
-  if (!wanted) return query_agreed(call, d, cfg::encode(cfg::get{key}), std::move(found));
+  if (!wanted) return query_agreed(by, cfg::encode(cfg::get{key}), std::move(found));
   const bool is_agreed = *wanted == consistency::linearizable;
   query_raw(
-      call, d, *wanted, cfg::encode(cfg::get{key}),
+      by, *wanted, cfg::encode(cfg::get{key}),
       [found = std::move(found), is_agreed](std::string_view bytes) { found(bytes, is_agreed); });
 }
 
-void config_centre::propose(const exchange_ptr& call, config_dialect d, std::string command,
+void config_centre::propose(const caller& by, std::string command,
                             std::function<void(const cfg::write_reply&)> then) const {
   view_->group(group_name)
-      .propose(raft::bytes(std::move(command)), with_trace(call),
+      .propose(raft::bytes(std::move(command)), with_trace(by.call),
                on_strand(
-                   call,
-                   [call, d, then = std::move(then)](const troupe::response& answered) {
+                   by.call,
+                   [by, then = std::move(then)](const troupe::response& answered) {
                      const auto reply = cfg::decode_write_reply(answered.data.view());
-                     reply ? then(*reply) : call->respond(unreadable(d, reply.error()));
+                     reply ? then(*reply) : by.refuse(unreadable(reply.error()));
                    },
-                   [d](const error& e) { return config_failed(d, e); }));
+                   failed_in(by)));
 }
 
-void config_centre::query_raw(const exchange_ptr& call, config_dialect d, consistency wanted,
-                              std::string query, std::function<void(std::string_view)> then) const {
+void config_centre::query_raw(const caller& by, consistency wanted, std::string query,
+                              std::function<void(std::string_view)> then) const {
   query_options options;
   options.consistency = wanted;
   view_->group(group_name)
       .query(raft::bytes(std::move(query)), options,
              on_strand(
-                 call,
+                 by.call,
                  [then = std::move(then)](const troupe::response& answered) {
                    then(answered.data.view());
                  },
-                 [d](const error& e) { return config_failed(d, e); }));
+                 failed_in(by)));
 }
 
-void config_centre::query_agreed(const exchange_ptr& call, config_dialect d, std::string query,
+void config_centre::query_agreed(const caller& by, std::string query,
                                  std::function<void(std::string_view, bool)> then) const {
-  const auto as_it_stands = [self = shared_from_this(), call, d, query, then] {
-    self->query_raw(call, d, consistency::local, query,
+  const auto as_it_stands = [self = shared_from_this(), by, query, then] {
+    self->query_raw(by, consistency::local, query,
                     [then](std::string_view bytes) { then(bytes, false); });
   };
   using clock = std::chrono::steady_clock;
   if (clock::now() < leaderless_until_.load()) return as_it_stands();
-  auto answered = [self = shared_from_this(), call, then, as_it_stands](result r) {
+  auto answered = [self = shared_from_this(), call = by.call, then, as_it_stands](result r) {
     call->post([self, then, as_it_stands, r = std::move(r)] {
       if (r) return then(r->data.view(), true);
       self->leaderless_until_ = clock::now() + leaderless_pause;
@@ -143,38 +144,9 @@ void config_centre::query_agreed(const exchange_ptr& call, config_dialect d, std
              std::move(answered));
 }
 
-response config_centre::unreadable(config_dialect d, const codec::decode_error& why) {
-  const auto text = "cannot decode the processor's reply: " + why.what;
-  return config_refusal(d, 500, nacos_code::server_error,
-                        d == config_dialect::v1 ? "caused: " + text + ";" : text);
-}
-
-handler config_route(config_centre_ptr centre, config_dialect d, config_handler handle) {
-  return [centre = std::move(centre), d, handle = std::move(handle)](const exchange_ptr& call,
-                                                                     const std::string&) {
-    const auto p = config_parameters::of(call->form(), d);
-    if (!p) return call->respond(p.error());
-    if (auto bad = check_config_parameters(*p, is_search(call->request(), *p))) {
-      return call->respond(std::move(*bad));
-    }
-    handle(*centre, call, *p);
-  };
-}
-
-std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
-                                                const server_options& options,
-                                                boost::asio::io_context& io,
-                                                const std::shared_ptr<config_table>& table,
-                                                const std::shared_ptr<connected_clients>& clients) {
-  config_listener_limits limits;
-  // The rest of the connections stays for those who ask for something else.
-  limits.listeners_max = options.connections_max - options.connections_max / 10;
-  auto polls = config_polls::open(io, table, limits);
-  const auto centre = std::make_shared<config_centre>(view, options, table, polls);
-  add_config_item_routes(routes, centre);
-  add_config_history_routes(routes, centre);
-  add_config_listener_routes(routes, centre, clients);
-  return polls;
+refusal config_centre::unreadable(const codec::decode_error& why) {
+  return failure_of({error_code::refused, "cannot decode the processor's reply: " + why.what, {}},
+                    group_name);
 }
 
 }  // namespace troupe::http

@@ -1,4 +1,4 @@
-// config_centre: what the routes of the configuration API share: how the group nacos_config is
+// config_centre: what the operations of the configuration API share: how the group nacos_config is
 // asked and told, and who waits on this node. Knows nothing of paths.
 #pragma once
 
@@ -11,15 +11,12 @@
 #include <utility>
 
 #include "codec/group_level.hpp"
-#include "http/wire/error_answer.hpp"
 #include "http/wire/on_strand.hpp"
-#include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
 #include "nacos/config/config_polls.hpp"
 #include "nacos/config/config_table.hpp"
-#include "nacos/http/config/config_dialect.hpp"
-#include "nacos/http/config/config_parameters.hpp"
-#include "nacos/naming/connected_clients.hpp"
+#include "nacos/operations/refusal.hpp"
+#include "nacos/state/configuration/configuration_queries.hpp"
 
 namespace troupe::http {
 
@@ -34,34 +31,34 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   /// Continues, on the connection's strand, once this node has applied what was committed when it
   /// started; else answers 503. Before that it may lack configurations or have old ones, and
   /// clients that were told so would drop what they have.
-  void when_current(const exchange_ptr& call, config_dialect d, std::function<void()> then);
+  void when_current(const caller& by, std::function<void()> then);
 
   /// Continues, on the connection's strand, once this node shows whatever was committed when it
   /// began. Without a leader for a while it goes on as when_current(): what it shows may be old.
-  void when_agreed(const exchange_ptr& call, config_dialect d, std::function<void()> then);
+  void when_agreed(const caller& by, std::function<void()> then);
 
   /// Continues, on the connection's strand, with the level that the group has agreed on: what its
   /// members know of commands.
   void when_level_known(const exchange_ptr& call, std::function<void(codec::group_level)> then);
 
   /// Continues on the connection's strand with what the group answered, or answers that it failed.
-  void propose(const exchange_ptr& call, config_dialect d, std::string command,
+  void propose(const caller& by, std::string command,
                std::function<void(const processors::config::write_reply&)> then) const;
 
   /// Likewise with one configuration: as it was agreed when nothing is `wanted`, see when_agreed().
-  void get(const exchange_ptr& call, config_dialect d, std::optional<consistency> wanted,
+  void get(const caller& by, std::optional<consistency> wanted,
            const processors::config::item_key& key,
            std::function<void(const processors::config::get_reply&, bool is_agreed)> then) const;
 
   /// Likewise; `decode` reads the answer.
   template <class Reply>
-  void ask(const exchange_ptr& call, config_dialect d, consistency wanted, std::string query,
+  void ask(const caller& by, consistency wanted, std::string query,
            processors::config::decoded<Reply> (*decode)(std::string_view),
            std::function<void(const Reply&)> then) const {
-    query_raw(call, d, wanted, std::move(query),
-              [call, d, decode, then = std::move(then)](std::string_view bytes) {
+    query_raw(by, wanted, std::move(query),
+              [by, decode, then = std::move(then)](std::string_view bytes) {
                 const auto reply = decode(bytes);
-                reply ? then(*reply) : call->respond(unreadable(d, reply.error()));
+                reply ? then(*reply) : by.refuse(unreadable(reply.error()));
               });
   }
 
@@ -72,10 +69,10 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   [[nodiscard]] config_polls& polls() const { return *polls_; }
 
  private:
-  static response unreadable(config_dialect d, const codec::decode_error& why);
-  void query_raw(const exchange_ptr& call, config_dialect d, consistency wanted, std::string query,
+  static refusal unreadable(const codec::decode_error& why);
+  void query_raw(const caller& by, consistency wanted, std::string query,
                  std::function<void(std::string_view)> then) const;
-  void query_agreed(const exchange_ptr& call, config_dialect d, std::string query,
+  void query_agreed(const caller& by, std::string query,
                     std::function<void(std::string_view, bool is_agreed)> then) const;
 
   view_ptr view_;
@@ -93,17 +90,5 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
 };
 
 using config_centre_ptr = std::shared_ptr<config_centre>;
-
-/// A handler of the configuration API: what was asked, read and checked.
-using config_handler =
-    std::function<void(config_centre&, const exchange_ptr&, const config_parameters&)>;
-/// Reads and checks the parameters, then calls it.
-handler config_route(config_centre_ptr centre, config_dialect d, config_handler handle);
-
-void add_config_item_routes(router& routes, const config_centre_ptr& centre);
-void add_config_history_routes(router& routes, const config_centre_ptr& centre);
-/// `clients` may be null.
-void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
-                                const std::shared_ptr<connected_clients>& clients);
 
 }  // namespace troupe::http

@@ -1,5 +1,5 @@
 // config_history_trimmer: has the history of configurations forget what is older than it is to be
-// kept. nacos-interfaces#history. Knows nothing of rows and of requests.
+// kept. nacos/behaviour#history. Knows nothing of rows and of requests.
 //
 // Each node has one; only the one that leads the group proposes, so that a trim happens once. Looks
 // once an hour, trims at the first look as leader and then once a day. One proposal at a time: a

@@ -1,5 +1,5 @@
 // config_listeners: the long polls that hang on this node, by the configurations they wait for.
-// nacos-interfaces#long-polls. Knows nothing of sockets, of contents and of time but for what it is
+// nacos/behaviour#long-polls. Knows nothing of sockets, of contents and of time but for what it is
 // told.
 //
 // From any thread. One timer serves all of them: whoever owns it calls expire() now and then.
@@ -37,7 +37,7 @@ struct config_belief {
 };
 
 /// Appends what tells a client that this one has changed, percent-encoded.
-/// nacos-interfaces#long-polls.
+/// nacos/behaviour#long-polls.
 void append_changed(std::string& out, std::string_view key, tenant_form form);
 
 enum class poll_end : std::uint8_t {

@@ -1,10 +1,11 @@
 #include "nacos/config/config_requests.hpp"
 
-#include <memory>
+#include <algorithm>
 #include <string>
-#include <utility>
 
-#include "processors/md5.hpp"
+#include "http/dialect/naming_text.hpp"
+#include "nacos/config/config_tenant.hpp"
+#include "nacos/operations/name_rules.hpp"
 
 namespace troupe::http {
 
@@ -12,160 +13,175 @@ namespace {
 
 namespace cfg = processors::config;
 
-/// Texts of `what` lie in the request, which `call` and `said` hold, in `type` and in `md5`.
-struct publication {
-  exchange_ptr call;
-  config_parameters said;
-  cfg::publish what;
-  cfg::audience to;
-  std::string md5;
-  std::string type;
+constexpr std::string_view types[] = {"properties", "xml",  "json", "text",
+                                      "html",       "yaml", "toml", "unset"};
+
+bool is_blank(std::string_view text) {
+  return trimmed(text).empty();
+}
+
+/// Records the first invalid field of a publication. nacos/behaviour#configurations.
+class detail_check {
+ public:
+  void length(std::string_view name, std::optional<std::string_view> value,
+              std::size_t characters_max) {
+    if (!value || wrong_) return;
+    const auto facts = examine(*value);
+    if (!facts.valid) {
+      wrong_ = "invalid " + std::string(name) + ", it is not UTF-8";
+    } else if (facts.characters > characters_max) {
+      wrong_ = "too long " + std::string(name) + ", over " + std::to_string(characters_max);
+    }
+  }
+  void tags(const std::optional<std::vector<std::string_view>>& tags) {
+    if (!tags) return;
+    if (!wrong_ && tags->size() > cfg::tags_max) {
+      wrong_ = "too much config_tags, over " + std::to_string(cfg::tags_max);
+    }
+    for (const auto tag : *tags) length("tag", tag, 64);
+  }
+  /// The value becomes a response header, where a line break would start another header.
+  void header(std::string_view name, std::string_view value) {
+    const auto is_control = [](char c) { return static_cast<unsigned char>(c) < ' ' || c == 127; };
+    if (!wrong_ && std::any_of(value.begin(), value.end(), is_control)) {
+      wrong_ = "invalid " + std::string(name) + ", it has control characters";
+    }
+  }
+  void content(std::string_view text) {
+    if (wrong_) return;
+    if (is_blank(text)) {
+      wrong_ = "content is blank : " + std::string(text);
+    } else if (text.size() > cfg::content_bytes_max) {
+      wrong_ = "invalid content, over " + std::to_string(cfg::content_bytes_max);
+    } else if (!examine(text).valid) {
+      wrong_ = "invalid content, it is not UTF-8";
+    }
+  }
+  [[nodiscard]] const std::optional<std::string>& wrong() const { return wrong_; }
+
+ private:
+  std::optional<std::string> wrong_;
 };
-using publication_ptr = std::shared_ptr<publication>;
-using published = std::function<void(bool published)>;
 
-/// The command that older members know keeps no type and creates nothing over an expected digest.
-void publish_as_before(config_centre& centre, const publication_ptr& p, const published& then) {
-  centre.propose(p->call, p->said.dialect(), cfg::encode(p->what),
-                 [centre = centre.shared_from_this(), p, then](const cfg::write_reply& done) {
-                   if (done.done || !done.md5.empty()) return then(done.done);
-                   // Of two who do this at once the second is refused, and sees what the first
-                   // published.
-                   p->what.expected_md5 = std::string_view();
-                   p->what.stamp = centre->next_stamp();
-                   centre->propose(p->call, p->said.dialect(), cfg::encode(p->what),
-                                   [then](const cfg::write_reply& again) { then(again.done); });
-                 });
+tenant_form form_of(std::string_view tenant) {
+  if (tenant.empty()) return tenant_form::absent;
+  if (tenant == "public") return tenant_form::text_public;
+  return tenant == "null" ? tenant_form::text_null : tenant_form::own;
 }
 
-void find_type_before(config_centre& centre, const publication_ptr& p, published then) {
-  if (!p->what.type.empty()) return publish_as_before(centre, p, then);
-  centre.ask<cfg::get_reply>(
-      p->call, p->said.dialect(), consistency::linearizable, cfg::encode(cfg::get{p->what.key}),
-      cfg::decode_get_reply,
-      [centre = centre.shared_from_this(), p, then = std::move(then)](const cfg::get_reply& found) {
-        p->type = found.item ? found.item->type : cfg::type_default;
-        p->what.type = p->type;
-        publish_as_before(*centre, p, then);
-      });
+bool is_name(std::string_view text, std::size_t max) {
+  return !text.empty() && text.size() <= max && is_group_text(text);
 }
-
-void publish_at(codec::group_level level, config_centre& centre, const publication_ptr& p,
-                published then) {
-  if (level >= codec::group_level::second) {
-    return centre.propose(
-        p->call, p->said.dialect(), cfg::encode(cfg::release{p->what, p->to}),
-        [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
-  }
-  if (p->to.kind == cfg::audience_kind::everybody) {
-    return find_type_before(centre, p, std::move(then));
-  }
-  // What is meant for some never goes to all.
-  p->call->respond(config_invalid(p->said.dialect(),
-                                  "betaIps, tag: nodes of an earlier version do not support gray "
-                                  "releases; nothing was published"));
-}
-
-/// Older members know no such command, and have nothing that it could remove.
-void remove_release(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                    const cfg::audience& of, std::function<void()> then) {
-  const auto key = read_config_key(p);
-  if (!key) return call->respond(key.error());
-  centre.when_level_known(
-      call, [centre = centre.shared_from_this(), call, d = p.dialect(), then = std::move(then),
-             command = cfg::encode(cfg::release_remove{*key, of, config_source_of(call, p),
-                                                       centre.next_stamp()})](auto level) {
-        if (level < codec::group_level::second) return then();
-        centre->propose(call, d, command, [then](const cfg::write_reply&) { then(); });
-      });
-}
-
-/// There is one for each configuration, whoever it is for.
-constexpr cfg::audience any_beta{cfg::audience_kind::beta, "*"};
 
 }  // namespace
 
-cfg::source config_source_of(const exchange_ptr& call, const config_parameters& p) {
-  const auto said = p.text(p.dialect() == config_dialect::v1 ? "src_user" : "srcUser");
-  const std::string_view signed_in = call->user();
-  return {call->request().client_address(), signed_in.empty() ? said : signed_in};
-}
-
-void publish_config(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                    published then) {
-  const auto what = read_publication(call->request(), p);
-  if (!what) return call->respond(what.error());
-  const auto to = read_audience(call->request(), p);
-  if (!to) return call->respond(to.error());
-  const auto said = std::make_shared<publication>(publication{call, p, *what, *to, {}, {}});
-  said->md5 = processors::md5_hex(what->content);
-  said->what.md5 = said->md5;
-  said->what.source = config_source_of(call, said->said);
-  said->what.stamp = centre.next_stamp();
-  centre.when_level_known(
-      call, [centre = centre.shared_from_this(), said, then = std::move(then)](
-                codec::group_level level) { publish_at(level, *centre, said, then); });
-}
-
-void remove_config(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                   std::function<void()> then) {
-  if (p.is_on("beta")) return remove_release(centre, call, p, any_beta, std::move(then));
-  if (const auto tag = trimmed(p.text("tag")); !tag.empty()) {
-    return remove_release(centre, call, p, {cfg::audience_kind::tag, tag}, std::move(then));
+std::vector<std::string_view> split_list(std::string_view list) {
+  std::vector<std::string_view> out;
+  while (!list.empty()) {
+    const auto element = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), element.size() + 1));
+    if (!is_blank(element)) out.push_back(trimmed(element));
   }
-  const auto key = read_config_key(p);
-  if (!key) return call->respond(key.error());
-  const cfg::remove c{*key, config_source_of(call, p), centre.next_stamp()};
-  centre.propose(call, p.dialect(), cfg::encode(c),
-                 [then = std::move(then)](const cfg::write_reply&) { then(); });
+  return out;
 }
 
-void end_config_beta(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                     std::function<void()> then) {
-  remove_release(centre, call, p, any_beta, std::move(then));
+refusal config_missing(std::string_view parameter) {
+  return absent(parameter, "Parameter '" + std::string(parameter) + "' is missing");
 }
 
-void find_config(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                 std::function<void(const cfg::get_reply&, bool is_agreed)> then) {
-  const auto key = read_config_key(p);
-  if (!key) return call->respond(key.error());
-  const auto wanted = read_consistency(call->request(), p);
-  if (!wanted) return call->respond(wanted.error());
-  const auto d = p.dialect();
-  centre.get(call, d, *wanted, *key,
-             [centre = centre.shared_from_this(), call, d, then = std::move(then)](
-                 const cfg::get_reply& found, bool is_agreed) {
-               if (found.item || is_agreed) return then(found, is_agreed);
-               centre->when_current(call, d, [then] { then({}, false); });
-             });
+std::optional<refusal> check_limits(const config_name& name, bool has_patterns) {
+  const auto check = [has_patterns](std::string_view parameter, std::string_view sent,
+                                    std::size_t characters_max) {
+    std::string plain(sent);
+    if (has_patterns) std::erase(plain, '*');
+    return is_blank(plain) ? std::nullopt
+                           : check_name(parameter, plain, characters_max, name_rule::group);
+  };
+  if (auto bad = check_name("namespaceId/tenant", name.tenant, 64, name_rule::word)) return bad;
+  if (auto bad = check("dataId", name.data_id.value_or(""), 256)) return bad;
+  return check(name.group_parameter, name.group.value_or(""), 128);
 }
 
-void read_config_of(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
-                    std::function<void(const read_config&)> then) {
-  find_config(centre, call, p,
-              [centre = centre.shared_from_this(), call, p, then = std::move(then)](
-                  const cfg::get_reply& found, bool is_agreed) {
-                const auto key = *read_config_key(p);
-                const auto tag = trimmed(p.text("tag"));
-                // The table shows what was applied before the answer came.
-                const auto name = tag.empty() ? centre->table().release_for(
-                                                    config_key(key), reader_of(call->request()))
-                                              : cfg::name_of({cfg::audience_kind::tag, tag});
-                if (name.empty()) return then({found, {}, is_agreed});
-                centre->ask<cfg::release_reply>(
-                    call, p.dialect(), consistency::local, cfg::encode(cfg::get_release{key, name}),
-                    cfg::decode_release_reply,
-                    [centre, call, p, then, is_agreed,
-                     is_tagged = !tag.empty()](const cfg::release_reply& r) {
-                      if (r.release) {
-                        then({{r.release->item, r.content}, r.release->to, is_agreed});
-                      } else if (is_tagged) {
-                        then({{}, {}, is_agreed});
-                      } else {  // removed since
-                        read_config_of(*centre, call, p, then);
-                      }
-                    });
-              });
+checked<cfg::item_key> validate_key(const config_name& name) {
+  const auto blank = [](std::string_view parameter, std::string_view value) {
+    return raft::unexpected(
+        invalid("invalid " + std::string(parameter) + " : " + std::string(value)));
+  };
+  if (!name.data_id) return raft::unexpected(config_missing("dataId"));
+  if (!name.group) return raft::unexpected(config_missing(name.group_parameter));
+  if (is_blank(*name.data_id)) return blank("dataId", *name.data_id);
+  if (is_blank(*name.group)) return blank(name.group_parameter, *name.group);
+  return cfg::item_key{name.tenant, *name.group, *name.data_id};
+}
+
+checked<cfg::publish> validate_publication(const publish_request& r) {
+  const auto key = validate_key(r.name);
+  if (!key) return raft::unexpected(key.error());
+  if (!r.content) return raft::unexpected(config_missing("content"));
+
+  cfg::publish c;
+  c.key = *key;
+  c.content = *r.content;
+  const auto* const known =
+      std::find_if(std::begin(types), std::end(types),
+                   [&r](std::string_view t) { return equal_ignoring_case(t, trimmed(r.type)); });
+  if (!is_blank(r.type)) c.type = known == std::end(types) ? cfg::type_default : *known;
+  c.encrypted_key = r.encrypted_key;
+  if (!is_blank(r.app_name)) c.app_name = r.app_name;
+  c.description = r.description;
+  c.use = r.use;
+  c.effect = r.effect;
+  c.schema = r.schema;
+  if (r.tags) c.tags = split_list(*r.tags);
+  if (!is_blank(r.expected_md5)) c.expected_md5 = r.expected_md5;
+
+  detail_check check;
+  check.content(c.content);
+  check.tags(c.tags);
+  check.length("desc", c.description, 128);
+  check.length("use", c.use, 32);
+  check.length("effect", c.effect, 32);
+  check.length("type", r.type, 32);
+  check.length("schema", c.schema, 32'768);
+  check.length("appName", c.app_name, 128);
+  check.length(r.user_parameter, r.user, 128);
+  check.length("encryptedDataKey", c.encrypted_key, 1'024);
+  check.header("encryptedDataKey", c.encrypted_key);
+  check.length("casMd5", c.expected_md5, cfg::md5_bytes);
+  check.length("client address", r.client_address, 128);
+  if (check.wrong()) return raft::unexpected(invalid(*check.wrong()));
+  return c;
+}
+
+checked<cfg::audience> validate_audience(const publish_request& r) {
+  const auto addresses = trimmed(r.beta_addresses);
+  const auto tag = trimmed(r.tag);
+  const cfg::audience to = !addresses.empty() ? cfg::audience{cfg::audience_kind::beta, addresses}
+                           : !tag.empty()     ? cfg::audience{cfg::audience_kind::tag, tag}
+                                              : cfg::audience{};
+  detail_check check;
+  check.length("betaIps", addresses, cfg::audience_bytes_max / 4);
+  check.length("tag", tag, 128);
+  check.header("tag", tag);
+  check.header("betaIps", addresses);
+  if (check.wrong()) return raft::unexpected(invalid(*check.wrong()));
+  return to;
+}
+
+std::optional<refusal> add_belief(std::vector<config_belief>& to, const cfg::item_key& sent,
+                                  std::string_view md5) {
+  if (!is_name(sent.data_id, cfg::data_id_bytes_max) ||
+      !is_name(sent.config_group, cfg::config_group_bytes_max) ||
+      (!sent.tenant.empty() && !is_name(sent.tenant, cfg::tenant_bytes_max))) {
+    return invalid(std::string(invalid_listen_text));
+  }
+  if (to.size() == config_listeners::keys_max) {
+    return invalid("Listening-Configs has more than " + std::to_string(config_listeners::keys_max) +
+                   " configurations");
+  }
+  to.push_back({config_key({canonical_tenant(sent.tenant), sent.config_group, sent.data_id}),
+                form_of(sent.tenant), md5});
+  return std::nullopt;
 }
 
 }  // namespace troupe::http

@@ -1,5 +1,5 @@
 // config_tenant: the many names of the default namespace in the configuration API: none, an empty
-// one, "public", "null". Inside it is the empty one. nacos-interfaces#configurations. Knows nothing
+// one, "public", "null". Inside it is the empty one. nacos/behaviour#configurations. Knows nothing
 // of requests.
 #pragma once
 

@@ -1,5 +1,5 @@
 // /nacos/v2/core/loader: lists gRPC clients and balances them over the nodes.
-// nacos-interfaces#balance.
+// nacos/behaviour#balance.
 #include <algorithm>
 #include <charconv>
 

@@ -4,7 +4,7 @@
 #include "nacos/http/config/config_task.hpp"
 #include "nacos/http/config/listening_configs.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
-#include "nacos/state/configuration/namespace_messages.hpp"
+#include "nacos/operations/resources.hpp"
 
 namespace troupe::http {
 
@@ -46,30 +46,18 @@ constexpr std::string_view v1_path = "/nacos/v1/";
 constexpr std::string_view v3_path = "/nacos/v3/";
 constexpr std::string_view every = "*";
 
-std::string or_default(std::string_view namespace_id) {
-  return std::string(namespace_id.empty() ? processors::spaces::default_id : namespace_id);
-}
-
 /// A parameter that the handler ignores must not narrow the check: a list shows every service, even
 /// if the request also names one.
 resource services_of(const request& r, const naming_parameters& p) {
-  const auto services = [&p](std::string_view group, std::string_view name) {
-    return resource{or_default(p.text("namespaceId")), std::string(group),
-                    "naming/" + std::string(name)};
-  };
-  const auto group = p.find("groupName");
+  const auto named = service_in(p);
+  const bool is_list = r.path.ends_with("/service/list");
   // Nacos 3 lists the services of all groups.
-  if (r.path.starts_with(v3_path) && r.path.ends_with("/service/list")) {
-    return services(every, every);
+  if ((is_list && r.path.starts_with(v3_path)) || r.path.ends_with("/service/names") ||
+      r.path.ends_with("/catalog/services")) {
+    return service_resource(named.namespace_id);
   }
-  if (r.path.ends_with("/service/list")) return services(group.value_or("DEFAULT_GROUP"), every);
-  if (r.path.ends_with("/service/names") || r.path.ends_with("/catalog/services")) {
-    return services(every, every);
-  }
-  const auto named = read_service(p);
   // Without a name the handler fails, or returns data that is the same for all users.
-  return named ? services(named->service_group, named->name)
-               : services(group.value_or(every), every);
+  return is_list ? service_list_resource(named) : service_resource(named);
 }
 
 /// The configurations of a long poll. Empty if they are malformed, which the handler rejects.
@@ -80,38 +68,28 @@ std::vector<resource> listened_configurations(const config_parameters& p) {
   if (!beliefs) return all;
   for (const auto& belief : *beliefs) {
     const auto names = config_names(belief.key);
-    all.push_back({or_default(names.tenant), std::string(names.config_group),
-                   "config/" + std::string(names.data_id)});
+    all.push_back(config_resource(names.tenant, names.config_group, names.data_id));
   }
   return all;
 }
 
 std::vector<resource> configurations_of(const request& r, const config_parameters& p) {
-  const auto configurations = [](std::string_view id, std::string_view group,
-                                 std::string_view name) {
-    return resource{std::string(id), std::string(group), "config/" + std::string(name)};
-  };
-  const auto id = or_default(p.tenant());
   switch (task_of(r, p)) {
     case config_task::await:
       return listened_configurations(p);
     case config_task::by_address:  // without a namespace: in all
-      return {configurations(p.given(tenant_parameter(p.dialect())) ? id : every, every, every)};
+      return {config_resource(p.given(tenant_parameter(p.dialect())) ? p.tenant() : every)};
     case config_task::list:
     case config_task::import:
-      return {configurations(id, every, every)};
+      return {config_resource(p.tenant())};
     case config_task::remove_ids:
     case config_task::clone:
-      return {configurations(every, every, every)};
+      return {config_resource(every)};
     case config_task::one:
     case config_task::export_all:
       break;
   }
-  const auto or_every = [&p](std::string_view name) {
-    const auto text = trimmed(p.text(name));
-    return text.empty() ? every : text;
-  };
-  return {configurations(id, or_every(group_parameter(p.dialect())), or_every("dataId"))};
+  return {config_resource(p.tenant(), p.text(group_parameter(p.dialect())), p.text("dataId"))};
 }
 
 }  // namespace

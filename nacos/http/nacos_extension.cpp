@@ -5,7 +5,7 @@
 #include "nacos/http/config/config_routes.hpp"
 #include "nacos/http/nacos_access.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
-#include "nacos/http/server_status.hpp"
+#include "nacos/operations/server_status.hpp"
 
 namespace troupe::http {
 namespace {

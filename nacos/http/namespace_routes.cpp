@@ -1,5 +1,5 @@
 // Nacos namespaces: /nacos/v1/console/namespaces, /nacos/v2/console/namespace.
-// nacos-interfaces#namespaces.
+// nacos/behaviour#namespaces.
 #include <boost/uuid/random_generator.hpp>
 #include <boost/uuid/uuid_io.hpp>
 

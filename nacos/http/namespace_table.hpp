@@ -1,6 +1,6 @@
 // namespace_table: the Nacos namespaces as this node knows them: what the configuration group has
 // committed. Answers at once and works without a leader. Knows nothing of what lies in them.
-// nacos-interfaces#namespaces.
+// nacos/behaviour#namespaces.
 #pragma once
 
 #include <map>

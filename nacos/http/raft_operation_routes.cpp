@@ -1,5 +1,5 @@
 // Maintenance through Nacos's interface: /nacos/v1/core/ops, /nacos/v2/core/ops.
-// nacos-interfaces#raft-operations.
+// nacos/behaviour#raft-operations.
 #include <spdlog/spdlog.h>
 
 #include "http/access/access_services.hpp"

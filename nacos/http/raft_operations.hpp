@@ -1,5 +1,5 @@
 // raft_operations: what an operator asks of the Raft groups through Nacos's interface, carried out
-// group after group. Knows nothing of HTTP. nacos-interfaces#raft-operations.
+// group after group. Knows nothing of HTTP. nacos/behaviour#raft-operations.
 #pragma once
 
 #include <functional>

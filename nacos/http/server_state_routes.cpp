@@ -1,5 +1,5 @@
 // Whether this server lives, is ready, and what it is: what orchestrators, consoles and clients of
-// Nacos ask. nacos-interfaces#readiness.
+// Nacos ask. nacos/behaviour#readiness.
 #include "http/access/access_services.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"

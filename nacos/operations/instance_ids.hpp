@@ -1,10 +1,10 @@
-// instance_ids: the instanceId of who asks for a generated one (nacos-interfaces#identity). Made by
+// instance_ids: the instanceId of who asks for a generated one (nacos/behaviour#identity). Made by
 // the proposer, so that apply needs no chance. Knows nothing of how instances are registered.
 #pragma once
 
 #include <string>
 
-#include "nacos/http/naming/instance_parameters.hpp"
+#include "nacos/operations/naming_requests.hpp"
 #include "nacos/state/naming/naming_messages.hpp"
 
 namespace troupe::http {

@@ -1,5 +1,5 @@
 // naming_writes: proposes to the naming groups, stamped so that apply needs neither clock nor
-// chance (nacos-interfaces#stamps). Knows nothing of what is proposed.
+// chance (nacos/behaviour#stamps). Knows nothing of what is proposed.
 #pragma once
 
 #include <atomic>

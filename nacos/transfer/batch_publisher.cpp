@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "nacos/config/config_requests.hpp"
-
 namespace troupe::http {
 
 namespace {
@@ -73,7 +71,7 @@ void batch_publisher::publish(std::size_t n, const form_ptr& form) {
   const auto call = std::make_shared<one_call>(shared_from_this(), n, form);
   const config_parameters p(form, config_dialect::v1);
   if (const auto bad = check_config_parameters(p)) return refused(n, *bad);
-  publish_config(*centre_, call, p,
+  publish_config(*centre_, {call}, read_publication(call->request(), p),
                  [self = shared_from_this(), n](bool is_new) { self->published(n, is_new); });
 }
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "nacos/config/config_centre.hpp"
+#include "nacos/http/config/config_handler.hpp"
 
 namespace troupe::http {
 

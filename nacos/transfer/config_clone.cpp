@@ -85,10 +85,11 @@ batch_publisher::source source_of(config_centre& centre, const exchange_ptr& cal
   for (const auto& one : copies) from.names.emplace_back(one.as.group, one.as.data_id);
   from.make = [centre = centre.shared_from_this(), call, p, copies = std::move(copies)](
                   std::size_t n, const auto& got) {
-    centre->get(call, p.dialect(), consistency::local, config_names(copies[n].key),
+    centre->get(caller_of(call, p.dialect()), consistency::local, config_names(copies[n].key),
                 [one = copies[n], p, got](const cfg::get_reply& found, bool) {
-                  if (!found.item)
+                  if (!found.item) {
                     return got(raft::unexpected<std::string>("the configuration no longer exists"));
+                  }
                   got(copied_publication(found, one, p.tenant(), p.text("src_user")));
                 });
   };
@@ -109,10 +110,11 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
   cfg::list_ids q;
   for (const auto& [id, names] : *wanted) q.ids.push_back(id);
   centre.when_agreed(
-      call, p.dialect(),
+      caller_of(call, p.dialect()),
       [centre = centre.shared_from_this(), call, p, q, wanted = *wanted, policy = *policy] {
         centre->ask<cfg::list_reply>(
-            call, p.dialect(), consistency::local, cfg::encode(q), cfg::decode_list_reply,
+            caller_of(call, p.dialect()), consistency::local, cfg::encode(q),
+            cfg::decode_list_reply,
             [centre, call, p, wanted, policy](const cfg::list_reply& found) {
               std::vector<copied> copies;
               for (const auto& i : found.items) {

@@ -67,7 +67,7 @@ class config_export : public std::enable_shared_from_this<config_export> {
 
   void go_on() {
     if (next_ == keys_.size()) return aside([this] { finish(); });
-    centre_->get(call_, dialect_, consistency::local, config_names(keys_[next_++]),
+    centre_->get(caller_of(call_, dialect_), consistency::local, config_names(keys_[next_++]),
                  [self = shared_from_this()](const cfg::get_reply& found, bool) {
                    // Deleted since it was listed.
                    if (!found.item) return self->go_on();
@@ -137,9 +137,10 @@ void export_configs(config_centre& centre, const exchange_ptr& call, const confi
   }
   const bool is_older = p.dialect() == config_dialect::v1 && !p.is_on("exportV2");
   const auto form = is_older ? archive_form::older : archive_form::newer;
-  centre.when_agreed(call, p.dialect(), [centre = centre.shared_from_this(), call, p, ids, form] {
+  centre.when_agreed(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p,
+                                                    ids, form] {
     centre->ask<cfg::list_reply>(
-        call, p.dialect(), consistency::local, cfg::encode(cfg::list{p.tenant()}),
+        caller_of(call, p.dialect()), consistency::local, cfg::encode(cfg::list{p.tenant()}),
         cfg::decode_list_reply, [centre, call, p, ids, form](const cfg::list_reply& found) {
           const export_filter filter(p, ids);
           std::vector<std::string> keys;

@@ -2,7 +2,7 @@
 // They are ordinary log entries with timestamps in the past.
 #include <algorithm>
 
-#include "nacos/config/config_centre.hpp"
+#include "nacos/http/config/config_handler.hpp"
 #include "nacos/transfer/config_transfer.hpp"
 #include "processors/md5.hpp"
 
@@ -23,8 +23,8 @@ config_read<std::string> replayed_entry(const request& r, const config_parameter
     if (!key) return raft::unexpected(key.error());
     return cfg::encode(cfg::remove{*key, by, stamp});
   }
-  auto what = read_publication(r, p);
-  if (!what) return raft::unexpected(what.error());
+  auto what = validate_publication(read_publication(r, p));
+  if (!what) return raft::unexpected(config_refusal(p.dialect(), what.error()));
   const auto md5 = processors::md5_hex(what->content);
   // Nacos with an encryption plugin returns the plaintext with the digest of the ciphertext.
   if (!what->encrypted_key.empty() && p.text("md5") != md5) {
@@ -47,9 +47,10 @@ void replay_config_change(config_centre& centre, const exchange_ptr& call,
                           const config_parameters& p) {
   auto entry = replayed_entry(call->request(), p, centre.next_stamp());
   if (!entry) return call->respond(entry.error());
-  centre.propose(call, p.dialect(), std::move(*entry), [call](const cfg::write_reply& reply) {
-    call->respond(config_answer(config_dialect::v1, reply.done));
-  });
+  centre.propose(caller_of(call, p.dialect()), std::move(*entry),
+                 [call](const cfg::write_reply& reply) {
+                   call->respond(config_answer(config_dialect::v1, reply.done));
+                 });
 }
 
 }  // namespace troupe::http

@@ -5,7 +5,7 @@
 // during an export. The archive counts against the client memory budget. Limits: archive_limits.
 #pragma once
 
-#include "nacos/config/config_centre.hpp"
+#include "nacos/http/config/config_handler.hpp"
 #include "nacos/transfer/zip_reader.hpp"
 
 namespace troupe::http {

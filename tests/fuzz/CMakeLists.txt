@@ -38,7 +38,11 @@ set(fuzz_target_sources
   ${root}/nacos/naming/json_text.cpp
   ${root}/nacos/naming/service.cpp
   ${root}/nacos/naming/service_info.cpp
+  ${root}/nacos/config/config_requests.cpp
   ${root}/nacos/config/config_table.cpp
+  ${root}/nacos/operations/name_rules.cpp
+  ${root}/nacos/operations/naming_requests.cpp
+  ${root}/nacos/operations/refusal.cpp
   ${root}/nacos/http/naming/instance_parameters.cpp
   ${root}/nacos/http/naming/service_parameters.cpp
   ${root}/nacos/http/config/listening_configs.cpp

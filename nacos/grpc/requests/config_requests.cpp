@@ -2,56 +2,86 @@
 
 #include <utility>
 
-#include "nacos/config/config_requests.hpp"
+#include "nacos/config/config_operations.hpp"
+#include "nacos/config/config_tenant.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
-#include "nacos/http/config/listening_configs.hpp"
+#include "nacos/operations/resources.hpp"
 
 namespace troupe::grpc {
 
 namespace {
 
 namespace cfg = processors::config;
-using http::config_dialect;
-using http::config_parameters;
 
-/// Beyond it writing a content down as JSON takes too long for a thread that serves sockets.
-constexpr std::size_t told_here_bytes_max = 256U << 10U;
+/// Serializing a larger content as JSON takes too long for an I/O thread.
+constexpr std::size_t inline_bytes_max = 256U << 10U;
 
-plain_request read_name(body_json& body) {
-  plain_request r;
-  for (const auto* name : {"dataId", "group", "tenant", "tag"}) add_field(r, name, body, name);
-  return r;
+http::config_name name_in(unary_call& call) {
+  const auto& body = call.body();
+  return {http::canonical_tenant(http::trimmed(call.text(body, "tenant"))),
+          call.find(body, "group"), call.find(body, "dataId")};
 }
 
-plain_request read_published(body_json& body) {
-  auto r = read_name(body);
-  if (const auto content = body.find("content"); content != body.end() && content->is_string()) {
-    r.form->add("content", std::move(content->get_ref<std::string&>()));
-  }
+http::checked<cfg::item_key> key_in(unary_call& call) {
+  const auto name = name_in(call);
+  if (const auto bad = http::check_limits(name)) return over_limit(*bad);
+  return http::validate_key(name);
+}
+
+http::publish_request publication_in(unary_call& call) {
+  const auto& body = call.body();
   const auto& more = field_at(body, "additionMap");
-  for (const auto* name : {"tag", "appName", "type", "encryptedDataKey", "src_user", "config_tags",
-                           "desc", "use", "effect", "schema"}) {
-    add_field(r, name, more, name);
-  }
-  r.headers.emplace_back("betaIps", text_at(more, "betaIps"));
-  r.headers.emplace_back("casMd5", text_at(body, "casMd5"));
+  http::publish_request r;
+  r.name = name_in(call);
+  if (field_at(body, "content").is_string()) r.content = call.find(body, "content");
+  r.type = call.text(more, "type");
+  r.app_name = call.text(more, "appName");
+  r.encrypted_key = call.text(more, "encryptedDataKey");
+  r.description = call.find(more, "desc");
+  r.use = call.find(more, "use");
+  r.effect = call.find(more, "effect");
+  r.schema = call.find(more, "schema");
+  r.tags = call.find(more, "config_tags");
+  r.expected_md5 = call.text(body, "casMd5");
+  r.beta_addresses = call.text(more, "betaIps");
+  r.tag = call.find(body, "tag").value_or(call.text(more, "tag"));
+  r.user = call.text(more, "src_user");
+  r.client_address = call.request().remote;
   return r;
 }
 
-/// In the form in which clients over HTTP say it: one reading serves both, and the guard.
-plain_request read_listened(body_json& body) {
-  constexpr char word_end = '\x02';
-  constexpr char line_end = '\x01';
-  std::string lines;
-  for (const auto& each : field_at(body, "configListenContexts")) {
-    lines.append(text_at(each, "dataId")).push_back(word_end);
-    lines.append(text_at(each, "group")).push_back(word_end);
-    lines.append(text_at(each, "md5")).push_back(word_end);
-    lines.append(text_at(each, "tenant")).push_back(line_end);
+http::checked<std::vector<http::config_belief>> beliefs_in(unary_call& call) {
+  std::vector<http::config_belief> out;
+  for (const auto& each : field_at(call.body(), "configListenContexts")) {
+    const cfg::item_key key{call.text(each, "tenant"), call.text(each, "group"),
+                            call.text(each, "dataId")};
+    if (auto bad = http::add_belief(out, key, call.text(each, "md5"))) {
+      return raft::unexpected(std::move(*bad));
+    }
   }
-  plain_request r;
-  r.form->add("Listening-Configs", std::move(lines));
-  return r;
+  return out;
+}
+
+/// Comes from the session, so that a client reads the same release that it listens to.
+cfg::config_reader reader_of(const session& who) {
+  return {who.link()->remote_ip(), http::trimmed(who.info().tag)};
+}
+
+resources named_config(unary_call& call) {
+  const auto name = name_in(call);
+  return {http::config_resource(name.tenant, name.group.value_or(""), name.data_id.value_or(""))};
+}
+
+/// Empty for an invalid request, which the handler rejects.
+resources listened_configs(unary_call& call) {
+  const auto beliefs = beliefs_in(call);
+  resources all;
+  if (!beliefs) return all;
+  for (const auto& belief : *beliefs) {
+    const auto names = http::config_names(belief.key);
+    all.push_back(http::config_resource(names.tenant, names.config_group, names.data_id));
+  }
+  return all;
 }
 
 json_members no_content(const body_json&) {
@@ -75,19 +105,11 @@ class config_api : public std::enable_shared_from_this<config_api> {
   void listen(const call_ptr& call);
 
  private:
-  void remember(const call_ptr& call, const http::form_ptr& form);
+  void remember(const call_ptr& call);
 
   http::config_centre_ptr centre_;
   std::shared_ptr<config_watchers> watchers_;
 };
-
-std::optional<config_parameters> checked_config(const call_ptr& call) {
-  config_parameters p(call->form(), config_dialect::v1);
-  const auto bad = http::check_config_parameters(p);
-  if (!bad) return p;
-  call->refuse(nacos_error::invalid, "Param check invalid:" + bad->body);
-  return std::nullopt;
-}
 
 json_members content_members(const cfg::item& i, std::string_view content, bool is_beta) {
   json_members m;
@@ -101,16 +123,17 @@ json_members content_members(const cfg::item& i, std::string_view content, bool 
 }
 
 void config_api::query(const call_ptr& call) {
-  const auto p = checked_config(call);
-  if (!p) return;
-  http::read_config_of(*centre_, call, *p, [call](const http::read_config& read) {
+  const auto key = key_in(*call);
+  if (!key) return call->refuse(key.error());
+  const http::read_request r{*key, call->text(call->body(), "tag"), reader_of(*call->who())};
+  http::read_config_of(*centre_, {call}, r, [call](const http::read_config& read) {
     const auto& found = read.found;
     if (!found.item) return call->refuse(nacos_error::not_found, http::config_not_found);
     const bool is_beta = read.to.kind == cfg::audience_kind::beta;
-    if (found.content.size() <= told_here_bytes_max) {
+    if (found.content.size() <= inline_bytes_max) {
       return call->succeed(content_members(*found.item, found.content, is_beta));
     }
-    cfg::item about;  // what the answer names: the texts are copied
+    cfg::item about;  // with copies of the texts, which expire with this callback
     const auto texts = std::make_shared<std::vector<std::string>>();
     texts->reserve(4);
     const auto keep = [&](std::string_view text) -> std::string_view {
@@ -127,37 +150,37 @@ void config_api::query(const call_ptr& call) {
 }
 
 void config_api::publish(const call_ptr& call) {
-  const auto p = checked_config(call);
-  if (!p) return;
-  http::publish_config(*centre_, call, *p, [call](bool published) {
+  const auto r = publication_in(*call);
+  if (const auto bad = http::check_limits(r.name)) return call->refuse(over_limit(*bad).error());
+  http::publish_config(*centre_, {call}, r, [call](bool published) {
     published ? call->succeed() : call->refuse(nacos_error::failed, http::config_digest_differs);
   });
 }
 
 void config_api::remove(const call_ptr& call) {
-  const auto p = checked_config(call);
-  if (!p) return;
-  http::remove_config(*centre_, call, *p, [call] { call->succeed(); });
+  const auto key = key_in(*call);
+  if (!key) return call->refuse(key.error());
+  http::remove_config(*centre_, {call}, {*key, call->text(call->body(), "tag")},
+                      [call] { call->succeed(); });
 }
 
 void config_api::listen(const call_ptr& call) {
   if (field_at(call->body(), "configListenContexts").empty()) {
     return call->succeed(none_changed(call->body()));
   }
-  // Before this node knows what stands everything would differ.
-  centre_->when_agreed(call, config_dialect::v1,
-                       [self = shared_from_this(), call] { self->remember(call, call->form()); });
+  // Until this node has caught up, every digest would differ.
+  centre_->when_agreed({call}, [self = shared_from_this(), call] { self->remember(call); });
 }
 
-void config_api::remember(const call_ptr& call, const http::form_ptr& form) {
-  const auto beliefs = http::read_beliefs(form->find("Listening-Configs").value_or(""));
-  if (!beliefs) return call->refuse(nacos_error::invalid, beliefs.error());
+void config_api::remember(const call_ptr& call) {
+  const auto beliefs = beliefs_in(*call);
+  if (!beliefs) return call->refuse(beliefs.error());
   const auto& who = call->who();
   if (!flag_at(call->body(), "listen", true)) {
     watchers_->ignore(who, *beliefs);
     return call->succeed(none_changed(call->body()));
   }
-  const auto differing = watchers_->listen(who, *beliefs, http::reader_of(call->request()));
+  const auto differing = watchers_->listen(who, *beliefs, reader_of(*who));
   if (!differing) return call->refuse(nacos_error::too_much, "too many listeners on this node");
   std::string changed;
   for (const auto i : *differing) {
@@ -184,20 +207,16 @@ void add_config_requests(request_kinds& kinds, const http::config_centre_ptr& ce
     return [api, handle](const call_ptr& call) { (api.get()->*handle)(call); };
   };
   constexpr std::string_view path = "/nacos/v1/cs/configs";
-  kinds["ConfigQueryRequest"] = {"ConfigQueryResponse",      "GET", path, read_name, no_content,
-                                 handler(&config_api::query)};
-  kinds["ConfigPublishRequest"] = {
-      "ConfigPublishResponse", "POST",       path,
-      read_published,          nothing_more, handler(&config_api::publish)};
-  kinds["ConfigRemoveRequest"] = {
-      "ConfigRemoveResponse",      "DELETE", path, read_name, nothing_more,
-      handler(&config_api::remove)};
-  kinds["ConfigBatchListenRequest"] = {"ConfigChangeBatchListenResponse",
-                                       "POST",
-                                       "/nacos/v1/cs/configs/listener",
-                                       read_listened,
-                                       none_changed,
-                                       handler(&config_api::listen)};
+  using enum http::access_mode;
+  kinds["ConfigQueryRequest"] = {"ConfigQueryResponse", path,       read,
+                                 named_config,          no_content, handler(&config_api::query)};
+  kinds["ConfigPublishRequest"] = {"ConfigPublishResponse",      path, write, named_config, nullptr,
+                                   handler(&config_api::publish)};
+  kinds["ConfigRemoveRequest"] = {"ConfigRemoveResponse", path,    write,
+                                  named_config,           nullptr, handler(&config_api::remove)};
+  kinds["ConfigBatchListenRequest"] = {
+      "ConfigChangeBatchListenResponse", path, read, listened_configs, none_changed,
+      handler(&config_api::listen)};
 }
 
 }  // namespace troupe::grpc

@@ -1,5 +1,5 @@
-// config_requests: what clients ask about configurations: reading, publishing, removing one,
-// listening to many. Knows nothing of how requests arrive.
+// config_requests: handles gRPC requests to read, publish, remove and listen to configurations.
+// Independent of how requests arrive.
 #pragma once
 
 #include <memory>

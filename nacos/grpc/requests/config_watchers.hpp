@@ -1,5 +1,5 @@
 // config_watchers: notifies gRPC clients when a configuration changes. A notification carries no
-// content; the client compares digests again. nacos-interfaces#long-polls. The caller supplies the
+// content; the client compares digests again. nacos/behaviour#long-polls. The caller supplies the
 // time. Independent of contents and sockets.
 //
 // At most one notification is unacknowledged; later changes follow the acknowledgement. An

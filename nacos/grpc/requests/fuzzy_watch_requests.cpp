@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "nacos/config/config_tenant.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
+#include "nacos/operations/resources.hpp"
 
 namespace troupe::grpc {
 
@@ -10,23 +12,21 @@ namespace {
 
 constexpr std::string_view default_namespace = "public";
 
-/// Configurations of the default namespace are kept under no name.
+/// Configurations of the default namespace are stored with an empty tenant.
 std::string_view tenant_of(std::string_view namespace_id) {
   return namespace_id == default_namespace ? std::string_view() : namespace_id;
 }
 
-/// Who may see all names of the namespace may watch them.
-plain_request read_namespace(const body_json& body, const char* parameter) {
-  plain_request r;
-  const auto pattern = fuzzy_pattern::read(text_at(body, "groupKeyPattern"));
-  r.form->add(parameter, pattern ? pattern->namespace_id() : std::string());
-  return r;
+/// A watch needs read permission for its whole namespace.
+std::string namespace_of(const unary_call& call) {
+  const auto pattern = fuzzy_pattern::read(text_at(call.body(), "groupKeyPattern"));
+  return pattern ? std::string(http::trimmed(pattern->namespace_id())) : std::string();
 }
-plain_request read_service_pattern(body_json& body) {
-  return read_namespace(body, "namespaceId");
+resources all_services(unary_call& call) {
+  return {http::service_resource(namespace_of(call))};
 }
-plain_request read_configuration_pattern(body_json& body) {
-  return read_namespace(body, "tenant");
+resources all_configurations(unary_call& call) {
+  return {http::config_resource(http::canonical_tenant(namespace_of(call)))};
 }
 
 void watch(const std::shared_ptr<fuzzy_watchers>& by, const call_ptr& call) {
@@ -58,7 +58,7 @@ void watch(const std::shared_ptr<fuzzy_watchers>& by, const call_ptr& call) {
 }
 
 std::function<void(const call_ptr&)> watching(const std::shared_ptr<fuzzy_watchers>& by) {
-  // Looks at all there are.
+  // Scans the whole namespace.
   return [by](const call_ptr& call) { call->post_aside([by, call] { watch(by, call); }); };
 }
 
@@ -101,7 +101,7 @@ watched_names watched_configurations(const std::shared_ptr<const http::config_ta
   w.removed = "DELETE_CONFIG";
   w.batch_size = 20;
   w.text = [](const resource_name& n) {
-    // None of them may hold what parts them.
+    // None of the parts can contain the separator.
     std::string out(n.name);
     return out.append("+").append(n.group).append("+").append(n.namespace_id);
   };
@@ -124,12 +124,18 @@ resource_name watched_name(std::string_view config_key) {
 
 void add_fuzzy_watch_requests(request_kinds& kinds, const std::shared_ptr<fuzzy_watchers>& services,
                               const std::shared_ptr<fuzzy_watchers>& configurations) {
-  kinds["NamingFuzzyWatchRequest"] = {
-      "NamingFuzzyWatchResponse", "GET",        "/nacos/v1/ns/catalog/services",
-      read_service_pattern,       nothing_more, watching(services)};
-  kinds["ConfigFuzzyWatchRequest"] = {
-      "ConfigFuzzyWatchResponse", "GET",        "/nacos/v1/cs/history/configs",
-      read_configuration_pattern, nothing_more, watching(configurations)};
+  kinds["NamingFuzzyWatchRequest"] = {"NamingFuzzyWatchResponse",
+                                      "/nacos/v1/ns/catalog/services",
+                                      http::access_mode::read,
+                                      all_services,
+                                      nullptr,
+                                      watching(services)};
+  kinds["ConfigFuzzyWatchRequest"] = {"ConfigFuzzyWatchResponse",
+                                      "/nacos/v1/cs/history/configs",
+                                      http::access_mode::read,
+                                      all_configurations,
+                                      nullptr,
+                                      watching(configurations)};
 }
 
 }  // namespace troupe::grpc

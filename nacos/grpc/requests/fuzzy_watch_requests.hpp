@@ -1,5 +1,5 @@
-// fuzzy_watch_requests: clients that want to know which services, or configurations, there are
-// under a pattern. nacos-interfaces#names-under-a-pattern. Knows nothing of how requests arrive.
+// fuzzy_watch_requests: handles requests to watch the services or configurations that match a
+// pattern. nacos/behaviour#names-under-a-pattern. Independent of how requests arrive.
 #pragma once
 
 #include <memory>
@@ -15,7 +15,7 @@ namespace troupe::grpc {
 watched_names watched_services(const std::shared_ptr<const naming::catalogue>& services);
 watched_names watched_configurations(const std::shared_ptr<const http::config_table>& configs);
 
-/// Of a configuration, by its key: see http::config_key(). Points into the key.
+/// The name of a configuration, as views into its key; see http::config_key().
 resource_name watched_name(std::string_view config_key);
 
 void add_fuzzy_watch_requests(request_kinds& kinds, const std::shared_ptr<fuzzy_watchers>& services,

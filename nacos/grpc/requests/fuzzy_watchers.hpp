@@ -1,6 +1,6 @@
 // fuzzy_watchers: pushes to gRPC clients the names (not the contents) of the services or
 // configurations that match a pattern, and later additions and removals.
-// nacos-interfaces#names-under-a-pattern. The caller supplies the time. Independent of sockets and
+// nacos/behaviour#names-under-a-pattern. The caller supplies the time. Independent of sockets and
 // request formats.
 //
 // A client has at most one unacknowledged push per pattern; later changes follow unless they were

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "nacos/grpc/requests/unary_call.hpp"
-#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/state/locks/locks.hpp"
 
 namespace troupe::grpc {
@@ -19,10 +18,6 @@ namespace locks = processors::locks;
 /// Clients time out after 3 s and should receive the error before that.
 constexpr std::chrono::milliseconds lock_timeout{2'500};
 constexpr std::uint64_t held_ms_usual = 30'000;
-
-plain_request read_nothing(body_json&) {
-  return {};
-}
 
 json_members not_done(const body_json&) {
   json_members m;
@@ -102,7 +97,8 @@ void lock_api::propose(const call_ptr& call, std::string command) {
   };
   const auto failed = [](const error& why) {
     const auto name = std::string(name_of(why.code));
-    return http::plain_text(500, why.message.empty() ? name : why.message);
+    return http::refusal_text(
+        {500, http::nacos_code::server_error, why.message.empty() ? name : why.message});
   };
   view_->group(std::string(processors::lock_table::group_name))
       .propose(raft::bytes(std::move(command)), http::with_trace(call, options),
@@ -115,9 +111,9 @@ void add_lock_requests(request_kinds& kinds, const http::view_ptr& view, raft::n
                        std::function<std::uint64_t()> now_ms) {
   const auto api = std::make_shared<lock_api>(view, node, std::move(now_ms));
   kinds["LockOperationRequest"] = {"LockOperationResponse",
-                                   "POST",
                                    "/nacos/v3/client/lock",
-                                   read_nothing,
+                                   http::access_mode::write,
+                                   nullptr,
                                    not_done,
                                    [api](const call_ptr& call) { api->operate(call); }};
 }

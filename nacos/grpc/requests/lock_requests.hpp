@@ -1,4 +1,4 @@
-// lock_requests: handles requests to acquire and release locks. nacos-interfaces#locks. Independent
+// lock_requests: handles requests to acquire and release locks. nacos/behaviour#locks. Independent
 // of how requests arrive.
 #pragma once
 

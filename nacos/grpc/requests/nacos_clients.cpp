@@ -23,9 +23,7 @@
 #include "nacos/grpc/requests/session_table.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/grpc/wire/log_throttle.hpp"
-#include "nacos/http/nacos_access.hpp"
-#include "nacos/http/naming/service_parameters.hpp"
-#include "nacos/http/server_status.hpp"
+#include "nacos/operations/server_status.hpp"
 
 namespace troupe::grpc {
 
@@ -55,7 +53,7 @@ http::server_options options_of(const nacos_options& o) {
 
 /// Returns plain text, which unary_call puts into the response type of the request.
 http::response plain_refusal(const http::request&, const http::denial& why) {
-  return http::plain_text(why.status, why.text);
+  return {why.status, why.text, {}, {}};
 }
 
 }  // namespace
@@ -77,22 +75,13 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         config_names_(std::make_shared<fuzzy_watchers>(watched_configurations(parts.configs))),
         centre_(std::make_shared<http::config_centre>(view, options_of(o), parts.configs, nullptr)),
         guard_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
-        gate_(std::make_shared<const http::gate>(
-            [parts, door = guard_](const http::exchange_ptr& call, std::function<void()> pass) {
-              const auto& r = call->request();
-              if (auto closed = http::closed_to(r, parts.naming, parts.takes_part_in)) {
-                call->respond(std::move(*closed));
-              } else {
-                door->admit(call, http::nacos_need_of(r).value_or(http::need_of(r)),
-                            std::move(pass));
-              }
-            })) {
+        takes_part_in_(parts.takes_part_in) {
     aside_->show_in(*parts.queues, "grpc_long_requests");
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
     add_fuzzy_watch_requests(*kinds_, service_names_, config_names_);
     add_lock_requests(*kinds_, view, o.node, o.agreed_ms ? o.agreed_ms : now_ms_);
-    (*kinds_)["ServerCheckRequest"].answer = "ServerCheckResponse";
+    (*kinds_)["ServerCheckRequest"].response_type = "ServerCheckResponse";
     for (auto& [type, kind] : *kinds_) {
       kind.tally = {parts.requests, &parts.requests->add_route("grpc", type)};
     }
@@ -149,7 +138,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   const std::shared_ptr<fuzzy_watchers> config_names_;
   const http::config_centre_ptr centre_;
   const std::shared_ptr<const http::guard> guard_;
-  const std::shared_ptr<const http::gate> gate_;
+  const std::function<bool(const std::string&)> takes_part_in_;
   const std::shared_ptr<request_kinds> kinds_ = std::make_shared<request_kinds>();
   std::atomic<bool> push_asked_{false};
   std::atomic<std::uint64_t> looked_ms_{0};
@@ -159,9 +148,9 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   std::mutex left_mutex_;
   std::multimap<std::uint64_t, session_ptr> left_;  ///< by when their instances expire
   // Declared last, so destroyed first: their jobs use the other members without owning them.
-  const std::shared_ptr<naming::blocking_work> aside_ =
-      std::make_shared<naming::blocking_work>(long_answers_made, long_answers_max);
-  naming::blocking_work pusher_{1, 8};
+  const std::shared_ptr<actors::blocking_work> aside_ =
+      std::make_shared<actors::blocking_work>(long_answers_made, long_answers_max);
+  actors::blocking_work pusher_{1, 8};
 };
 
 /// Holds weak references, because the watched objects may live longer.
@@ -330,9 +319,9 @@ void nacos_clients::inside::read_request(const request_kind_ptr& kind, const cli
   });
   if (!taken) {
     kind->tally->add(http::request_outcome::overloaded, http::route_tally::clock::now());
-    held->second(refused(kind->answer, nacos_error::too_much,
+    held->second(refused(kind->response_type, nacos_error::too_much,
                          "too many long requests are being parsed; try again later",
-                         kind->refusal(body_json::object())));
+                         kind->refusal_fields(body_json::object())));
   }
 }
 
@@ -345,8 +334,14 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   }
   const auto call = std::make_shared<unary_call>(kind, from, who, m, std::move(*body), threads(),
                                                  std::move(done));
-  // Whoever is asked for a password long after still needs the gate.
-  (*gate_)(call, [call, kind, gate = gate_] { kind->handle(call); });
+  if (auto closed = http::closed_to(call->request(), naming_, takes_part_in_)) {
+    return call->respond(std::move(*closed));
+  }
+  // A password check may finish after this object is gone, and still needs the guard.
+  guard_->permit(
+      call, kind->mode,
+      [call, kind] { return kind->touched != nullptr ? kind->touched(*call) : resources(); },
+      [call, kind, guard = guard_] { kind->handle(call); });
 }
 
 /// Clients send requests right after this check, so it fails until the node has caught up.
@@ -354,7 +349,7 @@ void nacos_clients::inside::check(const client_link_ptr& from, const message& m,
   const auto call = std::make_shared<unary_call>(kind_of(m.type), from, nullptr, m,
                                                  body_json::object(), threads(), std::move(done));
   if (is_leaving_ || !naming_.catalogue->is_loaded()) return call->respond({503, {}, {}, {}});
-  centre_->when_current(call, http::config_dialect::v1, [call, id = from->id()] {
+  centre_->when_current({call}, [call, id = from->id()] {
     json_members more;
     call->succeed(more.text("connectionId", id).flag("supportAbilityNegotiation", true));
   });

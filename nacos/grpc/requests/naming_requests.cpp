@@ -7,65 +7,83 @@
 
 #include "nacos/grpc/requests/service_list.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
-#include "nacos/http/naming/ephemeral_answers.hpp"
-#include "nacos/http/naming/instance_entries.hpp"
-#include "nacos/http/naming/instance_parameters.hpp"
-#include "nacos/http/naming/naming_handler.hpp"
-#include "nacos/http/naming/naming_pages.hpp"
-#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/json_text.hpp"
-#include "nacos/operations/instance_ids.hpp"
-#include "nacos/operations/naming_writes.hpp"
+#include "nacos/operations/naming_operations.hpp"
+#include "nacos/operations/resources.hpp"
 
 namespace troupe::grpc {
 
 namespace {
 
-namespace told = processors::naming;
-using http::naming_parameters;
-
 constexpr std::string_view register_one = "registerInstance";
 constexpr std::string_view deregister_one = "deregisterInstance";
 constexpr std::string_view register_all = "batchRegisterInstance";
 
-/// Clients wait 3 s for an answer: they are to hear why it failed.
+/// Clients time out after 3 s and should receive the error before that.
 constexpr std::chrono::milliseconds write_timeout{2'500};
 
-/// Refusals as plain texts.
-const http::naming_dialect plainly(http::naming_version::v1);
-
-void add_service(plain_request& to, const body_json& body) {
-  add_field(to, "namespaceId", body, "namespace");
-  add_field(to, "serviceName", body, "serviceName");
-  add_field(to, "groupName", body, "groupName");
+std::string_view word_at(unary_call& call, const body_json& object, const char* key) {
+  return http::trimmed(call.text(object, key));
 }
 
-void add_instance(plain_request& to, const body_json& instance) {
-  for (const auto* name :
-       {"ip", "port", "weight", "healthy", "enabled", "clusterName", "metadata"}) {
-    add_field(to, name, instance, name);
+http::service_request service_in(unary_call& call) {
+  const auto& body = call.body();
+  return {word_at(call, body, "namespace"), word_at(call, body, "groupName"),
+          word_at(call, body, "serviceName")};
+}
+
+/// Reads an instance and checks its limits.
+http::checked<http::instance_request> instance_in(unary_call& call, const body_json& instance) {
+  http::instance_request r{service_in(call), word_at(call, instance, "clusterName"),
+                           word_at(call, instance, "ip")};
+  for (const auto& [name, to] :
+       {std::pair("enabled", &r.enabled), std::pair("healthy", &r.healthy)}) {
+    const auto& sent = field_at(instance, name);
+    const auto flag = sent.is_boolean()
+                          ? sent.get<bool>()
+                          : http::parse_flag(name, word_at(call, instance, name), true);
+    if (!flag) return over_limit(flag.error());
+    *to = *flag;
   }
-}
-
-plain_request read_instance(body_json& body) {
-  plain_request r;
-  add_service(r, body);
-  add_instance(r, field_at(body, "instance"));
+  r.port = http::parse_port(http::trimmed(text_at(instance, "port")));
+  r.weight = http::parse_weight(http::trimmed(text_at(instance, "weight")));
+  const auto& object = field_at(instance, "metadata");
+  auto metadata = http::metadata_from(object);
+  if (metadata && metadata->size() == object.size() && !http::check_limits(*metadata)) {
+    r.metadata = std::move(*metadata);
+  } else {
+    // Not a valid object without nulls: the remaining rules apply to the serialized form.
+    const auto text = text_at(instance, "metadata");
+    if (auto bad = http::check_metadata_text(text)) return over_limit(*bad);
+    r.metadata = http::parse_metadata(http::trimmed(text));
+  }
+  if (auto bad = http::check_limits(r)) return over_limit(*bad);
   return r;
 }
 
-/// What decides about access: the instances are read one by one.
-plain_request read_service_alone(body_json& body) {
-  plain_request r;
-  add_service(r, body);
-  return r;
+http::checked<http::registration> registration_in(unary_call& call, const body_json& instance) {
+  auto sent = instance_in(call, instance);
+  if (!sent) return raft::unexpected(sent.error());
+  return http::validate_registration(std::move(*sent));
 }
 
-plain_request read_list(body_json& body) {
-  auto r = read_service_alone(body);
-  add_field(r, "clusters", body, "cluster");
-  add_field(r, "clusters", body, "clusters");
-  return r;
+http::checked<naming::service_key> service_key_in(unary_call& call, std::string_view clusters) {
+  auto r = service_in(call);
+  r.clusters = clusters;
+  if (const auto bad = http::check_limits(r)) return over_limit(*bad);
+  return http::validate_service(r);
+}
+
+std::string_view clusters_in(unary_call& call) {
+  return call.find(call.body(), "cluster").value_or(call.text(call.body(), "clusters"));
+}
+
+resources named_service(unary_call& call) {
+  return {http::service_resource(service_in(call))};
+}
+
+resources listed_services(unary_call& call) {
+  return {http::service_list_resource(service_in(call))};
 }
 
 json_members type_alone(const body_json& body) {
@@ -74,7 +92,7 @@ json_members type_alone(const body_json& body) {
   return type.empty() ? m : m.text("type", type);
 }
 
-/// Not stamped: clients that do not look whether it succeeded must not take it for news.
+/// Has no timestamp, so that clients that ignore the result code do not treat it as an update.
 json_members empty_list(const body_json& body) {
   const auto group = text_at(body, "groupName");
   const naming::service_key key{
@@ -101,7 +119,7 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
         subscribers_(std::move(subscribers)),
         steady_ms_(std::move(steady_ms)),
         now_ms_(http::clock_of(options)),
-        writes_(view, options) {}
+        operations_(view, services_, options) {}
 
   void instance(const call_ptr& call);
   void batch(const call_ptr& call);
@@ -112,55 +130,26 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
 
  private:
   void publish(const call_ptr& call, const naming::service_key& service,
-               std::vector<naming::host> hosts);
-  void tell(const call_ptr& call, const naming::service_key& key, const std::string& clusters,
-            bool healthy_only);
-  std::optional<http::registration> read(const call_ptr& call, const naming_parameters& p);
+               std::vector<http::registration> instances);
+  void respond_with_list(const call_ptr& call, const naming::service_key& key,
+                         const std::string& clusters, bool healthy_only);
 
   http::naming_services services_;
   std::shared_ptr<service_subscribers> subscribers_;
   std::function<std::uint64_t()> steady_ms_;
   std::function<std::uint64_t()> now_ms_;
-  http::naming_writes writes_;
+  http::naming_operations operations_;
 };
-
-/// The parameters that HTTP would have, checked; nothing when they were refused.
-std::optional<naming_parameters> checked(const call_ptr& call, const http::form_ptr& form) {
-  const auto p = naming_parameters::of(form);
-  auto bad = p ? http::check_parameters(*p) : std::optional(p.error());
-  if (!bad) return *p;
-  call->refuse(nacos_error::invalid, "Param check invalid:" + bad->body);
-  return std::nullopt;
-}
-
-std::optional<naming::service_key> service_in(const call_ptr& call, const naming_parameters& p) {
-  auto s = http::service_of(p, plainly);
-  if (s) return std::move(*s);
-  call->respond(s.error());
-  return std::nullopt;
-}
 
 // ---- instances ----------------------------------------------------------------------------------
 
-std::optional<http::registration> naming_api::read(const call_ptr& call,
-                                                   const naming_parameters& p) {
-  auto r = http::read_registration(p, plainly);
-  if (!r) {
-    call->respond(r.error());
-    return std::nullopt;
-  }
-  r->instance.generated_id =
-      http::generated_id(*r, services_.catalogue->find(r->service), writes_.stamp());
-  return std::move(*r);
-}
-
 void naming_api::publish(const call_ptr& call, const naming::service_key& service,
-                         std::vector<naming::host> hosts) {
+                         std::vector<http::registration> instances) {
   const auto& owner = *call->who();
-  const auto failed = services_.ephemeral->publish(owner.name(), service, std::move(hosts));
-  if (failed) return call->respond(http::ephemeral_failed(plainly, *failed, service));
+  const auto failed = operations_.publish(owner.name(), service, std::move(instances));
+  if (failed) return call->refuse(*failed);
   if (owner.has_ended()) {
-    // Whoever ended it may have been here before the instances were.
+    // The session's cleanup may have run before these instances were added.
     while (services_.ephemeral->end(owner.name())) {
     }
     return call->answer_with(
@@ -172,18 +161,22 @@ void naming_api::publish(const call_ptr& call, const naming::service_key& servic
 
 void naming_api::instance(const call_ptr& call) {
   const auto type = text_at(call->body(), "type");
-  const auto p = checked(call, call->form());
-  if (!p) return;
+  auto sent = instance_in(*call, field_at(call->body(), "instance"));
+  if (!sent) return call->refuse(sent.error());
   if (type == deregister_one) {
-    // Whatever this connection has there: clients may have changed the address meanwhile.
-    if (const auto s = service_in(call, *p)) publish(call, *s, {});
-    return;
+    // Removes whatever the connection has in the service: the client may have changed the address.
+    const auto service = http::validate_service(sent->service);
+    return service ? publish(call, *service, {}) : call->refuse(service.error());
   }
   if (type != register_one) {
     return call->refuse(nacos_error::invalid, "Unsupported request type " + type);
   }
-  auto r = read(call, *p);
-  if (r) publish(call, r->service, {std::move(r->instance)});
+  auto r = http::validate_registration(std::move(*sent));
+  if (!r) return call->refuse(r.error());
+  const auto service = r->service;
+  std::vector<http::registration> one;
+  one.push_back(std::move(*r));
+  publish(call, service, std::move(one));
 }
 
 void naming_api::batch(const call_ptr& call) {
@@ -191,47 +184,32 @@ void naming_api::batch(const call_ptr& call) {
   if (type != register_all) {
     return call->refuse(nacos_error::invalid, "Unsupported request type " + type);
   }
-  const auto p = checked(call, call->form());
-  if (!p) return;
-  const auto service = service_in(call, *p);
-  if (!service) return;
-  std::vector<naming::host> hosts;
+  const auto service = service_key_in(*call, {});
+  if (!service) return call->refuse(service.error());
+  std::vector<http::registration> instances;
   for (const auto& instance : field_at(call->body(), "instances")) {
-    plain_request one;
-    add_service(one, call->body());
-    add_instance(one, instance);
-    const auto of_one = checked(call, one.form);
-    if (!of_one) return;
-    auto r = read(call, *of_one);
-    if (!r) return;
-    hosts.push_back(std::move(r->instance));
+    auto r = registration_in(*call, instance);
+    if (!r) return call->refuse(r.error());
+    instances.push_back(std::move(*r));
   }
-  publish(call, *service, std::move(hosts));
+  publish(call, *service, std::move(instances));
 }
 
 void naming_api::persistent(const call_ptr& call) {
   const auto type = text_at(call->body(), "type");
-  const bool registers = type == register_one;
-  if (!registers && type != deregister_one) {
+  if (type != register_one && type != deregister_one) {
     return call->refuse(nacos_error::invalid, "Unsupported request type " + type);
   }
-  const auto p = checked(call, call->form());
-  if (!p) return;
-  const auto r = read(call, *p);
-  if (!r) return;
-  const auto known = services_.catalogue->find(r->service);
-  if (known && known->ephemeral) {
-    if (!registers) return call->succeed(type_alone(call->body()));
-    return call->refuse(nacos_error::invalid, http::mixing_text(r->service, false));
-  }
+  auto r = registration_in(*call, field_at(call->body(), "instance"));
+  if (!r) return call->refuse(r.error());
+  r->ephemeral = false;
   propose_options options;
   options.timeout = write_timeout;
-  writes_.propose(
-      call, http::instances_group,
-      http::instance_entry(registers ? told::verb_add : told::verb_delete, *r, *services_.catalogue,
-                           writes_.stamp()),
-      [call] { call->succeed(type_alone(call->body())); },
-      [](const error& why) { return http::instance_entry_failed(plainly, why); }, options);
+  const auto done = [call] { call->succeed(type_alone(call->body())); };
+  if (type == register_one)
+    return operations_.register_instance({call}, std::move(*r), done, options);
+  const auto known = services_.catalogue->find(r->service);
+  known && known->ephemeral ? done() : operations_.deregister_persistent({call}, *r, done, options);
 }
 
 // ---- lists --------------------------------------------------------------------------------------
@@ -241,8 +219,8 @@ json_members service_info_member(const service_list& list) {
   return m.json("serviceInfo", list.json);
 }
 
-void naming_api::tell(const call_ptr& call, const naming::service_key& key,
-                      const std::string& clusters, bool healthy_only) {
+void naming_api::respond_with_list(const call_ptr& call, const naming::service_key& key,
+                                   const std::string& clusters, bool healthy_only) {
   const auto known = services_.catalogue->find(key);
   http::answer_telling(
       known ? known->hosts.size() : 0, call,
@@ -256,25 +234,21 @@ void naming_api::tell(const call_ptr& call, const naming::service_key& key,
 }
 
 void naming_api::query(const call_ptr& call) {
-  const auto p = checked(call, call->form());
-  if (!p) return;
-  const auto s = service_in(call, *p);
-  if (!s) return;
+  const auto s = service_key_in(*call, clusters_in(*call));
+  if (!s) return call->refuse(s.error());
   const auto& body = call->body();
-  // Clients in Python write it so.
+  // Python clients send "healthOnly".
   const bool healthy_only = flag_at(body, "healthyOnly") || flag_at(body, "healthOnly");
-  tell(call, *s, text_at(body, "cluster"), healthy_only);
+  respond_with_list(call, *s, text_at(body, "cluster"), healthy_only);
 }
 
 void naming_api::subscribe(const call_ptr& call) {
-  const auto p = checked(call, call->form());
-  if (!p) return;
-  const auto s = service_in(call, *p);
-  if (!s) return;
+  const auto s = service_key_in(*call, clusters_in(*call));
+  if (!s) return call->refuse(s.error());
   const auto clusters = text_at(call->body(), "clusters");
   if (!flag_at(call->body(), "subscribe")) {
     subscribers_->unsubscribe(call->who(), *s, clusters);
-    return tell(call, *s, clusters, false);
+    return respond_with_list(call, *s, clusters, false);
   }
   const auto known = services_.catalogue->find(*s);
   http::answer_telling(
@@ -291,11 +265,11 @@ void naming_api::subscribe(const call_ptr& call) {
       });
 }
 
-/// Names of one service group; all of them where a client asks for a page of any size.
+/// Unlike HTTP, sets no limit on the page size: clients request all names as one page.
 void naming_api::list(const call_ptr& call) {
-  const auto p = checked(call, call->form());
-  if (!p) return;
-  http::post_aside(call, [self = shared_from_this(), call, p = *p] {
+  const auto r = service_in(*call);
+  if (const auto bad = http::check_limits(r)) return call->refuse(over_limit(*bad).error());
+  http::post_aside(call, [self = shared_from_this(), call, r] {
     const auto number_at = [&](const char* key) -> std::uint64_t {
       const auto& value = field_at(call->body(), key);
       return value.is_number()
@@ -306,19 +280,15 @@ void naming_api::list(const call_ptr& call) {
     const auto size = number_at("pageSize");
     const http::naming_page page{std::max<std::uint64_t>(1, number_at("pageNo")),
                                  size == 0 ? usual_size : size};
-    const auto wanted = p.find("groupName").value_or("DEFAULT_GROUP");
-    std::uint64_t count = 0;
+    const auto found = http::list_service_names(*self->services_.catalogue, r, page);
     std::string names;
-    self->services_.catalogue->each(p.find("namespaceId").value_or("public"), [&](const auto& s) {
-      if (s->key.service_group != wanted) return s->key.service_group < wanted;
-      if (!page.holds(count++)) return true;
+    for (const auto& name : found.names) {
       names += names.empty() ? '[' : ',';
-      naming::append_json(names, s->key.name);
-      return true;
-    });
+      naming::append_json(names, name);
+    }
     names += names.empty() ? "[]" : "]";
     json_members more;
-    call->succeed(more.number("count", count).json("serviceNames", names));
+    call->succeed(more.number("count", found.count).json("serviceNames", names));
   });
 }
 
@@ -336,21 +306,23 @@ void add_naming_requests(request_kinds& kinds, const http::view_ptr& view,
   };
   constexpr std::string_view instance = "/nacos/v1/ns/instance";
   constexpr std::string_view list = "/nacos/v1/ns/instance/list";
-  kinds["InstanceRequest"] = {"InstanceResponse", "POST",     instance,
-                              read_instance,      type_alone, handler(&naming_api::instance)};
+  using enum http::access_mode;
+  kinds["InstanceRequest"] = {"InstanceResponse", instance,   write,
+                              named_service,      type_alone, handler(&naming_api::instance)};
   kinds["BatchInstanceRequest"] = {
-      "BatchInstanceResponse", "POST",     instance,
-      read_service_alone,      type_alone, handler(&naming_api::batch)};
-  kinds["PersistentInstanceRequest"] = {"InstanceResponse", "POST",
-                                        instance,           read_instance,
-                                        type_alone,         handler(&naming_api::persistent)};
-  kinds["ServiceQueryRequest"] = {"QueryServiceResponse",     "GET", list, read_list, empty_list,
-                                  handler(&naming_api::query)};
+      "BatchInstanceResponse", instance,   write,
+      named_service,           type_alone, handler(&naming_api::batch)};
+  kinds["PersistentInstanceRequest"] = {
+      "InstanceResponse", instance,   write,
+      named_service,      type_alone, handler(&naming_api::persistent)};
+  kinds["ServiceQueryRequest"] = {"QueryServiceResponse", list,       read,
+                                  named_service,          empty_list, handler(&naming_api::query)};
   kinds["SubscribeServiceRequest"] = {
-      "SubscribeServiceResponse",     "GET", list, read_list, empty_list,
+      "SubscribeServiceResponse",     list, read, named_service, empty_list,
       handler(&naming_api::subscribe)};
-  kinds["ServiceListRequest"] = {"ServiceListResponse", "GET",       "/nacos/v1/ns/service/list",
-                                 read_service_alone,    no_services, handler(&naming_api::list)};
+  kinds["ServiceListRequest"] = {
+      "ServiceListResponse", "/nacos/v1/ns/service/list", read, listed_services,
+      no_services,           handler(&naming_api::list)};
 }
 
 }  // namespace troupe::grpc

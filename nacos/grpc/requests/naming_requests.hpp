@@ -1,5 +1,5 @@
-// naming_requests: what clients ask about services: instances that live as long as their
-// connection, persistent ones, lists, subscriptions. Knows nothing of how requests arrive.
+// naming_requests: handles gRPC requests about services: ephemeral and persistent instances, lists
+// and subscriptions. Independent of how requests arrive.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace troupe::grpc {
 
-/// `steady_ms`: the time that `subscribers` are told.
+/// `steady_ms` is the clock that drives `subscribers`.
 void add_naming_requests(request_kinds& kinds, const http::view_ptr& view,
                          const http::naming_services& services,
                          const std::shared_ptr<service_subscribers>& subscribers,

@@ -3,8 +3,8 @@
 #include <functional>
 
 #include "nacos/grpc/requests/response_body.hpp"
-#include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/naming/service_info.hpp"
+#include "nacos/operations/naming_requests.hpp"
 
 namespace troupe::grpc {
 

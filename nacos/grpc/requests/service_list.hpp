@@ -1,5 +1,5 @@
 // service_list: the JSON list of a service's hosts in gRPC responses and pushes. Independent of its
-// recipients. nacos-interfaces#lists.
+// recipients. nacos/behaviour#lists.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // service_subscribers: pushes service changes to subscribed gRPC clients and tracks the last list
-// that each received. nacos-interfaces#lists. The caller supplies the time. Independent of sockets
+// that each received. nacos/behaviour#lists. The caller supplies the time. Independent of sockets
 // and request formats.
 //
 // A push carries the current list, and is sent only if that differs from the subscriber's last one.

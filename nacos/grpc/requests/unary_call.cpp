@@ -12,10 +12,9 @@ namespace {
 
 constexpr std::string_view starting_text = "Server is starting,please try later.";
 
-/// What a client may say of itself. Others, such as that by which servers know each other, mean
-/// nothing here.
-constexpr std::string_view headers_heard[] = {"accessToken", "Authorization", "traceparent"};
-constexpr std::string_view parameters_heard[] = {"username", "password"};
+/// All other headers, including the server identity header, are ignored.
+constexpr std::string_view known_headers[] = {"accessToken", "Authorization", "traceparent"};
+constexpr std::string_view credential_names[] = {"username", "password"};
 
 http::request_outcome outcome_of(nacos_error code) {
   if (code == nacos_error::forbidden) return http::request_outcome::denied;
@@ -32,25 +31,28 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
       from_(std::move(from)),
       who_(std::move(who)),
       body_(std::move(body)),
-      plain_(kind_->read ? kind_->read(body_) : plain_request{}),
       threads_(std::move(threads)),
       done_(std::move(done)) {
   for (const auto& [name, value] : asked.headers) {
-    for (const auto heard : headers_heard) {
-      if (http::equal_ignoring_case(name, heard)) plain_.headers.emplace_back(heard, value);
+    for (const auto known : known_headers) {
+      if (http::equal_ignoring_case(name, known)) {
+        request_.headers.emplace_back(known, texts_.emplace_front(value));
+      }
     }
-    for (const auto heard : parameters_heard) {
-      if (http::equal_ignoring_case(name, heard)) plain_.form->add(std::string(heard), value);
+    for (const auto known : credential_names) {
+      if (http::equal_ignoring_case(name, known)) credentials_->add(std::string(known), value);
     }
   }
-  // The same for all that a client asks: else what it reads would differ from what it waits for.
-  if (who_ && !who_->info().tag.empty()) {
-    plain_.headers.emplace_back("Vipserver-Tag", who_->info().tag);
-  }
-  request_.method = kind_->method;
+  request_.method = kind_->mode == http::access_mode::read ? "GET" : "POST";
   request_.path = kind_->path;
   request_.remote = from_->remote_ip();
-  for (const auto& [name, value] : plain_.headers) request_.headers.emplace_back(name, value);
+}
+
+std::optional<std::string_view> unary_call::find(const body_json& object, const char* key) {
+  const auto& value = field_at(object, key);
+  if (value.is_null()) return std::nullopt;
+  if (value.is_string()) return value.get_ref<const std::string&>();
+  return texts_.emplace_front(text_at(object, key));
 }
 
 void unary_call::answer_with(message m, http::request_outcome how) {
@@ -63,18 +65,17 @@ void unary_call::answer_with(message m, http::request_outcome how) {
 }
 
 void unary_call::succeed(const json_members& more) {
-  answer_with(succeeded(kind_->answer, more), http::request_outcome::ok);
+  answer_with(succeeded(kind_->response_type, more), http::request_outcome::ok);
 }
 
 void unary_call::refuse(nacos_error code, std::string_view text) {
-  answer_with(
-      refused(kind_->answer, code, text, kind_->refusal ? kind_->refusal(body_) : json_members{}),
-      outcome_of(code));
+  answer_with(refused(kind_->response_type, code, text, kind_->refusal_fields(body_)),
+              outcome_of(code));
 }
 
 void unary_call::respond(http::response r) {
   if (r.status < 300) return succeed();
-  // This node cannot say it, another one can, or this one a little later.
+  // Another node can serve the request, or this one a little later.
   if (r.status == 503) {
     return answer_with(error_response(nacos_error::starting, starting_text),
                        http::request_outcome::unavailable);

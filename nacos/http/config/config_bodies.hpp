@@ -1,5 +1,5 @@
 // config_bodies: the JSON and the headers in which configurations and their history are shown
-// (nacos-interfaces#configurations, #history). Fields stand in Nacos's order. Knows nothing of
+// (nacos/behaviour#configurations, #history). Fields stand in Nacos's order. Knows nothing of
 // requests.
 #pragma once
 

@@ -1,5 +1,5 @@
 // config_dialect: the versions of the configuration API, where they differ: what namespaces and
-// groups are called, how success, refusals and failures are worded. nacos-interfaces#answers,
+// groups are called, how success, refusals and failures are worded. nacos/behaviour#answers,
 // #configurations. Knows nothing of what is asked.
 #pragma once
 
@@ -8,8 +8,7 @@
 #include <string_view>
 
 #include "codec/error.hpp"
-#include "http/dialect/nacos_result.hpp"
-#include "http/wire/exchange.hpp"
+#include "nacos/operations/refusal.hpp"
 
 namespace troupe::http {
 
@@ -17,15 +16,19 @@ enum class config_dialect : std::uint8_t { v1, v2, v3 };
 
 std::string_view tenant_parameter(config_dialect d);
 const char* group_parameter(config_dialect d);
+std::string_view user_parameter(config_dialect d);
+
+/// Makes an operation send its refusals in this version's format.
+caller caller_of(exchange_ptr call, config_dialect d);
 
 /// v1: the bare value; later: a Result around it.
 response config_answer(config_dialect d, nlohmann::ordered_json data);
 /// v1: the text alone; later: a Result with code and text.
 response config_refusal(config_dialect d, unsigned status, nacos_code code,
                         const std::string& text);
+response config_refusal(config_dialect d, const refusal& why);
 /// 400: what a request says is wrong.
 response config_invalid(config_dialect d, const std::string& text);
-response config_missing(config_dialect d, std::string_view parameter);
 /// A write or a read that failed.
 response config_failed(config_dialect d, const error& why);
 

@@ -1,11 +1,11 @@
-// What became of configurations: nacos-interfaces#history.
+// What became of configurations: nacos/behaviour#history.
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_centre.hpp"
 #include "nacos/http/config/config_bodies.hpp"
+#include "nacos/http/config/config_handler.hpp"
 
 namespace troupe::http {
 
@@ -22,7 +22,7 @@ void list(config_centre& centre, const exchange_ptr& call, const config_paramete
   if (!page) return call->respond(page.error());
   const auto d = p.dialect();
   centre.ask<cfg::history_reply>(
-      call, d, consistency::local, cfg::encode(cfg::history{*key, *page}),
+      caller_of(call, d), consistency::local, cfg::encode(cfg::history{*key, *page}),
       cfg::decode_history_reply, [call, d, page = *page](const cfg::history_reply& found) {
         call->respond(d == config_dialect::v3 ? result_ok(history_page_v3(found, page))
                                               : config_answer(d, history_page(found, page)));
@@ -54,7 +54,8 @@ response row_answer(config_dialect d, const cfg::history_row_reply& found) {
 void ask_row(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
              const cfg::item_key& key, std::uint64_t id, std::string query) {
   centre.ask<cfg::history_row_reply>(
-      call, p.dialect(), consistency::local, std::move(query), cfg::decode_history_row_reply,
+      caller_of(call, p.dialect()), consistency::local, std::move(query),
+      cfg::decode_history_row_reply,
       [call, d = p.dialect(), key = config_key(key), id](const cfg::history_row_reply& found) {
         auto refusal = row_refusal(d, key, id, found);
         call->respond(refusal ? std::move(*refusal) : row_answer(d, found));
@@ -74,11 +75,11 @@ void show_change(config_centre& centre, const exchange_ptr& call, const config_p
                  std::uint64_t id, const std::shared_ptr<const shown_change>& change) {
   const auto d = p.dialect();
   centre.ask<cfg::history_row_reply>(
-      call, d, consistency::local, cfg::encode(cfg::next_history_row{*read_config_key(p), id}),
-      cfg::decode_history_row_reply,
+      caller_of(call, d), consistency::local,
+      cfg::encode(cfg::next_history_row{*read_config_key(p), id}), cfg::decode_history_row_reply,
       [centre = centre.shared_from_this(), call, p, d, change](const cfg::history_row_reply& next) {
         if (next.row) return call->respond(change->with(next.content, next.row->item.md5));
-        centre->get(call, d, consistency::local, *read_config_key(p),
+        centre->get(caller_of(call, d), consistency::local, *read_config_key(p),
                     [call, change](const cfg::get_reply& stands, bool) {
                       call->respond(change->with(
                           stands.content, stands.item ? stands.item->md5 : std::string_view()));
@@ -93,7 +94,7 @@ void detail(config_centre& centre, const exchange_ptr& call, const config_parame
   const auto key = read_config_key(p);
   if (!key) return call->respond(key.error());
   centre.ask<cfg::history_row_reply>(
-      call, p.dialect(), consistency::local, cfg::encode(cfg::get_history_row{*id}),
+      caller_of(call, p.dialect()), consistency::local, cfg::encode(cfg::get_history_row{*id}),
       cfg::decode_history_row_reply,
       [centre = centre.shared_from_this(), call, p, id = *id,
        key = config_key(*key)](const cfg::history_row_reply& found) {
@@ -127,8 +128,9 @@ void configs(config_centre& centre, const exchange_ptr& call, const config_param
   const auto tenant = p.require(tenant_parameter(p.dialect()));
   if (!tenant) return call->respond(tenant.error());
   const auto d = p.dialect();
-  centre.ask<cfg::list_reply>(call, d, consistency::local, cfg::encode(cfg::list{p.tenant()}),
-                              cfg::decode_list_reply, [call, d](const cfg::list_reply& found) {
+  centre.ask<cfg::list_reply>(caller_of(call, d), consistency::local,
+                              cfg::encode(cfg::list{p.tenant()}), cfg::decode_list_reply,
+                              [call, d](const cfg::list_reply& found) {
                                 call->respond(config_answer(d, config_list(found)));
                               });
 }

@@ -1,10 +1,9 @@
-// Publishing, reading, removing and searching configurations: nacos-interfaces#configurations.
-// One is read as it was agreed, lists are read locally (nacos-interfaces#local-reads): every node
+// Publishing, reading, removing and searching configurations: nacos/behaviour#configurations.
+// One is read as it was agreed, lists are read locally (nacos/behaviour#local-reads): every node
 // serves them also while there is no leader.
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_centre.hpp"
-#include "nacos/config/config_requests.hpp"
 #include "nacos/http/config/config_bodies.hpp"
+#include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/config_task.hpp"
 #include "nacos/transfer/config_transfer.hpp"
 #include "processors/configuration.hpp"
@@ -20,29 +19,47 @@ void publish(config_centre& centre, const exchange_ptr& call, const config_param
   if (task == config_task::import) return import_configs(centre, call, p);
   if (task == config_task::clone) return clone_configs(centre, call, p);
   const auto d = p.dialect();
-  publish_config(centre, call, p, [call, d](bool published) {
-    call->respond(published ? config_answer(d, true)
-                            : config_refusal(d, 500, nacos_code::resource_conflict,
-                                             std::string(config_digest_differs)));
-  });
+  publish_config(centre, caller_of(call, d), read_publication(call->request(), p),
+                 [call, d](bool published) {
+                   call->respond(published ? config_answer(d, true)
+                                           : config_refusal(d, 500, nacos_code::resource_conflict,
+                                                            std::string(config_digest_differs)));
+                 });
 }
 
 void remove_ids(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   const auto ids = read_config_ids(p);
   if (!ids) return call->respond(ids.error());
-  const cfg::remove_ids c{*ids, config_source_of(call, p), centre.next_stamp()};
+  const cfg::remove_ids c{*ids, config_source_of(*call, p.text(user_parameter(p.dialect()))),
+                          centre.next_stamp()};
   const auto done = p.dialect() == config_dialect::v1 ? rest_result_ok(true) : result_ok(true);
-  centre.propose(call, p.dialect(), cfg::encode(c),
+  centre.propose(caller_of(call, p.dialect()), cfg::encode(c),
                  [call, done](const cfg::write_reply&) { call->respond(done); });
+}
+
+void remove_one(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
+                bool is_beta, response done) {
+  const auto key = read_config_key(p);
+  if (!key) return call->respond(key.error());
+  const remove_request r{*key, p.text("tag"), is_beta, p.text(user_parameter(p.dialect()))};
+  remove_config(centre, caller_of(call, p.dialect()), r,
+                [call, done = std::move(done)] { call->respond(done); });
 }
 
 void remove(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   if (task_of(call->request(), p) == config_task::remove_ids) return remove_ids(centre, call, p);
   const auto d = p.dialect();
-  const bool is_beta = d == config_dialect::v1 && p.is_on("beta");
-  remove_config(centre, call, p, [call, d, is_beta] {
-    call->respond(is_beta ? rest_result_ok(true) : config_answer(d, true));
-  });
+  const bool is_beta = p.is_on("beta");
+  remove_one(centre, call, p, is_beta,
+             d == config_dialect::v1 && is_beta ? rest_result_ok(true) : config_answer(d, true));
+}
+
+config_read<read_request> read_request_of(const request& r, const config_parameters& p) {
+  const auto key = read_config_key(p);
+  if (!key) return raft::unexpected(key.error());
+  const auto wanted = read_consistency(r, p);
+  if (!wanted) return raft::unexpected(wanted.error());
+  return read_request{*key, p.text("tag"), reader_of(r), *wanted, p.form()};
 }
 
 using shape = std::function<response(const cfg::get_reply&)>;
@@ -56,19 +73,26 @@ response as_it_stands_here(response r) {
 /// Answers with what `shaped` makes of the configuration.
 void show(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
           shape shaped) {
-  find_config(centre, call, p,
-              [call, shaped = std::move(shaped)](const cfg::get_reply& found, bool is_agreed) {
-                call->respond(is_agreed ? shaped(found) : as_it_stands_here(shaped(found)));
-              });
+  const auto r = read_request_of(call->request(), p);
+  if (!r) return call->respond(r.error());
+  find_config(
+      centre, caller_of(call, p.dialect()), *r,
+      [call, shaped = std::move(shaped)](const read_config& read) {
+        auto answer = shaped(read.found);
+        call->respond(read.is_agreed ? std::move(answer) : as_it_stands_here(std::move(answer)));
+      });
 }
 
 /// The same as whoever asks gets it.
 void serve(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
            response (*shaped)(const read_config&), response (*missing)()) {
-  read_config_of(centre, call, p, [call, shaped, missing](const read_config& read) {
-    auto answer = read.found.item ? shaped(read) : missing();
-    call->respond(read.is_agreed ? std::move(answer) : as_it_stands_here(std::move(answer)));
-  });
+  const auto r = read_request_of(call->request(), p);
+  if (!r) return call->respond(r.error());
+  read_config_of(
+      centre, caller_of(call, p.dialect()), *r, [call, shaped, missing](const read_config& read) {
+        auto answer = read.found.item ? shaped(read) : missing();
+        call->respond(read.is_agreed ? std::move(answer) : as_it_stands_here(std::move(answer)));
+      });
 }
 
 /// Clients are told when they read what others do not.
@@ -92,7 +116,7 @@ void search(config_centre& centre, const exchange_ptr& call, const config_parame
   const auto q = read_config_search(p);
   if (!q) return call->respond(q.error());
   centre.ask<cfg::search_reply>(
-      call, p.dialect(), consistency::local, cfg::encode(*q), cfg::decode_search_reply,
+      caller_of(call, p.dialect()), consistency::local, cfg::encode(*q), cfg::decode_search_reply,
       [call, page = q->page](const cfg::search_reply& found) {
         call->respond(config_answer(config_dialect::v1, config_page(found, page)));
       });
@@ -104,10 +128,11 @@ void show_beta(config_centre& centre, const exchange_ptr& call, const config_par
   if (!key) return call->respond(key.error());
   const auto d = p.dialect();
   const auto name = cfg::name_of({cfg::audience_kind::beta, {}});
-  centre.when_agreed(call, d, [centre = centre.shared_from_this(), call, d, name, p] {
+  centre.when_agreed(caller_of(call, d), [centre = centre.shared_from_this(), call, d, name, p] {
     centre->ask<cfg::release_reply>(
-        call, d, consistency::local, cfg::encode(cfg::get_release{*read_config_key(p), name}),
-        cfg::decode_release_reply, [call, d](const cfg::release_reply& r) {
+        caller_of(call, d), consistency::local,
+        cfg::encode(cfg::get_release{*read_config_key(p), name}), cfg::decode_release_reply,
+        [call, d](const cfg::release_reply& r) {
           auto shown = r.release ? config_beta(*r.release, r.content) : nlohmann::ordered_json();
           if (d == config_dialect::v1) return call->respond(rest_result_ok(std::move(shown)));
           call->respond(r.release ? result_ok(v3_names(std::move(shown)))
@@ -118,7 +143,7 @@ void show_beta(config_centre& centre, const exchange_ptr& call, const config_par
 }
 
 void end_beta(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
-  end_config_beta(centre, call, p, [call] { call->respond(result_ok(true)); });
+  remove_one(centre, call, p, true, result_ok(true));
 }
 
 void get_v1(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
@@ -174,7 +199,7 @@ void show_v3(config_centre& centre, const exchange_ptr& call, const config_param
 void list_v3(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   const auto q = read_config_search(p);
   if (!q) return call->respond(q.error());
-  centre.ask<cfg::search_reply>(call, p.dialect(), consistency::local, cfg::encode(*q),
+  centre.ask<cfg::search_reply>(caller_of(call, p.dialect()), consistency::local, cfg::encode(*q),
                                 cfg::decode_search_reply,
                                 [call, page = q->page](const cfg::search_reply& found) {
                                   call->respond(result_ok(config_summaries(found, page)));

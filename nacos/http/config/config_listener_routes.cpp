@@ -1,11 +1,11 @@
-// Waiting for configurations to change, and who waits: nacos-interfaces#configurations,
+// Waiting for configurations to change, and who waits: nacos/behaviour#configurations,
 // #long-polls.
 #include <algorithm>
 
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/config/config_centre.hpp"
 #include "nacos/config/config_tenant.hpp"
 #include "nacos/http/config/config_bodies.hpp"
+#include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/listening_configs.hpp"
 
 namespace troupe::http {
@@ -28,7 +28,7 @@ response poll_answer(const std::string& changed) {
   return r;
 }
 
-/// Without the header that asks for patience: what differs now. nacos-interfaces#long-polls.
+/// Without the header that asks for patience: what differs now. nacos/behaviour#long-polls.
 response short_answer(const std::string& changed) {
   auto r = poll_answer(changed);
   if (changed.size() <= header_bytes_max) {
@@ -134,7 +134,7 @@ void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
   routes.add("POST", path,
              [centre, polled = config_route(centre, config_dialect::v1, poll)](
                  const exchange_ptr& call, const std::string& captured) {
-               centre->when_agreed(call, config_dialect::v1,
+               centre->when_agreed(caller_of(call, config_dialect::v1),
                                    [polled, call, captured] { polled(call, captured); });
              });
   const auto with_clients = [&](auto handle) {

@@ -1,5 +1,5 @@
 // config_parameters: what a request to the configuration API says, read and checked as Nacos does
-// it (nacos-interfaces#requests, #parameter-checks, #configurations). Knows nothing of groups and
+// it (nacos/behaviour#requests, #parameter-checks, #configurations). Knows nothing of groups and
 // of answers but for refusals.
 #pragma once
 
@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "actors/result.hpp"
 #include "http/dialect/boolean_words.hpp"
 #include "http/wire/text_forms.hpp"
+#include "nacos/config/config_requests.hpp"
 #include "nacos/http/config/config_dialect.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 #include "raft/expected.hpp"
@@ -58,26 +58,22 @@ class config_parameters {
   [[nodiscard]] config_read<std::string_view> require(std::string_view name) const;
   /// The namespace, under its one inner name. Imports name it in a way of their own.
   [[nodiscard]] std::string_view tenant() const;
+  [[nodiscard]] config_name name() const;
+  [[nodiscard]] const form_ptr& form() const { return all_; }
 
  private:
   form_ptr all_;
   config_dialect dialect_;
 };
 
-/// The limits on lengths and characters (nacos-interfaces#parameter-checks) of whatever is given;
+/// The limits on lengths and characters (nacos/behaviour#parameter-checks) of whatever is given;
 /// nothing when all hold. Searches may have '*' in names.
 std::optional<response> check_config_parameters(const config_parameters& p,
                                                 bool has_patterns = false);
 
 /// dataId, group and namespace of one configuration.
 config_read<processors::config::item_key> read_config_key(const config_parameters& p);
-/// All that a publication says, but for digest, source and stamp. Its type is empty where none is
-/// said.
-config_read<processors::config::publish> read_publication(const request& r,
-                                                          const config_parameters& p);
-/// For whom it is: for everybody, unless the header betaIps or a tag says otherwise.
-config_read<processors::config::audience> read_audience(const request& r,
-                                                        const config_parameters& p);
+publish_request read_publication(const request& r, const config_parameters& p);
 /// Who asks, as releases for some know him.
 processors::config::config_reader reader_of(const request& r);
 config_read<processors::config::search> read_config_search(const config_parameters& p);

@@ -1,4 +1,4 @@
-// config_routes: what the configuration centre adds to the router: Nacos's /cs routes.
+// config_routes: adds Nacos's /cs routes to the router.
 #pragma once
 
 #include <memory>
@@ -17,7 +17,7 @@ class config_polls;
 class config_table;
 class connected_clients;
 
-/// The long polls that will hang there. `clients` may be null.
+/// Returns the table of long polls. `clients` may be null.
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,

@@ -2,9 +2,8 @@
 
 #include <array>
 
-#include "http/dialect/naming_text.hpp"
 #include "http/wire/text_forms.hpp"
-#include "nacos/config/config_tenant.hpp"
+#include "nacos/config/config_requests.hpp"
 
 namespace troupe::http {
 
@@ -12,7 +11,6 @@ namespace {
 
 constexpr char word_end = '\x02';
 constexpr char line_end = '\x01';
-constexpr std::string_view unreadable = "invalid probeModify";
 
 /// The words of one line, at most five: one more than a line has.
 struct words {
@@ -31,40 +29,21 @@ words split(std::string_view line) {
   return w;
 }
 
-tenant_form form_of(std::string_view tenant) {
-  if (tenant.empty()) return tenant_form::absent;
-  if (tenant == "public") return tenant_form::text_public;
-  return tenant == "null" ? tenant_form::text_null : tenant_form::own;
-}
-
-bool is_name(std::string_view text, std::size_t max) {
-  return !text.empty() && text.size() <= max && is_group_text(text);
-}
-
 }  // namespace
 
 raft::expected<std::vector<config_belief>, std::string> read_beliefs(std::string_view text) {
-  namespace cfg = processors::config;
   std::vector<config_belief> out;
   while (!text.empty()) {
     const auto line = text.substr(0, text.find(line_end));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
     const auto [word, count] = split(line);
-    if (count != 3 && count != 4) return raft::unexpected(std::string(unreadable));
+    if (count != 3 && count != 4) return raft::unexpected(std::string(invalid_listen_text));
     const auto tenant = count == 4 ? word[3] : std::string_view();
-    if (!is_name(word[0], cfg::data_id_bytes_max) ||
-        !is_name(word[1], cfg::config_group_bytes_max) || tenant.size() > cfg::tenant_bytes_max ||
-        !is_group_text(tenant)) {
-      return raft::unexpected(std::string(unreadable));
+    if (auto bad = add_belief(out, {tenant, word[1], word[0]}, word[2])) {
+      return raft::unexpected(std::move(bad->text));
     }
-    if (out.size() == config_listeners::keys_max) {
-      return raft::unexpected("Listening-Configs has more than " +
-                              std::to_string(config_listeners::keys_max) + " configurations");
-    }
-    out.push_back(
-        {config_key({canonical_tenant(tenant), word[1], word[0]}), form_of(tenant), word[2]});
   }
-  if (out.empty()) return raft::unexpected(std::string(unreadable));
+  if (out.empty()) return raft::unexpected(std::string(invalid_listen_text));
   return out;
 }
 

@@ -1,5 +1,5 @@
 // listening_configs: the text in which clients say what they believe to stand: one line a
-// configuration. nacos-interfaces#long-polls. Knows nothing of what stands, and of requests.
+// configuration. nacos/behaviour#long-polls. Knows nothing of what stands, and of requests.
 //
 //   line := data id U+0002 group U+0002 digest [ U+0002 tenant ] U+0001
 #pragma once

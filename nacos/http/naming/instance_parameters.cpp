@@ -1,10 +1,6 @@
 #include "nacos/http/naming/instance_parameters.hpp"
 
-#include <charconv>
-
-#include "http/dialect/naming_text.hpp"
 #include "http/wire/json_body.hpp"
-#include "nacos/naming/beat_times.hpp"
 
 namespace troupe::http {
 
@@ -13,59 +9,7 @@ namespace {
 using read_json = nlohmann::json;
 using processors::naming::metadata_edit;
 
-std::optional<double> read_number(std::string_view text) {
-  double number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-naming_read<std::optional<double>> read_weight(const naming_parameters& p,
-                                               const naming_dialect& says) {
-  const auto text = p.find("weight");
-  if (!text) return std::optional<double>();
-  const auto weight = read_number(*text);
-  if (weight && *weight >= 0 && *weight <= processors::naming::weight_max) return weight;
-  return raft::unexpected(
-      says.refused(weight ? nacos_code::weight_error : nacos_code::parameter_validate_error,
-                   "instance format invalid: The weights range from 0.0 to 10000.0"));
-}
-
-std::optional<bool> read_enabled(const naming_parameters& p) {
-  const auto enabled = p.flag("enabled");
-  return enabled ? enabled : p.flag("enable");
-}
-
-naming_read<naming::text_map> metadata_of(const naming_parameters& p, const naming_dialect& says) {
-  auto metadata = read_metadata(p);
-  if (metadata) return metadata;
-  return raft::unexpected(
-      says.dressed(std::move(metadata.error()), nacos_code::instance_metadata_error));
-}
-
-/// Neither timeout may be shorter than the heart-beat interval. nacos-interfaces#parameter-checks.
-bool beats_in_time(const naming::text_map& metadata) {
-  const auto times = naming::beat_times::of(metadata);
-  return times.unhealthy_after_ms >= times.interval_ms &&
-         times.removed_after_ms >= times.interval_ms;
-}
-
-std::optional<response> check_rules(const naming::host& h, const naming_dialect& says) {
-  if (!beats_in_time(h.metadata)) {
-    return says.refused(nacos_code::instance_error,
-                        "Instance 'heart beat interval' must less than 'heart beat timeout' and "
-                        "'ip delete timeout'.");
-  }
-  if (!is_cluster_name(h.cluster)) {
-    return says.refused(nacos_code::instance_error,
-                        "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. "
-                        "(current: " +
-                            h.cluster + ")");
-  }
-  return std::nullopt;
-}
-
-/// Clients write numbers and booleans as such or as texts. nacos-interfaces#beats.
+/// Clients write numbers and booleans as such or as texts. nacos/behaviour#beats.
 std::string text_at(const read_json& object, const char* key) {
   const auto found = object.find(key);
   if (found == object.end() || found->is_null()) return {};
@@ -96,55 +40,23 @@ naming_read<naming_parameters> parameters_of(const read_json& beat, const naming
 }  // namespace
 
 naming_read<registration> read_identity(const naming_parameters& p, const naming_dialect& says) {
-  for (const auto* name : {"serviceName", "ip", "port"}) {
-    if (!p.find(name)) return raft::unexpected(says.missing(name));
-  }
-  auto service = read_service(p);
-  if (!service) {
-    return raft::unexpected(
-        says.dressed(std::move(service.error()), nacos_code::service_name_error));
-  }
-  const auto port = parse_number(*p.find("port"), 0, UINT16_MAX);
-  if (!port) {
-    return raft::unexpected(says.refused(nacos_code::parameter_validate_error,
-                                         "Param 'port' is illegal, the value should be between 0 "
-                                         "and 65535."));
-  }
-  registration r;
-  r.service = std::move(*service);
-  r.instance.ip = *p.find("ip");
-  r.instance.port = static_cast<std::uint16_t>(*port);
-  r.instance.cluster = p.find("clusterName").value_or(p.find("cluster").value_or("DEFAULT"));
-  r.ephemeral = p.flag("ephemeral");
-  return r;
+  return says.worded(validate_identity(identity_in(p)));
 }
 
 naming_read<registration> read_registration(const naming_parameters& p,
                                             const naming_dialect& says) {
-  auto read = read_identity(p, says);
-  if (!read) return read;
-  auto& h = read->instance;
-  auto metadata = metadata_of(p, says);
-  if (!metadata) return raft::unexpected(std::move(metadata.error()));
-  h.metadata = std::move(*metadata);
-  if (auto bad = check_rules(h, says)) return raft::unexpected(std::move(*bad));
-  const auto weight = read_weight(p, says);
-  if (!weight) return raft::unexpected(weight.error());
-  h.weight = weight->value_or(1);
-  h.healthy = p.flag("healthy").value_or(true);
-  h.enabled = read_enabled(p).value_or(true);
-  return read;
+  return says.worded(validate_registration(instance_in(p)));
 }
 
 naming_read<naming::overlay_change> read_patch(const naming_parameters& p,
                                                const naming_dialect& says) {
   naming::overlay_change change;
-  const auto weight = read_weight(p, says);
+  const auto weight = says.worded(parse_weight(p.text("weight")));
   if (!weight) return raft::unexpected(weight.error());
   change.weight = *weight;
-  change.enabled = read_enabled(p);
+  change.enabled = enabled_in(p);
   if (!p.find_json("metadata")) return change;
-  auto metadata = metadata_of(p, says);
+  auto metadata = says.worded(parse_metadata(*p.find_json("metadata")));
   if (!metadata) return raft::unexpected(std::move(metadata.error()));
   change.edit = metadata_edit::replace;
   change.metadata = std::move(*metadata);

@@ -1,5 +1,5 @@
 // instance_parameters: what a request says about instances: which one, what it registers with, what
-// is to be changed about it, that it is alive (nacos-interfaces#registration, #beats). Knows
+// is to be changed about it, that it is alive (nacos/behaviour#registration, #beats). Knows
 // nothing of what stands and of groups.
 #pragma once
 
@@ -12,12 +12,6 @@
 #include "nacos/naming/overlay_change.hpp"
 
 namespace troupe::http {
-
-struct registration {
-  service_name service;
-  naming::host instance;
-  std::optional<bool> ephemeral;  ///< unset: not said
-};
 
 /// Whom a request is about: service, ip, port, cluster. The rest keeps its defaults.
 naming_read<registration> read_identity(const naming_parameters& p, const naming_dialect& says);

@@ -1,13 +1,11 @@
-// Signs of life of ephemeral instances. nacos-interfaces#beats.
+// Signs of life of ephemeral instances. nacos/behaviour#beats.
 #include <utility>
 
-#include "nacos/http/naming/ephemeral_answers.hpp"
+#include "nacos/http/naming/instance_parameters.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
 #include "nacos/naming/beat_times.hpp"
-#include "nacos/operations/instance_ids.hpp"
-#include "nacos/operations/naming_services.hpp"
-#include "nacos/operations/naming_writes.hpp"
+#include "nacos/operations/naming_operations.hpp"
 
 namespace troupe::http {
 
@@ -22,7 +20,7 @@ constexpr int code_unknown = 20'404;
 class beat_api : public std::enable_shared_from_this<beat_api> {
  public:
   beat_api(const view_ptr& view, naming_services services, const server_options& options)
-      : services_(std::move(services)), writes_(view, options) {}
+      : services_(std::move(services)), operations_(view, services_, options) {}
 
   void add_to(router& routes);
 
@@ -32,7 +30,7 @@ class beat_api : public std::enable_shared_from_this<beat_api> {
   [[nodiscard]] response told(int code, std::optional<std::uint64_t> interval_ms) const;
 
   naming_services services_;
-  naming_writes writes_;  ///< for its stamps: nothing is proposed
+  naming_operations operations_;
 };
 
 void beat_api::add_to(router& routes) {
@@ -49,7 +47,7 @@ void beat_api::add_to(router& routes) {
 
 response beat_api::told(int code, std::optional<std::uint64_t> interval_ms) const {
   const auto turned = services_.switches->now();
-  // Bare in v2, too. nacos-interfaces#versions.
+  // Bare in v2, too. nacos/behaviour#versions.
   return naming_dialect(naming_version::v1)
       .data(json{{"clientBeatInterval", interval_ms.value_or(turned->client_beat_interval_ms)},
                  {"code", code},
@@ -60,11 +58,9 @@ response beat_api::told(int code, std::optional<std::uint64_t> interval_ms) cons
 response beat_api::registered_by_beat(const naming_parameters& p, const naming_dialect& says) {
   auto r = read_registration(p, says);
   if (!r) return r.error();
-  r->instance.generated_id =
-      generated_id(*r, services_.catalogue->find(r->service), writes_.stamp());
   const auto times = naming::beat_times::of(r->instance.metadata);
-  const auto failed = services_.ephemeral->enroll(r->service, std::move(r->instance));
-  if (failed) return ephemeral_failed(says, *failed, r->service);
+  if (const auto failed = operations_.register_ephemeral(std::move(*r)))
+    return says.refused(*failed);
   return told(code_alive, times.own_interval ? std::optional(times.interval_ms) : std::nullopt);
 }
 

@@ -1,5 +1,5 @@
 // The catalogue of the naming API: what stands, unhealthy and disabled instances included; it never
-// shows what protection makes of it. nacos-interfaces#catalogue, #protection.
+// shows what protection makes of it. nacos/behaviour#catalogue, #protection.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -19,7 +19,7 @@ namespace {
 using json = nlohmann::ordered_json;
 using catalogue_ptr = std::shared_ptr<const naming::catalogue>;
 
-/// Annotated parameters are missed in other words. nacos-interfaces#answers.
+/// Annotated parameters are missed in other words. nacos/behaviour#answers.
 std::optional<response> missing_annotated(const naming_parameters& p, const naming_dialect& says,
                                           const std::vector<const char*>& names) {
   for (const auto* name : names) {

@@ -1,4 +1,4 @@
-// Who publishes and who subscribes, client by client. nacos-interfaces#identity.
+// Who publishes and who subscribes, client by client. nacos/behaviour#identity.
 #include <algorithm>
 #include <charconv>
 #include <map>

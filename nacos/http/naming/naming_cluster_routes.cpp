@@ -1,5 +1,5 @@
 // Settings of a service's clusters, and health that is set by hand where nobody probes.
-// nacos-interfaces#settings.
+// nacos/behaviour#settings.
 #include <utility>
 
 #include "http/wire/json_answer.hpp"

@@ -19,12 +19,15 @@ response naming_dialect::data(nlohmann::ordered_json value) const {
 }
 
 response naming_dialect::refused(nacos_code code, std::string text, unsigned status) const {
-  return v1_ ? plain_text(status, std::move(text)) : result_error(status, code, std::move(text));
+  return refused({status, code, std::move(text)});
+}
+
+response naming_dialect::refused(const refusal& why) const {
+  return v1_ ? refusal_text(why) : refusal_result(why);
 }
 
 response naming_dialect::missing(std::string_view parameter) const {
-  return v1_ ? plain_text(400, "Param '" + std::string(parameter) + "' is required.")
-             : result_missing(parameter);
+  return refused(required(parameter));
 }
 
 response naming_dialect::dressed(response plain, nacos_code code) const {
@@ -32,11 +35,7 @@ response naming_dialect::dressed(response plain, nacos_code code) const {
 }
 
 response naming_dialect::failed(const error& why, std::string_view raft_group) const {
-  if (!v1_) return result_failed(why, raft_group);
-  const auto text = failure_text(why, raft_group);
-  const bool was_wrong =
-      why.code == error_code::invalid_argument || why.code == error_code::too_large;
-  return was_wrong ? plain_text(400, text) : plain_text(500, "caused: " + text + ";");
+  return refused(failure_of(why, raft_group));
 }
 
 }  // namespace troupe::http

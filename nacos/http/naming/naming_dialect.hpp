@@ -1,11 +1,12 @@
 // naming_dialect: how an answer of the naming API is dressed: v1 says it plainly, v2 in a Result
-// with a code (nacos-interfaces#answers). Knows nothing of what is asked.
+// with a code (nacos/behaviour#answers). Knows nothing of what is asked.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include "http/dialect/nacos_result.hpp"
+#include "nacos/operations/refusal.hpp"
 
 namespace troupe::http {
 
@@ -21,11 +22,22 @@ class naming_dialect {
   [[nodiscard]] response data(nlohmann::ordered_json value) const;
   /// A rule of the request's own: 400, or another 4xx. `code` is for v2.
   [[nodiscard]] response refused(nacos_code code, std::string text, unsigned status = 400) const;
+  [[nodiscard]] response refused(const refusal& why) const;
+  /// Formats the error of `r`, if it has one.
+  template <class T>
+  [[nodiscard]] raft::expected<T, response> worded(checked<T> r) const {
+    if (!r) return raft::unexpected(refused(r.error()));
+    return std::move(*r);
+  }
+  /// Makes an operation send its refusals in this version's format.
+  [[nodiscard]] caller caller_of(exchange_ptr call) const {
+    return {std::move(call), v1_ ? refusal_text : refusal_result};
+  }
   /// A required parameter that is absent or blank.
   [[nodiscard]] response missing(std::string_view parameter) const;
   /// v1 text as v2 says it: what the checks that both share answer in plain words.
   [[nodiscard]] response dressed(response plain, nacos_code code) const;
-  /// A read or write of a Raft group that failed; nacos-interfaces#failures: clients try the next
+  /// A read or write of a Raft group that failed; nacos/behaviour#failures: clients try the next
   /// server on 5xx.
   [[nodiscard]] response failed(const error& why, std::string_view raft_group) const;
 

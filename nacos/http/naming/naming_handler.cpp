@@ -30,10 +30,7 @@ handler surveyed_by(naming_version v, naming_handler handle) {
 }
 
 naming_read<service_name> service_of(const naming_parameters& p, const naming_dialect& says) {
-  if (!p.find("serviceName")) return raft::unexpected(says.missing("serviceName"));
-  auto s = read_service(p);
-  if (!s) return raft::unexpected(says.dressed(s.error(), nacos_code::service_name_error));
-  return s;
+  return says.worded(validate_service(service_in(p)));
 }
 
 }  // namespace troupe::http

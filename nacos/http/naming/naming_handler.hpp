@@ -18,7 +18,7 @@ using naming_handler =
 
 /// Rejects parameters that cannot be parsed.
 handler read_by(naming_version v, naming_handler handle);
-/// Also rejects parameters that fail the checks. nacos-interfaces#parameter-checks.
+/// Also rejects parameters that fail the checks. nacos/behaviour#parameter-checks.
 handler checked_by(naming_version v, naming_handler handle);
 /// Like checked_by, but runs on a background thread, for handlers that scan all services.
 handler surveyed_by(naming_version v, naming_handler handle);
@@ -38,7 +38,7 @@ auto adding_to(router& routes, std::shared_ptr<Api> api,
 }
 
 /// The service that a request names, or the error response in the request's API version.
-/// nacos-interfaces#answers.
+/// nacos/behaviour#answers.
 naming_read<service_name> service_of(const naming_parameters& p, const naming_dialect& says);
 
 }  // namespace troupe::http

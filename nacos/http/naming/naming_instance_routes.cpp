@@ -1,18 +1,16 @@
-// Instances: registered, deregistered, shown, listed. nacos-interfaces#registration, #instances,
+// Instances: registered, deregistered, shown, listed. nacos/behaviour#registration, #instances,
 // #lists. What is persistent goes through its group; what is ephemeral stays on this node. Reads
 // are answered from the catalogue: at once, and also while there is no leader
-// (nacos-interfaces#local-reads).
+// (nacos/behaviour#local-reads).
 #include <utility>
 
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "nacos/http/naming/ephemeral_answers.hpp"
 #include "nacos/http/naming/instance_parameters.hpp"
-#include "nacos/http/naming/naming_enrolment.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
 #include "nacos/naming/service_info.hpp"
-#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_operations.hpp"
 
 namespace troupe::http {
 
@@ -26,13 +24,16 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
   instance_api(const view_ptr& view, naming_services services, const server_options& options)
       : services_(std::move(services)),
         now_ms_(clock_of(options)),
-        enrolment_(view, services_, options) {}
+        operations_(view, services_, options) {}
 
   void add_to(router& routes);
 
  private:
   void enroll(const exchange_ptr& call, const naming_parameters& p, const naming_dialect& says) {
-    enrolment_.enroll(call, p, says);
+    auto r = read_registration(p, says);
+    if (!r) return call->respond(r.error());
+    operations_.register_instance(says.caller_of(call), std::move(*r),
+                                  [call, says] { call->respond(says.done()); });
   }
   void enroll_or_beat(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void withdraw(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
@@ -50,7 +51,7 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
 
   naming_services services_;
   std::function<std::uint64_t()> now_ms_;
-  naming_enrolment enrolment_;
+  naming_operations operations_;
 };
 
 void instance_api::add_to(router& routes) {
@@ -91,7 +92,7 @@ void instance_api::enroll_or_beat(const exchange_ptr& call, const naming_paramet
                     : says.refused(nacos_code::server_error, mixing_text(r->service, true)));
 }
 
-/// nacos-interfaces#registration: what is meant by a deregistration that does not say which kind.
+/// nacos/behaviour#registration: what is meant by a deregistration that does not say which kind.
 void instance_api::withdraw(const exchange_ptr& call, const naming_parameters& p,
                             const naming_dialect& says) {
   const auto r = read_identity(p, says);
@@ -102,7 +103,8 @@ void instance_api::withdraw(const exchange_ptr& call, const naming_parameters& p
   // A service that is unknown here may be known where the group is further.
   const bool may_be_persistent = !erased && !(known && known->ephemeral);
   if (r->ephemeral.value_or(!may_be_persistent)) return call->respond(says.done());
-  enrolment_.propose(call, says, told::verb_delete, *r);
+  operations_.deregister_persistent(says.caller_of(call), *r,
+                                    [call, says] { call->respond(says.done()); });
 }
 
 // ---- reading -----------------------------------------------------------------------------------
@@ -152,7 +154,7 @@ naming_read<std::vector<std::string>> clusters_of(const naming_parameters& p,
                                            " clusters."));
 }
 
-/// nacos-interfaces#lists, #pushes: who gives a port to push to is told of changes.
+/// nacos/behaviour#lists, #pushes: who gives a port to push to is told of changes.
 void instance_api::subscribe(const exchange_ptr& call, const naming_parameters& p,
                              const naming_dialect& says, const service_name& s) const {
   const auto port =
@@ -220,7 +222,7 @@ void instance_api::list_hosts(const exchange_ptr& call, const naming_parameters&
 void instance_api::statuses(const exchange_ptr& call, const naming_parameters& p,
                             const naming_dialect& says) {
   const auto key = p.find("key");
-  // Nacos words it differently here: it is an annotated parameter (nacos-interfaces#answers).
+  // Nacos words it differently here: it is an annotated parameter (nacos/behaviour#answers).
   if (!key) return call->respond(plain_text(400, "Parameter 'key' is missing"));
   statuses_of(call, says, *key);
 }
@@ -246,7 +248,7 @@ void instance_api::statuses_of(const exchange_ptr& call, const naming_dialect& s
         ips.push_back(h->ip + ':' + std::to_string(h->port) + (h->healthy ? "_true" : "_false"));
       }
     }
-    // Bare in v2, too. nacos-interfaces#versions.
+    // Bare in v2, too. nacos/behaviour#versions.
     call->respond(naming_dialect(naming_version::v1).data(json{{"ips", std::move(ips)}}));
   });
 }

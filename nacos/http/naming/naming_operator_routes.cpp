@@ -1,5 +1,5 @@
 // What operators see and turn: switches, state of the naming part, the log.
-// nacos-interfaces#switches; `ops` is another name for `operator`.
+// nacos/behaviour#switches; `ops` is another name for `operator`.
 #include <spdlog/spdlog.h>
 
 #include <utility>

@@ -1,4 +1,4 @@
-// What operators lay over instances: weight, enabled, metadata. nacos-interfaces#instances,
+// What operators lay over instances: weight, enabled, metadata. nacos/behaviour#instances,
 // #overlays. It goes through the group of overlays, which merges, so that two operators do not undo
 // each other's changes, and which keeps it when a client changes nodes.
 #include <algorithm>
@@ -6,11 +6,10 @@
 #include <utility>
 
 #include "nacos/http/naming/instance_parameters.hpp"
-#include "nacos/http/naming/naming_enrolment.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
 #include "nacos/naming/push/push_agent.hpp"
-#include "nacos/operations/naming_services.hpp"
+#include "nacos/operations/naming_operations.hpp"
 #include "nacos/operations/naming_writes.hpp"
 #include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/naming/naming_overlay_messages.hpp"
@@ -29,7 +28,7 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
   overlay_api(const view_ptr& view, naming_services services, const server_options& options)
       : services_(std::move(services)),
         writes_(view, options),
-        enrolment_(view, services_, options) {}
+        operations_(view, services_, options) {}
 
   void add_to(router& routes);
 
@@ -54,7 +53,7 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
 
   naming_services services_;
   naming_writes writes_;
-  naming_enrolment enrolment_;
+  naming_operations operations_;
 };
 
 void overlay_api::add_to(router& routes) {
@@ -71,7 +70,7 @@ void overlay_api::add_to(router& routes) {
 
 // ---- one instance ------------------------------------------------------------------------------
 
-/// nacos-interfaces#clients: before version 1.0 clients registered with PUT.
+/// nacos/behaviour#clients: before version 1.0 clients registered with PUT.
 bool registers_by_put(const request& r) {
   const auto agent = naming::parse_agent(r.header("User-Agent").value_or(""));
   return agent && agent->kind == naming::agent_kind::java &&
@@ -87,7 +86,10 @@ void overlay_api::update(const exchange_ptr& call, const naming_parameters& p,
   const auto& h = r->instance;
   const auto known = services_.catalogue->find(r->service);
   const bool stands = known && naming::find_host(*known, h.ip, h.port, h.cluster);
-  if (!stands && registers_by_put(call->request())) return enrolment_.enroll(call, p, says);
+  if (!stands && registers_by_put(call->request())) {
+    return operations_.register_instance(says.caller_of(call), *r,
+                                         [call, says] { call->respond(says.done()); });
+  }
   if (!known) {
     return call->respond(says.refused(nacos_code::instance_error,
                                       "service not found, namespace: " + r->service.namespace_id +
@@ -132,7 +134,7 @@ void overlay_api::patch(const exchange_ptr& call, const naming_parameters& p,
                                                : "no matched ip found!",
                                       404));
   }
-  const auto done = plain_text(200, "ok");  // bare in v2, too. nacos-interfaces#overlays
+  const auto done = plain_text(200, "ok");  // bare in v2, too. nacos/behaviour#overlays
   auto what = std::make_shared<batch>();
   what->service = known;
   what->hosts = {found};

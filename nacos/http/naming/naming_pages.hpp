@@ -6,16 +6,9 @@
 
 #include "nacos/http/naming/naming_dialect.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
+#include "nacos/operations/naming_operations.hpp"
 
 namespace troupe::http {
-
-struct naming_page {
-  std::uint64_t number = 1;  ///< from 1
-  std::uint64_t size = 1;
-
-  /// Is the `at`-th of all, counted from 0, on this page?
-  [[nodiscard]] bool holds(std::uint64_t at) const { return at / size == number - 1; }
-};
 
 /// pageNo and pageSize; required without `otherwise`. A size above `size_max` is cut to it.
 naming_read<naming_page> read_page(const naming_parameters& p, const naming_dialect& says,

@@ -1,5 +1,5 @@
 // The servers as the naming API tells them: all of them, which one answers for a client, and how
-// the Raft group of the instances stands, as servers of 1.x told it. nacos-interfaces#switches.
+// the Raft group of the instances stands, as servers of 1.x told it. nacos/behaviour#switches.
 #include <algorithm>
 #include <utility>
 

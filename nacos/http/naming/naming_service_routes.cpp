@@ -1,6 +1,6 @@
 // Services as such: made, changed, removed, shown, listed; who subscribed them.
-// nacos-interfaces#services. Whether a service exists is for the group of persistent instances to
-// decide (nacos-interfaces#existence): it is written there first, its settings second, and settings
+// nacos/behaviour#services. Whether a service exists is for the group of persistent instances to
+// decide (nacos/behaviour#existence): it is written there first, its settings second, and settings
 // without a service show nowhere.
 #include <utility>
 
@@ -210,21 +210,14 @@ void service_api::show(const exchange_ptr& call, const naming_parameters& p,
   call->respond(says.data(says.is_v1() ? shown_v1(*known, settings) : shown_v2(*known, settings)));
 }
 
-/// Plain names of one service group, a page of them. nacos-interfaces#services.
+/// Plain names of one service group, a page of them. nacos/behaviour#services.
 void service_api::list(const exchange_ptr& call, const naming_parameters& p,
                        const naming_dialect& says) {
   const auto page = says.is_v1() ? read_page(p, says) : read_page(p, says, naming_page{1, 20}, 500);
   if (!page) return call->respond(page.error());
-  const auto wanted = p.find("groupName").value_or("DEFAULT_GROUP");
-  std::size_t count = 0;
-  json names = json::array();
-  services_.catalogue->each(p.find("namespaceId").value_or("public"), [&](const auto& s) {
-    if (s->key.service_group != wanted) return s->key.service_group < wanted;
-    if (page->holds(count++)) names.push_back(s->key.name);
-    return true;
-  });
+  const auto found = list_service_names(*services_.catalogue, service_in(p), *page);
   call->respond(
-      says.data(json{{"count", count}, {says.is_v1() ? "doms" : "services", std::move(names)}}));
+      says.data(json{{"count", found.count}, {says.is_v1() ? "doms" : "services", found.names}}));
 }
 
 void service_api::names(const exchange_ptr& call, const naming_parameters& p,

@@ -1,5 +1,5 @@
 // naming_settings_parameters: settings of services and clusters as requests give them, read and
-// checked (nacos-interfaces#services, #settings), and as answers show them. Knows nothing of who
+// checked (nacos/behaviour#services, #settings), and as answers show them. Knows nothing of who
 // stores them.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Prometheus scrape targets: every enabled instance, in the format of HTTP service discovery.
-// nacos-interfaces#metrics.
+// nacos/behaviour#metrics.
 #include <map>
 #include <nlohmann/json.hpp>
 #include <string>

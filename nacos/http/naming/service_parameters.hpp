@@ -1,37 +1,29 @@
-// service_parameters: reads and checks the parameters that name a service or describe an instance,
-// as Nacos does. Independent of groups and of routes.
+// service_parameters: fills the typed naming requests from form parameters. Independent of groups
+// and of routes.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "http/dialect/naming_parameters.hpp"
-#include "nacos/naming/service.hpp"
+#include "nacos/operations/naming_requests.hpp"
 
 namespace troupe::http {
 
 using service_name = naming::service_key;
 
-/// The limits on lengths and characters (nacos-interfaces#parameter-checks) of whatever is given;
-/// nothing when all hold.
+// The results point into `p`.
+service_request service_in(const naming_parameters& p);
+/// Only the fields that identify the instance.
+instance_request identity_in(const naming_parameters& p);
+instance_request instance_in(const naming_parameters& p);
+std::optional<bool> enabled_in(const naming_parameters& p);
+
+// Errors of these functions are plain text in every API version.
+
+/// The limits of all parameters that were sent. nacos/behaviour#parameter-checks.
 std::optional<response> check_parameters(const naming_parameters& p);
-
-/// serviceName, groupName, namespaceId.
 naming_read<service_name> read_service(const naming_parameters& p);
-enum class null_values : std::uint8_t {
-  absent,
-  empty,  ///< for whoever asks about the keys alone
-};
-/// The parameter `metadata`, empty when absent: a JSON object, whose scalars become texts as they
-/// are written, or `k=v,k2=v2`.
-naming_read<std::map<std::string, std::string>> read_metadata(
-    const naming_parameters& p, null_values nulls = null_values::absent);
-
-/// Elements of a comma list that are not blank.
-std::vector<std::string> split_clusters(std::string_view list);
+naming_read<naming::text_map> read_metadata(const naming_parameters& p,
+                                            null_values nulls = null_values::absent);
 
 }  // namespace troupe::http

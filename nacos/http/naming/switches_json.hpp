@@ -1,4 +1,4 @@
-// switches_json: the switches as Nacos shows them. nacos-interfaces#switches. Knows nothing of who
+// switches_json: the switches as Nacos shows them. nacos/behaviour#switches. Knows nothing of who
 // turns them.
 #pragma once
 

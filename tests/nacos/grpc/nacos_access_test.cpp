@@ -24,6 +24,16 @@ struct secured_rig : nacos_rig {
         web.send("POST", "/nacos/v1/auth/login", "username=nacos&password=secret", as_form);
     return json::parse(r.body)["accessToken"];
   }
+  /// Adds the user "dev", with the password "secret" and one permission.
+  void add_user(const std::string& resource, const std::string& action) {
+    const auto add = [this, query = "?accessToken=" + token()](const std::string& what,
+                                                               const std::string& form) {
+      REQUIRE(web.send("POST", "/nacos/v1/auth/" + what + query, form, as_form).status == 200);
+    };
+    add("users", "username=dev&password=secret");
+    add("roles", "role=devs&username=dev");
+    add("permissions", "role=devs&resource=" + resource + "&action=" + action);
+  }
 };
 
 }  // namespace
@@ -68,6 +78,56 @@ TEST_CASE("the server identity header is ignored over gRPC") {
   c.headers = {{"Troupe-Server", "swordfish"}};
   CHECK(c.ask("ServiceQueryRequest", {{"serviceName", "a"}}, "QueryServiceResponse")["errorCode"] ==
         403);
+}
+
+TEST_CASE("each request needs permission for the resources that it reads or writes") {
+  const json instance{{"ip", "127.0.0.1"}, {"port", 80}};
+  const auto service = [&](const char* name, const char* type = "registerInstance") {
+    return json{{"namespace", "test"}, {"groupName", "g"},     {"serviceName", name},
+                {"type", type},        {"instance", instance}, {"subscribe", true}};
+  };
+  const auto config = [](const char* name) {
+    return json{{"tenant", "test"}, {"group", "g"}, {"dataId", name}, {"content", "x"}};
+  };
+  const json pattern{{"groupKeyPattern", "test>>g>>a"}};
+  const std::tuple<std::string, const char*, json> requests[] = {
+      {"register", "InstanceRequest", service("a")},
+      {"batch", "BatchInstanceRequest", service("a", "batchRegisterInstance")},
+      {"persistent", "PersistentInstanceRequest", service("a", "deregisterInstance")},
+      {"query", "ServiceQueryRequest", service("a")},
+      {"subscribe", "SubscribeServiceRequest", service("a")},
+      {"other-group", "ServiceQueryRequest", service("h@@a")},
+      {"list", "ServiceListRequest", service("a")},
+      {"watch-services", "NamingFuzzyWatchRequest", pattern},
+      {"publish", "ConfigPublishRequest", config("a")},
+      {"remove", "ConfigRemoveRequest", config("a")},
+      {"get", "ConfigQueryRequest", config("a")},
+      {"listen",
+       "ConfigBatchListenRequest",
+       {{"configListenContexts", json::array({config("a")})}}},
+      {"listen-two",
+       "ConfigBatchListenRequest",
+       {{"configListenContexts", json::array({config("a"), config("b")})}}},
+      {"watch-configs", "ConfigFuzzyWatchRequest", pattern}};
+  const auto [resource, action, expected] = GENERATE(table<std::string, std::string, std::string>(
+      {{"test:g:naming/a", "r", "query subscribe "},
+       {"test:g:naming/a", "w", "register batch persistent "},
+       {"test:g:naming/*", "r", "query subscribe list "},
+       {"test:*:naming/*", "r", "query subscribe other-group list watch-services "},
+       {"test:g:config/a", "r", "get listen "},
+       {"test:g:config/a", "w", "publish remove "},
+       {"test:*:config/*", "r", "get listen listen-two watch-configs "},
+       {"public:*:*", "rw", ""}}));
+  CAPTURE(resource, action);
+  secured_rig rig;
+  rig.add_user(resource, action);
+  nacos_client c(rig, "one");
+  c.headers = {{"username", "dev"}, {"password", "secret"}};
+  std::string permitted;
+  for (const auto& [name, type, body] : requests) {
+    if (json::parse(c.send(type, body.dump()).body)["errorCode"] != 403) permitted += name + ' ';
+  }
+  CHECK(permitted == expected);
 }
 
 }  // namespace nacos_access_test

@@ -244,4 +244,32 @@ TEST_CASE("instances are validated by the same rules as over HTTP") {
               "InstanceResponse")["errorCode"] == 400);
 }
 
+TEST_CASE("HTTP and gRPC reject an invalid instance with the same text") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  const std::string limit = "Param check invalid:";
+  const std::tuple<std::string, json, std::string> cases[] = {
+      {"port", -1, limit},
+      {"ip", "a b", limit},
+      {"healthy", "perhaps", limit},
+      {"metadata", {{"a", std::string(9'000, 'x')}}, limit},
+      {"metadata", {{"a", std::string(70'000, 'x')}}, limit},
+      {"metadata", {{"a", json::array()}}, ""},
+      {"metadata", "a=b=c", ""},
+      {"weight", "heavy", ""},
+      {"clusterName", "a_b", ""}};
+  for (const auto& [key, value, prefix] : cases) {
+    CAPTURE(key);
+    auto sent = instance(80);
+    sent[key] = value;
+    const auto text = value.is_string() ? value.get<std::string>() : value.dump();
+    const auto form =
+        key + '=' + http::percent_encode(text) + "&serviceName=orders&ip=127.0.0.1&port=80";
+    const auto over_http = rig.web.send("POST", "/nacos/v1/ns/instance", form,
+                                        {{"Content-Type", "application/x-www-form-urlencoded"}});
+    CHECK(over_http.status == 400);
+    CHECK(enroll(c, sent)["message"] == prefix + over_http.body);
+  }
+}
+
 }  // namespace nacos_naming_test

@@ -1,5 +1,5 @@
 // Export, import and cloning of configurations, as Nacos consoles and scripts request them.
-// nacos-interfaces#archives.
+// nacos/behaviour#archives.
 #include <nlohmann/json.hpp>
 
 #include "nacos/transfer/config_transfer.hpp"

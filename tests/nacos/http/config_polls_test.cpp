@@ -1,4 +1,4 @@
-// Long polls over real connections: nacos-interfaces#long-polls.
+// Long polls over real connections: nacos/behaviour#long-polls.
 #include <condition_variable>
 #include <nlohmann/json.hpp>
 

@@ -1,5 +1,5 @@
 // Gray releases of configurations, as Nacos clients and consoles request them.
-// nacos-interfaces#releases.
+// nacos/behaviour#releases.
 #include <nlohmann/json.hpp>
 
 #include "processors/md5.hpp"

@@ -1,4 +1,4 @@
-// The configuration API, byte for byte as its clients need it: nacos-interfaces#configurations,
+// The configuration API, byte for byte as its clients need it: nacos/behaviour#configurations,
 // #answers.
 #include <nlohmann/json.hpp>
 
@@ -378,7 +378,7 @@ TEST_CASE("v2: refusals carry their codes", "[config]") {
   CHECK(other.status == 403);
   CHECK(other.body == R"({"code":10001,"message":"access denied","data":)"
                       R"("Please check dataId, group or namespaceId."})");
-  // The parameter check stands before both versions of the API. nacos-interfaces#parameter-checks.
+  // The parameter check stands before both versions of the API. nacos/behaviour#parameter-checks.
   CHECK(c.get(std::string(v2) + "?dataId=a%2F&group=g").body ==
         "Param 'dataId' is illegal, illegal characters should not appear in the param.");
 }

@@ -1,4 +1,4 @@
-// Namespaces over HTTP, byte for byte. nacos-interfaces#namespaces.
+// Namespaces over HTTP, byte for byte. nacos/behaviour#namespaces.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

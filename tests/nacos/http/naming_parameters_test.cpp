@@ -1,5 +1,5 @@
 // The checks on parameters of the naming API: limits, characters, texts
-// (nacos-interfaces#parameter-checks, #registration).
+// (nacos/behaviour#parameter-checks, #registration).
 #include <catch2/catch.hpp>
 
 #include "http/dialect/naming_text.hpp"

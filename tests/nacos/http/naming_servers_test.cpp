@@ -1,4 +1,4 @@
-// The servers as the naming API tells them. nacos-interfaces#switches.
+// The servers as the naming API tells them. nacos/behaviour#switches.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

@@ -1,5 +1,5 @@
 // Services as such, settings of clusters, health by hand and switches, in both versions of the API.
-// nacos-interfaces#services, #settings.
+// nacos/behaviour#services, #settings.
 #include "tests/nacos/http/naming_client.hpp"
 
 namespace naming_services_test {

@@ -87,7 +87,7 @@ TEST_CASE("v2 refuses with the code of the rule") {
   CHECK(has(refused(c.call_v2("POST", kept + "&metadata=preserved.heart.beat.timeout=1")),
             R"({"code":21004,)"));
   // The checks on lengths and characters come before the API and answer in plain words
-  // (nacos-interfaces#parameter-checks).
+  // (nacos/behaviour#parameter-checks).
   CHECK(refused(c.call_v2("POST", kept + "&namespaceId=a.b")) ==
         "Param 'namespaceId/tenant' is illegal, illegal characters should not appear in the "
         "param.");

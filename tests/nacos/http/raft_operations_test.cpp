@@ -1,4 +1,4 @@
-// Maintenance of groups through Nacos's interface. nacos-interfaces#raft-operations.
+// Maintenance of groups through Nacos's interface. nacos/behaviour#raft-operations.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

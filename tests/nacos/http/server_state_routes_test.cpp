@@ -1,4 +1,4 @@
-// Liveness, readiness and the state of a server, as Nacos says them. nacos-interfaces#readiness.
+// Liveness, readiness and the state of a server, as Nacos says them. nacos/behaviour#readiness.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 

@@ -1,5 +1,5 @@
-// Which naming requests are let in (nacos-interfaces#server-status).
-#include "nacos/http/server_status.hpp"
+// Which naming requests are let in (nacos/behaviour#server-status).
+#include "nacos/operations/server_status.hpp"
 
 #include "nacos/naming/catalogue.hpp"
 #include "tests/http/running_server.hpp"

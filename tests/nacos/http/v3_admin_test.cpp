@@ -1,4 +1,4 @@
-// The Nacos 3 aliases of earlier routes: nacos-interfaces#versions.
+// The Nacos 3 aliases of earlier routes: nacos/behaviour#versions.
 #include <nlohmann/json.hpp>
 
 #include "tests/http/running_server.hpp"

@@ -1,6 +1,6 @@
 // server_status: which naming requests are not let in: before the node knows what is registered,
 // and where operators closed it by the switches overriddenServerStatus and limitedUrlMap.
-// nacos-interfaces#server-status. Knows nothing of how they are turned.
+// nacos/behaviour#server-status. Knows nothing of how they are turned.
 #pragma once
 
 #include <functional>

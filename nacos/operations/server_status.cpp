@@ -1,4 +1,4 @@
-#include "nacos/http/server_status.hpp"
+#include "nacos/operations/server_status.hpp"
 
 #include <string>
 

@@ -1,0 +1,149 @@
+#include "nacos/config/config_operations.hpp"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "processors/md5.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+namespace cfg = processors::config;
+
+/// The texts of `what` point into the call, `storage`, `md5` and `type`.
+struct publication {
+  caller by;
+  std::shared_ptr<const void> storage;
+  cfg::publish what;
+  cfg::audience to;
+  std::string md5;
+  std::string type;
+};
+using publication_ptr = std::shared_ptr<publication>;
+using publish_callback = std::function<void(bool published)>;
+
+/// The command that older nodes understand neither keeps the stored type nor creates a
+/// configuration when a digest is expected.
+void publish_as_before(config_centre& centre, const publication_ptr& p,
+                       const publish_callback& then) {
+  centre.propose(p->by, cfg::encode(p->what),
+                 [centre = centre.shared_from_this(), p, then](const cfg::write_reply& done) {
+                   if (done.done || !done.md5.empty()) return then(done.done);
+                   // If two clients do this at once, the second is rejected and sees the first.
+                   p->what.expected_md5 = std::string_view();
+                   p->what.stamp = centre->next_stamp();
+                   centre->propose(p->by, cfg::encode(p->what),
+                                   [then](const cfg::write_reply& again) { then(again.done); });
+                 });
+}
+
+void find_type_before(config_centre& centre, const publication_ptr& p, publish_callback then) {
+  if (!p->what.type.empty()) return publish_as_before(centre, p, then);
+  centre.ask<cfg::get_reply>(
+      p->by, consistency::linearizable, cfg::encode(cfg::get{p->what.key}), cfg::decode_get_reply,
+      [centre = centre.shared_from_this(), p, then = std::move(then)](const cfg::get_reply& found) {
+        p->type = found.item ? found.item->type : cfg::type_default;
+        p->what.type = p->type;
+        publish_as_before(*centre, p, then);
+      });
+}
+
+void publish_at(codec::group_level level, config_centre& centre, const publication_ptr& p,
+                publish_callback then) {
+  if (level >= codec::group_level::second) {
+    return centre.propose(
+        p->by, cfg::encode(cfg::release{p->what, p->to}),
+        [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
+  }
+  if (p->to.kind == cfg::audience_kind::everybody) {
+    return find_type_before(centre, p, std::move(then));
+  }
+  // A gray release must never reach all clients.
+  p->by.refuse(
+      invalid("betaIps, tag: nodes of an earlier version do not support gray releases; "
+              "nothing was published"));
+}
+
+/// A configuration has at most one beta release, whatever its addresses.
+constexpr cfg::audience any_beta{cfg::audience_kind::beta, "*"};
+
+}  // namespace
+
+cfg::source config_source_of(const exchange& call, std::string_view claimed_user) {
+  const std::string_view signed_in = call.user();
+  return {call.request().client_address(), signed_in.empty() ? claimed_user : signed_in};
+}
+
+void publish_config(config_centre& centre, const caller& by, const publish_request& r,
+                    publish_callback then) {
+  const auto what = validate_publication(r);
+  if (!what) return by.refuse(what.error());
+  const auto to = validate_audience(r);
+  if (!to) return by.refuse(to.error());
+  const auto p = std::make_shared<publication>(
+      publication{by, r.storage, *what, *to, processors::md5_hex(what->content), {}});
+  p->what.md5 = p->md5;
+  p->what.source = config_source_of(*by.call, r.user);
+  p->what.stamp = centre.next_stamp();
+  centre.when_level_known(by.call,
+                          [centre = centre.shared_from_this(), p, then = std::move(then)](
+                              codec::group_level level) { publish_at(level, *centre, p, then); });
+}
+
+void remove_config(config_centre& centre, const caller& by, const remove_request& r,
+                   std::function<void()> then) {
+  const auto source = config_source_of(*by.call, r.user);
+  const auto tag = trimmed(r.tag);
+  if (!r.is_beta && tag.empty()) {
+    return centre.propose(by, cfg::encode(cfg::remove{r.key, source, centre.next_stamp()}),
+                          [then = std::move(then)](const cfg::write_reply&) { then(); });
+  }
+  const auto of = r.is_beta ? any_beta : cfg::audience{cfg::audience_kind::tag, tag};
+  auto command = cfg::encode(cfg::release_remove{r.key, of, source, centre.next_stamp()});
+  centre.when_level_known(by.call, [centre = centre.shared_from_this(), by, then = std::move(then),
+                                    command = std::move(command)](auto level) {
+    // Older nodes do not understand this command, and have no releases to remove.
+    if (level < codec::group_level::second) return then();
+    centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
+  });
+}
+
+void find_config(config_centre& centre, const caller& by, const read_request& r,
+                 std::function<void(const read_config&)> then) {
+  centre.get(by, r.wanted, r.key,
+             [centre = centre.shared_from_this(), by, then = std::move(then)](
+                 const cfg::get_reply& found, bool is_agreed) {
+               if (found.item || is_agreed) return then({found, {}, is_agreed});
+               centre->when_current(by, [then] { then({}); });
+             });
+}
+
+void read_config_of(config_centre& centre, const caller& by, const read_request& r,
+                    std::function<void(const read_config&)> then) {
+  find_config(
+      centre, by, r,
+      [centre = centre.shared_from_this(), by, r, then = std::move(then)](const read_config& read) {
+        const auto tag = trimmed(r.tag);
+        // The table shows everything that was applied before the reply arrived.
+        const auto name = tag.empty() ? centre->table().release_for(config_key(r.key), r.reader)
+                                      : cfg::name_of({cfg::audience_kind::tag, tag});
+        if (name.empty()) return then(read);
+        centre->ask<cfg::release_reply>(
+            by, consistency::local, cfg::encode(cfg::get_release{r.key, name}),
+            cfg::decode_release_reply,
+            [centre, by, r, then, is_agreed = read.is_agreed,
+             is_tagged = !tag.empty()](const cfg::release_reply& got) {
+              if (got.release) {
+                then({{got.release->item, got.content}, got.release->to, is_agreed});
+              } else if (is_tagged) {
+                then({{}, {}, is_agreed});
+              } else {  // removed in the meantime
+                read_config_of(*centre, by, r, then);
+              }
+            });
+      });
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,43 @@
+// config_operations: publishes, removes and reads one configuration, for HTTP and gRPC.
+// nacos/behaviour#configurations, #releases. Independent of transports.
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+#include "nacos/config/config_centre.hpp"
+#include "nacos/config/config_requests.hpp"
+
+namespace troupe::http {
+
+constexpr std::string_view config_not_found = "config data not exist";
+constexpr std::string_view config_digest_differs = "Cas publish fail, server md5 may have changed.";
+
+/// `then` receives false if the stored digest is not the expected one. A missing configuration is
+/// created whatever digest is expected, because clients expect "0" for their first publication.
+void publish_config(config_centre& centre, const caller& by, const publish_request& r,
+                    std::function<void(bool published)> then);
+
+/// Also succeeds if there is nothing to remove.
+void remove_config(config_centre& centre, const caller& by, const remove_request& r,
+                   std::function<void()> then);
+
+/// Texts are valid only during the callback.
+struct read_config {
+  processors::config::get_reply found;
+  processors::config::audience to;
+  bool is_agreed = false;  ///< false: a local read, which may be stale
+};
+
+/// Reads the configuration itself, ignoring gray releases.
+void find_config(config_centre& centre, const caller& by, const read_request& r,
+                 std::function<void(const read_config&)> then);
+
+/// Reads the gray release that applies to the reader, or else the configuration itself.
+void read_config_of(config_centre& centre, const caller& by, const read_request& r,
+                    std::function<void(const read_config&)> then);
+
+/// The author of a change: the signed-in user, or else `claimed_user`.
+processors::config::source config_source_of(const exchange& call, std::string_view claimed_user);
+
+}  // namespace troupe::http

@@ -1,0 +1,38 @@
+#include "nacos/http/config/config_handler.hpp"
+
+#include <utility>
+
+#include "nacos/http/config/config_routes.hpp"
+#include "nacos/http/config/config_task.hpp"
+
+namespace troupe::http {
+
+handler config_route(config_centre_ptr centre, config_dialect d, config_handler handle) {
+  return [centre = std::move(centre), d, handle = std::move(handle)](const exchange_ptr& call,
+                                                                     const std::string&) {
+    const auto p = config_parameters::of(call->form(), d);
+    if (!p) return call->respond(p.error());
+    if (auto bad = check_config_parameters(*p, is_search(call->request(), *p))) {
+      return call->respond(std::move(*bad));
+    }
+    handle(*centre, call, *p);
+  };
+}
+
+std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
+                                                const server_options& options,
+                                                boost::asio::io_context& io,
+                                                const std::shared_ptr<config_table>& table,
+                                                const std::shared_ptr<connected_clients>& clients) {
+  config_listener_limits limits;
+  // The remaining connections are reserved for other requests.
+  limits.listeners_max = options.connections_max - options.connections_max / 10;
+  auto polls = config_polls::open(io, table, limits);
+  const auto centre = std::make_shared<config_centre>(view, options, table, polls);
+  add_config_item_routes(routes, centre);
+  add_config_history_routes(routes, centre);
+  add_config_listener_routes(routes, centre, clients);
+  return polls;
+}
+
+}  // namespace troupe::http

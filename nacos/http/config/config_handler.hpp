@@ -1,0 +1,26 @@
+// config_handler: the steps before every configuration route: parse and check the parameters.
+// Independent of individual routes.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "http/wire/router.hpp"
+#include "nacos/config/config_operations.hpp"
+#include "nacos/http/config/config_parameters.hpp"
+#include "nacos/naming/connected_clients.hpp"
+
+namespace troupe::http {
+
+using config_handler =
+    std::function<void(config_centre&, const exchange_ptr&, const config_parameters&)>;
+/// Parses and checks the parameters, then calls `handle`.
+handler config_route(config_centre_ptr centre, config_dialect d, config_handler handle);
+
+void add_config_item_routes(router& routes, const config_centre_ptr& centre);
+void add_config_history_routes(router& routes, const config_centre_ptr& centre);
+/// `clients` may be null.
+void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
+                                const std::shared_ptr<connected_clients>& clients);
+
+}  // namespace troupe::http
