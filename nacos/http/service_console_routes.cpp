@@ -43,7 +43,7 @@ std::string text_of(const parameters& p, std::string_view name, std::string_view
   return std::string(p.find(name).value_or(otherwise));
 }
 
-json row_of(const naming::service& s) {
+json console_row_of(const naming::service& s) {
   json row = json::object();
   row["group"] = s.key.service_group;
   row["name"] = s.key.name;
@@ -82,7 +82,7 @@ void list_services(const exchange_ptr& call, const naming::catalogue& services,
     if (!contains_text(s->key.name, name) || !contains_text(s->key.service_group, group))
       return true;
     if (only_unhealthy && s->healthy == s->hosts.size()) return true;
-    if (matching++ / *size == *page - 1) rows.push_back(row_of(*s));
+    if (matching++ / *size == *page - 1) rows.push_back(console_row_of(*s));
     return true;
   });
   json out = json::object();
@@ -130,7 +130,7 @@ void show_service(const exchange_ptr& call, const naming::catalogue& services,
                   "there is no service " + key.grouped() + " in namespace " + key.namespace_id));
     return;
   }
-  json out = row_of(*s);
+  json out = console_row_of(*s);
   out["created_by_user"] = s->created_by_user;
   out["protect_threshold"] = s->settings ? s->settings->protect_threshold : 0.0;
   out["metadata"] = s->settings ? json(s->settings->metadata) : json::object();

@@ -94,10 +94,10 @@ response zero_or_one(response r, const parameters& sent) {
 const translation as_it_is{};
 const translation as_result{{}, {}, {}, in_result};
 const translation all_hosts{{}, {}, {{"pageNo", "1"}, {"pageSize", "10000"}}, hosts};
-const translation services{{{"ignoreEmptyService", "hasIpCount"}},
-                           {{"withInstances", "false"}},
-                           {{"pageNo", "1"}, {"pageSize", "100"}},
-                           page_of_services};
+const translation as_service_list{{{"ignoreEmptyService", "hasIpCount"}},
+                                  {{"withInstances", "false"}},
+                                  {{"pageNo", "1"}, {"pageSize", "100"}},
+                                  page_of_services};
 const translation subscribers{{}, {}, {{"pageNo", "1"}, {"pageSize", "100"}}, page_of_subscribers};
 const translation existence{
     {{"namespaceId", "customNamespaceId"}}, {{"checkNamespaceIdExist", "true"}}, {}, zero_or_one};
@@ -125,7 +125,7 @@ const alias aliases[] = {
     {"PUT", "/admin/ns/service", "PUT", "/v2/ns/service", as_it_is},
     {"DELETE", "/admin/ns/service", "DELETE", "/v2/ns/service", as_it_is},
     {"GET", "/admin/ns/service", "GET", "/v2/ns/service", as_it_is},
-    {"GET", "/admin/ns/service/list", "GET", "/v1/ns/catalog/services", services},
+    {"GET", "/admin/ns/service/list", "GET", "/v1/ns/catalog/services", as_service_list},
     {"GET", "/admin/ns/service/subscribers", "GET", "/v1/ns/service/subscribers", subscribers},
     {"GET", "/admin/ns/service/selector/types", "GET", "/v1/ns/service/selector/types", as_result},
     {"PUT", "/admin/ns/cluster", "PUT", "/v1/ns/cluster", as_result},
