@@ -59,7 +59,7 @@ instance_sharing::instance_sharing(const std::shared_ptr<node>& on,
                                    const http::naming_services& naming)
     : on_(on),
       file_(on->inside().options.data_directory, naming.shared),
-      disk_(std::make_unique<naming::blocking_work>(1, 1)) {
+      disk_(std::make_unique<actors::blocking_work>(1, 1)) {
   const auto shared = naming.shared;
   shared->on_visit([own = std::weak_ptr(naming.ephemeral)](const naming::visit& v) {
     if (const auto to = own.lock()) {

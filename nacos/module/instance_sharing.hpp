@@ -30,7 +30,7 @@ class instance_sharing {
   const std::shared_ptr<node> on_;
   std::unique_ptr<naming::periodic> ticks_;
   naming::copies_file file_;
-  std::unique_ptr<naming::blocking_work> disk_;  ///< the thread that uses the file
+  std::unique_ptr<actors::blocking_work> disk_;  ///< the thread that uses the file
   std::unique_ptr<naming::periodic> saves_;
 };
 

@@ -14,6 +14,7 @@
 #include "nacos/naming/probes/socket_prober.hpp"
 #include "nacos/naming/service_info.hpp"
 #include "nacos/naming/sweeper.hpp"
+#include "nacos/operations/naming_requests.hpp"
 #include "nacos/state/persistent_instances.hpp"
 
 namespace troupe::apps {
@@ -90,7 +91,7 @@ std::unique_ptr<naming::periodic> sweeping(const std::shared_ptr<node>& on,
         }
       });
   // It looks at every service. While one sweep is under way the next is left out.
-  const auto thread = std::make_shared<naming::blocking_work>(1, 1);
+  const auto thread = std::make_shared<actors::blocking_work>(1, 1);
   return std::make_unique<naming::periodic>(on->io(), sweep_interval, [sweeps, thread] {
     static_cast<void>(thread->post([sweeps] { sweeps->sweep(system_now_ms()); }));
   });

@@ -21,7 +21,7 @@
 
 #include "actors/apply_command.hpp"
 #include "groups/actor_processor.hpp"
-#include "server/server.hpp"
+#include "troupe/server.hpp"
 
 namespace {
 

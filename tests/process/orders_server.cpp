@@ -4,7 +4,7 @@
 #include <string>
 
 #include "processors/string_list.hpp"
-#include "server/server.hpp"
+#include "troupe/server.hpp"
 
 namespace {
 

@@ -41,7 +41,7 @@ class socket_prober::route {
 
   asio::io_context& io_;
   socket_prober_options options_;
-  blocking_work mysql_;
+  actors::blocking_work mysql_;
 };
 
 socket_prober::socket_prober(asio::io_context& io, socket_prober_options options)
