@@ -1,5 +1,5 @@
-// print_settings: the settings of trouped as Markdown, a table for each section, as they stand in
-// docs/configuration.md.
+// print_settings: the settings of trouped as Markdown, a table for each section, for
+// docs/reference/settings.md.
 #include <iostream>
 
 #include "nacos/module/settings.hpp"
