@@ -46,7 +46,3 @@ class blocking_work {
 };
 
 }  // namespace troupe::actors
-
-namespace troupe::naming {
-using actors::blocking_work;
-}  // namespace troupe::naming

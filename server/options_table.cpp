@@ -113,7 +113,7 @@ const setting settings[] = {
      number<&o::client_connections_max>,
      {.least = 1, .most = 1'000'000}},
     {addresses, "insecure-listen", "", "false",
-     "allow --listen, --http and --grpc beyond loopback without TLS or without authentication",
+     "allow listening beyond loopback without TLS or without authentication",
      toggle<&o::insecure_listen>},
 
     {leaders,

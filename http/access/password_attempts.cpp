@@ -46,7 +46,7 @@ password_attempts::password_attempts(const settings& s)
       names_max_(s.names_max),
       addresses_(s.of_address, s.names_max),
       users_(s.of_user, s.names_max),
-      acquaintances_(s.of_address, s.names_max) {}
+      known_users_(s.of_address, s.names_max) {}
 
 bool password_attempts::begin(std::string_view user, std::string_view address, time_point now) {
   const auto network = network_of(address);
@@ -55,8 +55,8 @@ bool password_attempts::begin(std::string_view user, std::string_view address, t
   const std::lock_guard lock(guard_);
   const auto known = known_until_.find(both);
   if (known != known_until_.end() && now < known->second) {
-    if (!acquaintances_.has_room(both, now)) return false;
-    acquaintances_.add(both, now);
+    if (!known_users_.has_room(both, now)) return false;
+    known_users_.add(both, now);
     return true;
   }
   if (!addresses_.has_room(network, now) || !users_.has_room(name, now)) return false;
@@ -72,7 +72,7 @@ void password_attempts::succeeded(std::string_view user, std::string_view addres
   const std::lock_guard lock(guard_);
   const auto known = known_until_.find(both);
   if (known != known_until_.end() && now < known->second) {
-    acquaintances_.take_back(both);
+    known_users_.take_back(both);
   } else {
     addresses_.take_back(network);
     users_.take_back(name);

@@ -66,7 +66,7 @@ class password_attempts {
   std::mutex guard_;
   attempts_by_name addresses_;
   attempts_by_name users_;
-  attempts_by_name acquaintances_;  ///< users at addresses they signed in from before
+  attempts_by_name known_users_;  ///< users at addresses they signed in from before
   std::unordered_map<std::string, time_point> known_until_;
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr std::chrono::milliseconds share_tick{50};
 constexpr std::chrono::milliseconds save_tick{1'000};
 /// Responses arrive within a second.
-constexpr std::chrono::milliseconds share_patience{4'000};
+constexpr std::chrono::milliseconds share_timeout{4'000};
 
 std::uint64_t steady_now_ms() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -44,7 +44,7 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     return all;
   };
   o.ask = [others](raft::node_id to, raft::bytes question, completion done) {
-    others->ask(to, naming::copies_part, std::move(question), share_patience, std::move(done));
+    others->ask(to, naming::copies_part, std::move(question), share_timeout, std::move(done));
   };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.

@@ -135,8 +135,8 @@ TEST_CASE_METHOD(guarded_places, "no route exceeds the user's permissions", "[ac
   const auto ann = as("ann");
   const auto before = others();
   REQUIRE(tells_secrets(before));
-  int told_to_administrator = 0;
-  int told_to_ann = 0;
+  int shown_to_administrator = 0;
+  int shown_to_ann = 0;
   for (const auto& [method, pattern] : server.routes()) {
     const auto path = path_of(pattern);
     for (const auto& place : requests()) {
@@ -144,10 +144,10 @@ TEST_CASE_METHOD(guarded_places, "no route exceeds the user's permissions", "[ac
       const auto asked = std::string(path).append("?").append(place.substr(1)).append(usual);
       const auto by_query = send(method, asked, ann);
       CHECK_FALSE(tells_secrets(by_query.body));
-      told_to_ann += by_query.status == 200 ? 1 : 0;
+      shown_to_ann += by_query.status == 200 ? 1 : 0;
       if (method == "GET") {
         const auto all = get(asked, admin);
-        told_to_administrator += tells_secrets(all.body) ? 1 : 0;
+        shown_to_administrator += tells_secrets(all.body) ? 1 : 0;
       } else {
         CHECK_FALSE(tells_secrets(form(method, path, place.substr(1) + usual, ann).body));
       }
@@ -156,8 +156,8 @@ TEST_CASE_METHOD(guarded_places, "no route exceeds the user's permissions", "[ac
     REQUIRE(others() == before);
   }
   // The requests were valid: there was something to reveal, and something that ann may do.
-  CHECK(told_to_administrator > 50);
-  CHECK(told_to_ann > 50);
+  CHECK(shown_to_administrator > 50);
+  CHECK(shown_to_ann > 50);
 }
 
 TEST_CASE_METHOD(guarded_places, "a configuration's readers may read its history", "[access]") {
