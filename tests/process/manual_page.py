@@ -1,0 +1,83 @@
+"""Reads the steps of a manual page: its `sh` blocks, each with the `text` block that follows it
+directly as the expected output. In that output `…` matches any text, and spacing is ignored.
+
+A comment before a block, `<!-- test: on 1 2; varies -->`, says how to run it:
+
+    on N…        on these machines, one after the other, instead of on the workstation
+    skip REASON  the block cannot run in a test
+    fails        a command of the block exits with an error
+    varies       numbers in the output differ from run to run
+    poll         the block only reads, and is repeated until the cluster has converged
+    input TEXT   the reader types this line
+    file NAME    the reader saves the block, in any language, under this name
+
+Two comments stand alone:
+
+    after PAGE   runs the steps of another page, unless they have run already
+    run COMMAND  what the page describes in prose, such as a lost disk; may follow `on`
+"""
+
+import dataclasses
+import re
+import textwrap
+
+PART = re.compile(r"<!-- test: (?P<options>.*?) -->|^(?P<indent> *)```(?P<language>\w*)\n"
+                  r"(?P<body>.*?)^(?P=indent)```$", re.M | re.S)
+OPTIONS = {"on", "skip", "fails", "varies", "poll", "input", "file", "after", "run"}
+NUMBER = r"\d+(?:\.\d+)?"
+
+
+@dataclasses.dataclass
+class Step:
+    place: str
+    options: dict
+    text: str
+    output: str | None = None
+
+    def accepts(self, printed):
+        if self.output is None:
+            return True
+        pattern = r".*".join(re.escape(words(part)) for part in self.output.split("…"))
+        if "varies" in self.options:
+            pattern = re.sub(r"\d+(?:\\\.\d+)?", lambda _: NUMBER, pattern)
+        return bool(re.fullmatch(pattern, words(printed)))
+
+
+def words(text):
+    return " ".join(text.split())
+
+
+def parse_options(text, place):
+    text, _, command = f"; {text}".partition("; run ")
+    options = dict(option.partition(" ")[::2] for option in text.split("; ")[1:])
+    if unknown := set(options) - OPTIONS:
+        raise ValueError(f"{place}: unknown options {sorted(unknown)}")
+    return options | ({"run": command} if command else {})
+
+
+def steps(page, done=None):
+    done = set() if done is None else done
+    if page in done:
+        return []
+    done.add(page)
+    text = page.read_text(encoding="utf-8")
+    found, options, command_end = [], {}, None
+    for part in PART.finditer(text):
+        place = f"{page.name}:{text.count(chr(10), 0, part.start()) + 1}"
+        if part["options"]:
+            options = parse_options(part["options"], place)
+            if "after" in options:
+                found += steps(page.parent / options.pop("after"), done)
+            if "run" in options:
+                found.append(Step(place, options, options["run"]))
+                options = {}
+            continue
+        body = textwrap.dedent(part["body"])
+        if part["language"] == "sh" or "file" in options:
+            found.append(Step(place, options, body))
+            command_end = part.end()
+        elif part["language"] == "text" and command_end:
+            if text[command_end:part.start()].isspace():
+                found[-1].output = body
+        options = {}
+    return [step for step in found if "skip" not in step.options]
