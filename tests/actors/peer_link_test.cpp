@@ -152,7 +152,7 @@ struct link_rig {
   std::optional<actors::peer_link_actor> link;
 };
 
-using groups = std::vector<std::uint64_t>;
+using group_ids = std::vector<std::uint64_t>;
 using said = std::vector<std::string>;
 
 }  // namespace
@@ -199,7 +199,7 @@ TEST_CASE("what a replicator has encoded is sent as it is, between the messages 
   r.tell(10);
   r.t.run();
   REQUIRE(r.socket->sent.size() == 1);
-  CHECK(groups_in(r.socket->sent[0]) == groups{7, 8, 9, 10});
+  CHECK(groups_in(r.socket->sent[0]) == group_ids{7, 8, 9, 10});
   CHECK(r.socket->sent[0].find(encoded) != std::string::npos);
 }
 
@@ -217,7 +217,7 @@ TEST_CASE("messages that come together leave in as many frames as their limit as
     sent += r.socket->sent[i];
     r.drained(1);
   }
-  CHECK(groups_in(sent) == groups(40, 1));
+  CHECK(groups_in(sent) == group_ids(40, 1));
 }
 
 TEST_CASE("while the socket is busy messages gather, and leave together once it is drained") {
@@ -232,7 +232,7 @@ TEST_CASE("while the socket is busy messages gather, and leave together once it 
   CHECK(r.socket->sent.size() == 1);
   r.drained(1);
   REQUIRE(r.socket->sent.size() == 2);
-  CHECK(groups_in(r.socket->sent[1]) == groups{2, 3, 4, 5, 6, 7, 8, 9});
+  CHECK(groups_in(r.socket->sent[1]) == group_ids{2, 3, 4, 5, 6, 7, 8, 9});
   r.drained(1);
   CHECK(r.socket->sent.size() == 2);
 }
@@ -246,10 +246,10 @@ TEST_CASE("beyond its limit a link drops messages and tells their group, until t
   r.t.run();
   CHECK(r.notices == said{"lost 6", "lost 7", "lost 8", "lost 9"});
   r.drained(1);
-  CHECK(groups_in(r.socket->sent.back()) == groups{2, 3, 4, 5});
+  CHECK(groups_in(r.socket->sent.back()) == group_ids{2, 3, 4, 5});
   r.tell(10);
   r.drained(1);
-  CHECK(groups_in(r.socket->sent.back()) == groups{10});
+  CHECK(groups_in(r.socket->sent.back()) == group_ids{10});
   CHECK(r.notices.size() == 4);
 }
 
@@ -272,7 +272,7 @@ TEST_CASE("all groups hear when a link goes down, with what it had queued, and w
   CHECK(r.notices == said{"lost all", "gone", "lost all"});
   r.tell(5);
   r.t.run();
-  CHECK(groups_in(r.socket->sent.back()) == groups{5});
+  CHECK(groups_in(r.socket->sent.back()) == group_ids{5});
   CHECK(r.socket->connections == std::vector<std::uint64_t>{1, 2});
 }
 
@@ -290,7 +290,7 @@ TEST_CASE("all groups hear of a node that is silent, whose requests may still be
   r.drained(1);
   r.tell(5);
   r.t.run();
-  CHECK(groups_in(r.socket->sent.back()) == groups{5});
+  CHECK(groups_in(r.socket->sent.back()) == group_ids{5});
 }
 
 TEST_CASE("a link pings, suspects and gives up when its options say so") {

@@ -168,8 +168,7 @@ TEST_CASE("a refused message is told by its position, field and limit") {
   CHECK(refusal_of(from_hex("95 4d 01 02 ff 08")) ==
         "message 0: msgpack: a negative number is not allowed");
   CHECK(refusal_of(from_hex("95 4d 01 02 07")) == "message 0: msgpack: truncated");
-  CHECK(refusal_of(from_hex("c1")) ==
-        "message 0: msgpack: a byte that begins no object is not allowed");
+  CHECK(refusal_of(from_hex("c1")) == "message 0: msgpack: an invalid type byte is not allowed");
   CHECK(refusal_of(from_hex("80")) == "message 0: msgpack: a map is not allowed");
   CHECK(refusal_of(from_hex("d4 01 00")) == "message 0: msgpack: an extension is not allowed");
   CHECK(refusal_of(from_hex("91919191 9191 c0")) ==
