@@ -2,6 +2,9 @@
 // groups stand; finds out on the way who is reached. Knows nothing of what is shown of it.
 // nacos/behaviour#servers.
 //
+// Unlike the link pings (actors/links/peer_dialer.hpp), this checks the HTTP port that clients use.
+// The result only feeds the node list and never affects elections.
+//
 // One request at a time, so that nothing queues: with n other servers each is asked every
 // n * interval.
 #pragma once
