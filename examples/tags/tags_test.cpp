@@ -2,6 +2,7 @@
 #include "tags.hpp"
 
 #include <cstdlib>
+#include <exception>
 #include <filesystem>
 #include <iostream>
 #include <troupe/node.hpp>
@@ -52,7 +53,7 @@ bool run_on_node(const std::string& directory, const std::shared_ptr<tags>& proc
 
 }  // namespace
 
-int main() {
+int main() try {
   test_in_memory();
 
   std::string directory = "/tmp/troupe-tags-XXXXXX";
@@ -62,4 +63,7 @@ int main() {
   expect("a node calls committed()", processor->count == 1);
   std::filesystem::remove_all(directory);
   return failures;
+} catch (const std::exception& e) {
+  std::cerr << e.what() << "\n";
+  return 1;
 }

@@ -88,7 +88,7 @@ own_headers_win() {
     -I"$WORK/own"
 }
 
-# released COMMIT EXAMPLE…: builds that release's examples unchanged, in one parallel build.
+# released COMMIT EXAMPLE…: builds that release's examples unchanged, as one project.
 released() {
   local folder=$WORK/$1
   mkdir "$folder" && tar -xzf "$ROOT/tests/install/released/$1.tar.gz" -C "$folder" || return 1
@@ -97,7 +97,11 @@ released() {
     printf 'add_subdirectory(examples/%s)\n' "${@:2}"
   } >"$folder/CMakeLists.txt"
   cmake -S "$folder" -B "$folder/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" \
-    -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$folder/bin" && cmake --build "$folder/build" -j "$JOBS"
+    -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$folder/bin" && cmake --build "$folder/build" -j 1
+}
+
+released_are_built() {
+  wait "$RELEASED" || { cat "$WORK/released.log"; return 1; }
 }
 
 # server_test PROGRAM CLASS
@@ -116,6 +120,12 @@ embed() {
 }
 
 check "install" cmake --install "$BUILD" --prefix "$PREFIX" || exit 1
+# In the background, because the other builds mostly use one core. kv_failover is identical in both.
+{
+  released d10cef7 counter three_types actor_processor &&
+    released f076c61 counter three_types actor_processor kv_failover own_cluster
+} >"$WORK/released.log" 2>&1 &
+RELEASED=$!
 for example in $EXAMPLES; do
   check "build $example with find_package" build_with_cmake "$example"
 done
@@ -127,6 +137,7 @@ check "build a server without Nacos with pkg-config" \
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
 check "every released header can be included" include_released_headers
 check "the public headers do not hide a program's own" own_headers_win
+check "build the examples of d10cef7 and f076c61" released_are_built
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
 check "counter_test" timeout 60 "$WORK/counter/build/counter_test"
@@ -139,11 +150,6 @@ check "kv_failover" timeout 120 "$WORK/kv_failover/build/kv_failover"
 check "own_cluster, through troupectl and the console" \
   env TROUPED="$WORK/own_cluster/build/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
   timeout 300 python3 tests/install/own_cluster_test.py
-
-# kv_failover is identical in both releases.
-check "build the examples of d10cef7" released d10cef7 counter three_types actor_processor
-check "build the examples of f076c61" \
-  released f076c61 counter three_types actor_processor kv_failover own_cluster
 for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
   f076c61/bin/{counter_test,kv_failover}; do
   check "${program##*/} of ${program%%/*}" timeout 120 "$WORK/$program"

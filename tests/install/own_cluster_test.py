@@ -67,7 +67,7 @@ class OwnClusterTest(ConsoleCase):
         self.browser.type("#call", "1000")
         self.browser.click("button", "Send as command")
         self.browser.wait_text("#state", after)
-        self.keep("own-group")
+        self.screenshot("own-group")
         self.group("call", "strings", "tags", "<b>" + "wide" * 100)
         self.browser.resize(*PHONE)
         self.go("group/strings")
@@ -75,7 +75,7 @@ class OwnClusterTest(ConsoleCase):
         self.browser.type("#call", "tags")
         self.browser.click("button", "Send as query")
         self.browser.wait_text("#answer", "<b>wide")
-        self.assertLessEqual(self.sideways(), 0)
+        self.assertLessEqual(self.overflow_px(), 0)
 
 
 if __name__ == "__main__":
