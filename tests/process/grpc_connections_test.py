@@ -60,7 +60,7 @@ class GrpcConnectionsTest(unittest.TestCase):
         node = cluster.nodes[0]
         node.prefix = ["prlimit", "--nofile=512"]
         cluster.start()
-        self.assertIn("212 gRPC connections are served", node.log.read_text())
+        self.assertIn("212 gRPC connections", node.log.read_text())
         for _ in range(212):
             self.link_to(node).ask("HealthCheckRequest", {})
         with self.assertRaises(ConnectionError):

@@ -255,6 +255,6 @@ class ImportTest(unittest.TestCase):
             files.writestr("G/old.txt", "中文".encode("gbk"))
         self.assertIn("G/old.txt: invalid content, it is not UTF-8",
                       self.command("-", stdin=made.getvalue(), code=1))
-        self.assertIn("no ZIP archive", self.command("-", stdin=archive[:40], code=1))
+        self.assertIn("not a ZIP archive", self.command("-", stdin=archive[:40], code=1))
         self.assertIn("No such file", self.command("absent.zip", code=2))
         self.assertIn("exceeds the request limit", self.command("/dev/zero", code=1))

@@ -71,7 +71,7 @@ class StartupErrors(unittest.TestCase):
     def test_unknown_key_in_the_file(self):
         config = self.directory / "trouped.toml"
         config.write_text('log-level = "info"\nelection-timeout = 5\n')
-        self.assert_refused(BAD_SETTING, "election-timeout", str(config), "no such setting",
+        self.assert_refused(BAD_SETTING, "election-timeout", str(config), "unknown setting",
                             flags=["--config", str(config)])
 
     def test_bad_member_list(self):

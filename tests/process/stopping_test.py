@@ -78,7 +78,7 @@ class StoppingTest(unittest.TestCase):
         self.start("--log-file", str(log))
         log.rename(moved)
         self.node.process.send_signal(signal.SIGHUP)
-        wait_until(lambda: log.exists() and "opened again" in log.read_text(), "a new file")
+        wait_until(lambda: log.exists() and "reopened" in log.read_text(), "a new file")
         self.assertIn("peers and clients at", moved.read_text())
         self.assertEqual(self.node.terminate()[0], 0)
         self.assertIn("signal 15", log.read_text())
@@ -87,7 +87,7 @@ class StoppingTest(unittest.TestCase):
         self.start()
         self.node.process.send_signal(signal.SIGHUP)
         self.assert_exits_cleanly()
-        self.assertIn("signal 1: handing leadership over", self.node.log.read_text())
+        self.assertIn("signal 1: transferring leadership", self.node.log.read_text())
 
     def test_sighup_does_nothing_to_a_node_that_nohup_started(self):
         self.node.prefix = ["nohup"]
