@@ -57,7 +57,7 @@ class Failover(unittest.TestCase):
         with FakeNode([None, (503, ready)]) as node:
             done = ctl(f"{node.address},{dead_endpoint()}", "kv", "get", "k")
         self.assertEqual(done.returncode, 3)
-        self.assertIn(b"no leader for kv, says ", done.stderr)
+        self.assertIn(b"no leader for kv, reported by ", done.stderr)
 
     def test_no_endpoint_at_all_ends_with_3(self):
         self.assertEqual(put(dead_endpoint()).returncode, 3)

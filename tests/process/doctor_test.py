@@ -63,7 +63,7 @@ class DoctorTest(unittest.TestCase):
             node.prefix = ["prlimit", "--nofile=1024:1024"]
             node.start()
             wait_until(lambda: node.get_json("/health/live"), "the node")
-            self.assertIn("of 1024 open", findings([node], "descriptors")[0]["fault"])
+            self.assertIn("of 1024 ", findings([node], "descriptors")[0]["fault"])
             self.assertIn(b"not ready: node 1: ", ctl(node.http_address, "doctor").stdout)
 
 

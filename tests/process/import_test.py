@@ -247,7 +247,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(self.command("-", stdin=archive), "1 written\n")
         self.assertEqual(self.new.config("app")["desc"], "kept")
         self.new.publish("app", "ours")
-        self.assertIn("0 written, 1 kept", self.command("-", stdin=archive))
+        self.assertIn("0 written, 1 already existed", self.command("-", stdin=archive))
         self.command("-", "--overwrite", stdin=archive)
         self.assertEqual(self.new.config("app")["content"], "a: 值")
         made = io.BytesIO()
