@@ -99,7 +99,7 @@ class TlsChangesTest(unittest.TestCase):
         print(f"\n      18 restarts, {len(puts.acknowledged)} writes")
         for node in cluster.nodes:
             self.assertEqual(puts.missing_on(node), set())
-            self.assertEqual(logged(node, "must use TLS"), 0)
+            self.assertNotRegex(node.log.read_text(), "(must use|need) TLS")
 
     def test_authentication_is_turned_on_and_off_node_by_node(self):
         cluster = self.enterContext(Cluster())

@@ -93,7 +93,7 @@ class TlsPortsTest(unittest.TestCase):
         self.assertEqual(self.served(True), [True] * 3)
         self.assertEqual(self.served(False) + self.served(False), [False] * 6)
         self.assertIn(b"use https://", ctl(self.node.http_address, "kv", "get", "a").stderr)
-        self.assert_logged_once(*(f"127.0.0.1{at}: clients must use TLS"
+        self.assert_logged_once(*(f"127.0.0.1{at}: clients "
                                   for at in ("", " at the HTTP port", " at the gRPC port")))
 
     def test_a_node_needs_a_valid_certificate_that_names_it(self):

@@ -92,7 +92,7 @@ class UnauthenticatedTest(unittest.TestCase):
         self.addCleanup(client.close)
         client.set_up({"abilityTable": {}, "labels": {"more": LARGE}})
         self.assertRaises(ConnectionError, client.hear)
-        wait_until(lambda: "more than 4096 bytes" in self.node.log_tail(), "the reason in the log")
+        wait_until(lambda: "exceeds 4096 bytes" in self.node.log_tail(), "the reason in the log")
 
 
 if __name__ == "__main__":
