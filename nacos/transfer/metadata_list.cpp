@@ -110,7 +110,11 @@ class metadata_reader {
   void reject_tag_directives() {
     for (auto at = text_.find("%TAG"); at != std::string::npos; at = text_.find("%TAG", at + 1)) {
       const std::string_view before(text_.data(), at);
-      if (at == 0 || before.ends_with('\n') || before.ends_with('\r') || before == "\ufeff") {
+      // libyaml's other line breaks reach the parser once `shielded_max` is used up.
+      const bool follows_break = before.ends_with('\n') || before.ends_with('\r') ||
+                                 before.ends_with("\xc2\x85") || before.ends_with("\u2028") ||
+                                 before.ends_with("\u2029");
+      if (at == 0 || follows_break || before == "\ufeff") {
         return fail(line_at(at), "%TAG directives are not supported");
       }
     }

@@ -110,6 +110,11 @@ TEST_CASE("aliases, nesting, tag directives and oversized lists are rejected") {
         "line 2: the value of desc must be a string");
   CHECK(refusal_of("#\n%TAG !a! b\n---\nmetadata: []\n") ==
         "line 2: %TAG directives are not supported");
+  for (const auto* line_break : {"\xc2\x85", "\u2028", "\u2029"}) {
+    const auto past_shielding = "#" + std::string(1'000'000, '\x7f') + line_break;
+    CHECK_THAT(refusal_of(past_shielding + "%TAG !a! b\n---\nmetadata: []\n"),
+               Catch::EndsWith("%TAG directives are not supported"));
+  }
   std::vector<metadata_item> items(metadata_items_max, {{"a", "b"}});
   CHECK(read(write_metadata_list(items)).size() == metadata_items_max);
   items.push_back(items.front());
