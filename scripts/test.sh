@@ -3,6 +3,7 @@
 
 PASSED=0
 FAILED=0
+TRACEBACKS=
 # What fits. Whole clusters and the HTTP server on demand: asan groups http.
 ASAN_TESTS="raft codec persistence actors processors nacos/state"
 TSAN_TESTS="raft codec"
@@ -55,7 +56,8 @@ test_process() {
   try_build release || return
   rm -f "$counts"
   # Nodes mostly wait.
-  python3 tests/process/run.py --counts "$counts" --jobs 2
+  python3 tests/process/run.py --counts "$counts" --tracebacks "$counts.tracebacks" --jobs 2
+  [ ! -s "$counts.tracebacks" ] || TRACEBACKS=$(cat "$counts.tracebacks")$'\n'
   if [ -s "$counts" ]; then
     count $(cat "$counts")
   else
@@ -154,6 +156,8 @@ test_all() {
 }
 
 report() {
+  # Last, because a truncated log keeps its end.
+  printf '%s' "$TRACEBACKS"
   say "$PASSED passed, $FAILED failed"
   [ "$FAILED" -eq 0 ] && [ "$PASSED" -gt 0 ]
 }
