@@ -25,6 +25,7 @@ raft::unexpected<early_exit> refuse_setting(const std::string& reason) {
 
 std::vector<std::string> setting_names(const program& p) {
   std::vector<std::string> names;
+  names.reserve(p.settings.size());
   for (const auto& s : p.settings) names.emplace_back(s.name);
   return names;
 }

@@ -83,8 +83,9 @@ std::string alternative_name(const std::string& host) {
                        std::all_of(labels.begin(), labels.end(), [](unsigned char c) {
                          return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
                        });
-  if (!is_name)
+  if (!is_name) {
     throw std::runtime_error('"' + host + "\" is neither a host name nor an IP address");
+  }
   return "DNS:" + name;
 }
 

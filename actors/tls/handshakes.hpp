@@ -26,8 +26,9 @@ class handshakes {
                            clock::duration stall_timeout = stalled_after) {
     const std::lock_guard lock(guard_);
     if (all_.size() == count_max) {
-      if (now - all_.front().since < stall_timeout && stall_timeout != clock::duration::zero())
+      if (now - all_.front().since < stall_timeout && stall_timeout != clock::duration::zero()) {
         return false;
+      }
       ::shutdown(all_.front().descriptor, SHUT_RDWR);  // its owner wakes, and closes it
       all_.pop_front();
     }

@@ -23,8 +23,9 @@ standing standing_of(raft::node_id self, const raft::configuration& newest,
   if (is_said_by_most(newest, self, rejections, rejection_reason::lost_data)) {
     return standing::lost_its_data;
   }
-  if (is_said_by_most(newest, self, rejections, rejection_reason::not_member))
+  if (is_said_by_most(newest, self, rejections, rejection_reason::not_member)) {
     return standing::removed;
+  }
   return standing::belongs;
 }
 

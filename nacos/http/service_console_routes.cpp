@@ -79,8 +79,9 @@ void list_services(const exchange_ptr& call, const naming::catalogue& services,
     ++total;
     instances += s->hosts.size();
     unhealthy += s->hosts.size() - s->healthy;
-    if (!contains_text(s->key.name, name) || !contains_text(s->key.service_group, group))
+    if (!contains_text(s->key.name, name) || !contains_text(s->key.service_group, group)) {
       return true;
+    }
     if (only_unhealthy && s->healthy == s->hosts.size()) return true;
     if (matching++ / *size == *page - 1) rows.push_back(console_row_of(*s));
     return true;

@@ -112,8 +112,9 @@ raft::expected<zip_reader, std::string> zip_reader::open(std::string_view archiv
   const auto entries = static_cast<std::size_t>(zip_get_num_entries(*zip, 0));
   for (std::size_t i = 0; i < entries; ++i) {
     zip_stat_t entry;
-    if (zip_stat_index(*zip, i, ZIP_FL_ENC_RAW, &entry) != 0)
+    if (zip_stat_index(*zip, i, ZIP_FL_ENC_RAW, &entry) != 0) {
       return zip_failure(zip_strerror(*zip));
+    }
     std::string name = entry.name;
     // Some Windows programs write backslashes, although the format forbids them.
     std::replace(name.begin(), name.end(), '\\', '/');

@@ -4,6 +4,7 @@
 #include "http/access/account_table.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
+#include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
 #include "tests/http/running_server.hpp"
 
@@ -48,7 +49,8 @@ struct rig {
     http::add_naming_catalog_routes(routes, naming);
     http::add_naming_client_routes(routes, naming, options);
     http::add_naming_operator_routes(routes, cluster, naming, options);
-    http::add_console_routes(routes, naming.catalogue, std::make_shared<http::account_table>(), {});
+    http::add_service_console_routes(routes, naming.catalogue,
+                                     std::make_shared<http::account_table>());
   }
 
   void enroll(const std::string& name, std::size_t count) const {

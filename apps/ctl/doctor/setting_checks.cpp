@@ -32,8 +32,9 @@ std::string remedy_for_setting(const std::string& name, const std::string& wante
     return "anonymous clients can read and change everything: " + restart +
            " and the other nodes' --auth-token-key, --auth-identity-key and --auth-identity-value";
   }
-  if (name == "tls-mode")
+  if (name == "tls-mode") {
     return "bring all nodes to one mode, step by step as in docs/how-to/tls.md";
+  }
   if (name == "level-max") return "once no rollback is needed, " + restart + "=" + wanted;
   return restart + "=" + wanted;
 }

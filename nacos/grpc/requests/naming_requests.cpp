@@ -206,8 +206,9 @@ void naming_api::persistent(const call_ptr& call) {
   propose_options options;
   options.timeout = write_timeout;
   const auto done = [call] { call->succeed(type_alone(call->body())); };
-  if (type == register_one)
+  if (type == register_one) {
     return operations_.register_instance({call}, std::move(*r), done, options);
+  }
   const auto known = services_.catalogue->find(r->service);
   known && known->ephemeral ? done() : operations_.deregister_persistent({call}, *r, done, options);
 }

@@ -365,8 +365,9 @@ void connection::hand_out(arrival& one) {
 void connection::hand_out_request(arrival& asked) {
   const auto call =
       std::make_shared<request>(shared_from_this(), asked.call, std::move(asked.memory));
-  if (outgoing_.is_full())
+  if (outgoing_.is_full()) {
     return call->answer(error_response("the client has too much unread data"));
+  }
   parts_->events->requested(shared_from_this(), std::move(asked.said),
                             [call](const message& m) { call->answer(m); });
 }

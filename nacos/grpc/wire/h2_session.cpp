@@ -312,8 +312,9 @@ void h2_session::all_received(call& c) {
 }
 
 void h2_session::request(call& c) {
-  if (!c.ends_by && !c.asked)
+  if (!c.ends_by && !c.asked) {
     end(c, call_status::internal, "a request must be exactly one message");
+  }
   if (!c.ends_by && in_work_ >= limits_.calls_max) {
     refuse(c, "this client has too many requests in flight");
   }

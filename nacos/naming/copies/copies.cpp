@@ -177,8 +177,9 @@ sync_request copies::ask(raft::node_id node) {
   if (owner) has(*owner);
   for (const auto& other : peers_.known_to(node, now_ms_)) {
     const auto& who = other.who;
-    if (who == options_.self || peers_.reaches(who, now_ms_, peer_liveness::late_after_ms))
+    if (who == options_.self || peers_.reaches(who, now_ms_, peer_liveness::late_after_ms)) {
       continue;
+    }
     if (is_recalling(who)) continue;
     // Any node may be the first to reach an unresponsive owner again. It must report that owner's
     // changes before their consequence: an instance that it has given up to that owner.

@@ -61,8 +61,9 @@ bool copies::catch_up() {
   // No client could register while all nodes were down, so the grace period starts when the first
   // node does.
   update.of.before_ms += awake_ms;
-  if (update.from_start ? is_behind(update.of) : is_recalling(update.of.who))
+  if (update.from_start ? is_behind(update.of) : is_recalling(update.of.who)) {
     apply_update(options_.self, update);
+  }
   recalled_.pop_front();
   return true;
 }

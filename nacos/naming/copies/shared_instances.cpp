@@ -230,8 +230,9 @@ void shared_instances::answered(raft::node_id node, const result& r) {
   auto lock = at_this_moment();
   if (!a) {
     const auto& why = a.error().what;
-    if (!why.empty())
+    if (!why.empty()) {
       actors::log_error("ephemeral instance sync with node {} failed: {}", to_string(node), why);
+    }
     const bool has_none = !r && r.error().code == error_code::unknown_group;
     return copies_.failed(node, has_none);
   }
