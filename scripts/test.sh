@@ -136,7 +136,7 @@ timed() {
 # again when those tests build, and is reported there.
 build_ahead() {
   chrt --idle -p 0 "$BASHPID"
-  configure_and_build asan $(printf '%s_tests ' $ASAN_TESTS) && configure_and_build fuzz
+  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) && configure_and_build fuzz
 }
 
 test_all() {

@@ -8,6 +8,7 @@
 #include "http/routes.hpp"
 #include "nacos/http/nacos_extension.hpp"
 #include "nacos/naming/catalogue.hpp"
+#include "tests/http/running_server.hpp"
 
 namespace console_routes_test {
 
@@ -76,10 +77,12 @@ std::string header(const http::response& r, std::string_view name) {
 
 TEST_CASE("the root and Nacos's own address lead to the console") {
   const rig r;
-  for (const auto* path : {"/", "/console", "/nacos", "/nacos/"}) {
+  for (const auto* path : {"/", "/console"}) {
     CHECK(r.get(path).status == 302);
     CHECK(header(r.get(path), "Location") == "/console/");
   }
+  const test::running_server with_nacos;
+  for (const auto* path : {"/nacos", "/nacos/"}) CHECK(with_nacos.get(path).status == 302);
   const auto page = r.get("/console/");
   CHECK(page.status == 200);
   CHECK(page.content_type == "text/html;charset=UTF-8");
@@ -201,7 +204,7 @@ TEST_CASE("a node tells how much memory it takes and how full its disk is") {
   CHECK(room["disk_bytes"] > 0);
   CHECK(room["disk_free_bytes"] <= room["disk_bytes"]);
   http::router routes;
-  http::add_console_routes(routes, r.services, r.accounts, {});
+  http::add_console_routes(routes, r.accounts, {});
   const auto call =
       std::make_shared<recorded_exchange>(http::request{"GET", "/admin/v1/node/room", {}, {}, {}});
   routes.route(call);
