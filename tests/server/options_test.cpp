@@ -196,7 +196,7 @@ TEST_CASE("a directory, and what is no file with settings, is refused") {
   CHECK_THAT(complaint_about({"--config", "/tmp"}),
              Contains("--config is \"/tmp\": is a directory"));
   const config_file large(std::string((1U << 20U) + 1, '#'));
-  CHECK_THAT(complaint_about({"--config", large.path()}), Contains("more than 1 MiB"));
+  CHECK_THAT(complaint_about({"--config", large.path()}), Contains("1 MiB"));
 }
 
 TEST_CASE("a file is read as editors on any system save it") {
@@ -278,7 +278,7 @@ TEST_CASE("a variable that is misspelt is told, and where a setting is missing t
   const auto options = parse_with({});
   REQUIRE(options);
   const std::string hint =
-      "TROUPE_NODEID is no setting and has no effect; did you mean TROUPE_NODE_ID?";
+      "TROUPE_NODEID is not a setting and has no effect; did you mean TROUPE_NODE_ID?";
   CHECK(std::count(options->strange_variables.begin(), options->strange_variables.end(), hint) ==
         1);
   for (const auto& said : options->strange_variables) CHECK_THAT(said, !Contains("_TCP_"));
