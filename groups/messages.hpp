@@ -16,6 +16,7 @@
 #include "groups/cluster/founder.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
+#include "groups/requests/request_gate.hpp"
 
 namespace troupe::groups {
 
@@ -156,6 +157,7 @@ struct group_spec {
   bool followers_may_lag = false;  ///< processor::followers_may_lag
   /// The program lacks the processor: the replica votes and stores the log, but applies nothing.
   bool is_stand_in = false;
+  std::shared_ptr<request_gate> gate{};  ///< null for most groups
 };
 
 struct add_group {

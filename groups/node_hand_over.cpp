@@ -47,6 +47,9 @@ void node::internals::hand_over_leadership(std::chrono::milliseconds patience) {
 void node::internals::finish_requests(std::chrono::milliseconds patience) {
   const auto end = deadline_after(clock::now(), patience);
   inbound->refuse_requests();
+  for (const auto& entry : groups->all()) {
+    if (auto* const gate = entry->gate()) gate->drain();
+  }
   const auto waits = [](const auto& entry) { return entry->waiting() > 0; };
   // Twice in a row: a request leaves its place just before its answer goes to the socket.
   for (int idle = 0; idle < 2 && clock::now() < end;) {

@@ -307,6 +307,9 @@ void node::internals::stop() {
   intake->set(std::nullopt);
   snapshotter->set(std::nullopt);
   if (queries) queries->stop();
+  for (const auto& entry : groups->all()) {
+    if (auto* const gate = entry->gate()) gate->stop();
+  }
   if (system_) system_->await_all_actors_done();
   if (backend) groups::pauses::of_process().cut_short(backend.get());
   work_.reset();

@@ -84,6 +84,10 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   /// From within the events of the connection.
   [[nodiscard]] bool is_client() const { return greeted_ && peer_.is_none(); }
 
+  [[nodiscard]] const std::string* client() const override {
+    return is_client() ? &user_ : nullptr;
+  }
+
   /// Whether a client's answer of this size may wait beside the others until it is read.
   [[nodiscard]] bool has_room_for(std::size_t answer_bytes) {
     if (answer_bytes <= early_bytes) return true;
@@ -177,6 +181,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (!said->node.is_none() || !options_.check_client) return greet(*said, {});
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
+    user_ = by->user;  // used only if the check succeeds
     const auto address = connection_->remote();
     options_.check_client(
         *by, address.substr(0, address.rfind(':')),
@@ -365,6 +370,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   std::uint32_t protocol_ = codec::protocol_version;  ///< of the other side
   raft::node_id peer_;
   codec::hello hello_;
+  std::string user_;
   std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
 
   std::mutex replying_;
@@ -389,6 +395,7 @@ class client_frame_sink : public reply_sink {
     }
     to_->reply(r);
   }
+  [[nodiscard]] const std::string* client() const override { return to_->client(); }
 
  private:
   std::shared_ptr<session> to_;

@@ -35,6 +35,8 @@ class reply_sink {
   reply_sink& operator=(const reply_sink&) = delete;
   virtual ~reply_sink() = default;
   virtual void reply(const codec::request_reply& r) = 0;
+  /// Null for a node. For a client, the name that it signed in with, which may be empty.
+  [[nodiscard]] virtual const std::string* client() const { return nullptr; }
 };
 
 /// What a node does with what arrives. Called from I/O threads; must not block.

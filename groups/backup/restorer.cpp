@@ -284,7 +284,7 @@ error restorer::objection_to(const std::vector<std::string>& groups, bool replac
     if (!found) {
       return not_stored(found.error());
     }
-    if (*found) {
+    if (*found && !states_->is_unused(group)) {
       return {error_code::refused,
               "group " + group +
                   " has data already: restore into a new cluster, or use --replace to discard the "

@@ -61,6 +61,11 @@ class copies_of_node final : public state_copies {
     return {};
   }
 
+  [[nodiscard]] bool is_unused(const std::string& group) const override {
+    const auto entry = node_->inside().groups->find(group);
+    return entry && entry->gate() != nullptr && entry->gate()->is_unused();
+  }
+
   [[nodiscard]] std::string scratch_directory() const override {
     return node_->inside().snapshots_path + "/copies";
   }

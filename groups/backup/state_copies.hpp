@@ -43,6 +43,8 @@ class state_copies {
   /// snapshot's index has the state. Errors: unknown_group, no_leader (the group is being loaded).
   virtual error replace(const std::string& group, const raft::snapshot_point& point,
                         codec::group_level level, const std::string& directory) = 0;
+  /// See request_gate::is_unused(). False for a group without a gate.
+  [[nodiscard]] virtual bool is_unused(const std::string& /*group*/) const { return false; }
   /// For the caller's temporary files; emptied when the node starts.
   [[nodiscard]] virtual std::string scratch_directory() const = 0;
   /// Likewise, but kept across restarts.

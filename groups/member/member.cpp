@@ -93,6 +93,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   last_term_ = raft::term_runs(*loaded.state).last_term();
   core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
   report_replica();
+  if (spec_.gate) spec_.gate->configured(core_->peers().voters);
   origin_ = node_.facts->nodes->origin_of(spec_.id);
   ticks_.emplace(now, node_.facts->tick);
   candidacy_.emplace(*node_.facts, spec_.id);
@@ -202,6 +203,7 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   for (const auto& r : batch) {
     commands.push_back(in_session ? codec::stamped(r.command, now_ms) : r.command);
   }
+  if (spec_.gate && !pass_gate(batch, commands)) return;
   const auto at = core_->propose(commands, batch.front().expected_term,
                                  in_session ? raft::entry_type::session : raft::entry_type::data);
   if (at) return accept(batch, *at, now);
@@ -218,6 +220,25 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
     return propose_together(std::move(tail), now);
   }
   for (auto& r : batch) decline(std::move(r), at.error());
+}
+
+/// False: the batch was rejected, or waits in the forwarder.
+bool member::pass_gate(std::vector<propose_request>& batch, std::vector<raft::bytes>& commands) {
+  if (core_->soft().role != raft::role::leader) return true;
+  const auto why = batch.front().in_session
+                       ? error{error_code::invalid_argument,
+                               "group '" + spec_.name + "' does not support sessions",
+                               {}}
+                       : spec_.gate->stamp(commands);
+  if (why.code == error_code::ok) return true;
+  for (auto& r : batch) {
+    if (why.code == error_code::no_leader) {
+      decline(std::move(r), raft::refusal{});
+    } else {
+      r.done->fail(why.code, why.message);
+    }
+  }
+  return false;
 }
 
 void member::accept(std::vector<propose_request>& batch, const raft::proposed& at,
@@ -297,6 +318,7 @@ void member::agreed(const codec::agreement& on) {
   }
   level_.agreed(on.level);
   if (entry_) entry_->agreed(level_.level());
+  if (spec_.gate) spec_.gate->agreed(on);
   if (node_.facts->nodes->agreed(on.level, {spec_.id, on.lineage}))
     send(node_.registry, nodes_changed{});
   report_replica();

@@ -104,6 +104,7 @@ class member {
   void raise_level(clock::time_point now);
   void propose_collected(clock::time_point now);
   void propose_together(std::vector<propose_request> batch, clock::time_point now);
+  bool pass_gate(std::vector<propose_request>& batch, std::vector<raft::bytes>& commands);
   void accept(std::vector<propose_request>& batch, const raft::proposed& at, clock::time_point now);
   void decline(propose_request&& r, const raft::refusal& why);
   void read_collected();

@@ -201,6 +201,7 @@ void member::reconfigured(const actors::reconfigured& now) {
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
   node_.facts->nodes->follow(spec_.id, node_.facts->nodes->book_of(now.peers.members()));
   report_replica();
+  if (spec_.gate) spec_.gate->configured(core_->peers().voters);
 }
 
 // ---- what the log tells -------------------------------------------------------------------------
@@ -304,7 +305,8 @@ std::string member::not_ready() const {
   if (!reads_.has_caught_up(applied_) || core_->is_copy()) {
     return spec_.name + ": catching up";
   }
-  return {};
+  const auto why = spec_.gate ? spec_.gate->not_ready() : std::string{};
+  return why.empty() ? why : spec_.name + ": " + why;
 }
 
 }  // namespace troupe::groups

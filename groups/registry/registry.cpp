@@ -301,6 +301,7 @@ error add(self_pointer self, const group_spec& spec) {
     auto& running = taken->second;
     if (running.spec.is_stand_in && running.spec.name == spec.name) {
       running.spec = spec;
+      running.entry->describe(spec);
       if (const auto member = running.entry->actor()) actors::kill(*member);
       return {};
     }
@@ -310,6 +311,7 @@ error add(self_pointer self, const group_spec& spec) {
   }
   auto entry = state.options.groups->find(spec.id);
   if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id);
+  entry->describe(spec);
   state.groups.emplace(spec.id, running_group{spec, entry, 0, {}});
   state.options.groups->put(entry);
   if (const auto keeper = state.options.keeper->get()) actors::send(*keeper, groups_added{});

@@ -107,7 +107,7 @@ void inbound_service::messages(std::vector<codec::group_message> arrived) {
 
 void inbound_service::requests(std::vector<codec::request> arrived,
                                const std::shared_ptr<actors::reply_sink>& sink) {
-  gathered_requests together(*backend_);
+  gathered_requests together(*backend_, sink->client());
   for (auto& r : arrived) {
     auto done = reply_to(r.id, sink);
     if (is_closed_) {

@@ -61,6 +61,15 @@ query_request question(const group_entry_ptr& entry, raft::bytes request,
           std::move(promised)};
 }
 
+/// A query that the group's gate holds gives up its place: the gate has its own limit.
+bool is_held(group_entry& entry, const raft::bytes& request, const query_options& options,
+             completion& done) {
+  auto* const gate = entry.gate();
+  if (gate == nullptr || !gate->hold_query(request, options, done)) return false;
+  entry.leave(request.size());
+  return true;
+}
+
 /// Hands the request to the member; while there is none, dropping it answers its promise.
 template <class Request>
 void hand_over(const group_entry_ptr& entry, Request request) {
@@ -124,7 +133,7 @@ void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, completion done) {
   if (auto* const call = actors::processor_call::current()) call->note_request();
   const auto entry = admit(group, request.size(), done);
-  if (!entry) return;
+  if (!entry || is_held(*entry, request, options, done)) return;
   hand_over(entry, question(entry, std::move(request), options, std::move(done), now_()));
 }
 
@@ -148,8 +157,8 @@ void local_backend::change(const std::string& group, codec::membership_request w
 
 // ---- requests that came together ---------------------------------------------------------------
 
-gathered_requests::gathered_requests(local_backend& backend)
-    : backend_(backend), now_(backend.now_()) {}
+gathered_requests::gathered_requests(local_backend& backend, const std::string* client)
+    : backend_(backend), client_(client), now_(backend.now_()) {}
 
 gathered_requests::part* gathered_requests::admit(const std::string& group, std::size_t bytes,
                                                   const completion& done) {
@@ -163,10 +172,30 @@ gathered_requests::part* gathered_requests::admit(const std::string& group, std:
   return backend_.admit(newest_->to, group, bytes, done) ? newest_ : nullptr;
 }
 
+/// Replaces an admitted request with what the gate made of it. False: `done` has the error.
+bool gathered_requests::readmit(const part& to, request_gate::screened screened,
+                                raft::bytes& request, const completion& done) {
+  to.to->leave(request.size());
+  if (!screened) {
+    fail(done, screened.error());
+    return false;
+  }
+  request = *std::move(screened);
+  return backend_.admit(to.to, to.to->name(), request.size(), done);
+}
+
 void gathered_requests::propose(const std::string& group, raft::bytes command,
                                 const propose_options& options, bool may_forward, completion done) {
   auto* const to = admit(group, command.size(), done);
   if (to == nullptr) return;
+  if (client_ != nullptr) {
+    // The leader trusts what a node forwards, and a stand-in has no gate to screen it with.
+    may_forward = may_forward && !to->to->is_stand_in();
+    auto* const gate = to->to->gate();
+    if (gate != nullptr && !readmit(*to, gate->screen_command(command, *client_), command, done)) {
+      return;
+    }
+  }
   to->requests.proposals.push_back(
       proposal(to->to, std::move(command), options, may_forward, std::move(done), now_));
 }
@@ -175,6 +204,11 @@ void gathered_requests::query(const std::string& group, raft::bytes request,
                               const query_options& options, completion done) {
   auto* const to = admit(group, request.size(), done);
   if (to == nullptr) return;
+  auto* const gate = client_ == nullptr ? nullptr : to->to->gate();
+  if (gate != nullptr && !readmit(*to, gate->screen_query(request, *client_), request, done)) {
+    return;
+  }
+  if (is_held(*to->to, request, options, done)) return;
   to->requests.queries.push_back(
       question(to->to, std::move(request), options, std::move(done), now_));
 }

@@ -55,7 +55,8 @@ class local_backend : public group_backend {
 /// Each group is told of all its requests in one message: a message costs more than the request.
 class gathered_requests {
  public:
-  explicit gathered_requests(local_backend& backend);
+  /// `client` is as actors::reply_sink::client(), and outlives this object.
+  explicit gathered_requests(local_backend& backend, const std::string* client = nullptr);
 
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
                bool may_forward, completion done);
@@ -72,7 +73,11 @@ class gathered_requests {
 
   part* admit(const std::string& group, std::size_t bytes, const completion& done);
 
+  bool readmit(const part& to, request_gate::screened screened, raft::bytes& request,
+               const completion& done);
+
   local_backend& backend_;
+  const std::string* client_;
   clock::time_point now_;
   std::map<raft::group_id, part> parts_;
   part* newest_ = nullptr;

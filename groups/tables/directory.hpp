@@ -76,6 +76,18 @@ class group_entry {
   [[nodiscard]] const std::shared_ptr<actors::apply_hold>& hold() const { return hold_; }
   [[nodiscard]] const std::shared_ptr<actors::apply_monitor>& monitor() const { return monitor_; }
 
+  /// Called before the group's replica starts. A gate is set at most once.
+  void describe(const group_spec& spec) {
+    if (spec.gate && gate() == nullptr) {
+      gate_owner_ = spec.gate;
+      gate_.store(spec.gate.get(), std::memory_order_release);
+    }
+    is_stand_in_ = spec.is_stand_in;
+  }
+  [[nodiscard]] request_gate* gate() const { return gate_.load(std::memory_order_acquire); }
+  /// Once this is false, gate() is final.
+  [[nodiscard]] bool is_stand_in() const { return is_stand_in_.load(); }
+
   /// Unanswered requests of this node's callers; bounds the mailboxes behind it.
   bool admit(std::uint64_t bytes, std::uint32_t requests_max, std::uint64_t bytes_max) {
     const bool few = waiting_.fetch_add(1) < requests_max;
@@ -101,6 +113,9 @@ class group_entry {
   actors::shared_error not_taken_;
   std::atomic<std::uint32_t> waiting_{0};
   std::atomic<std::uint64_t> waiting_bytes_{0};
+  std::shared_ptr<request_gate> gate_owner_;
+  std::atomic<request_gate*> gate_{nullptr};
+  std::atomic<bool> is_stand_in_{false};
   std::atomic<bool> takes_part_{true};
   std::atomic<bool> lacks_data_{false};
   std::atomic<bool> is_copy_known_{false};

@@ -1,0 +1,51 @@
+// request_gate: lets a layer above check, hold or complete one group's requests. Most groups have
+// none. Independent of what the requests mean.
+//
+// All functions are thread-safe, and only stop() blocks.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "codec/group_level.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe::groups {
+
+class request_gate {
+ public:
+  request_gate() = default;
+  request_gate(const request_gate&) = delete;
+  request_gate& operator=(const request_gate&) = delete;
+  virtual ~request_gate() = default;
+
+  /// What to use in place of a native client's command or query. `user` is empty unless the client
+  /// signed in with a name. Requests of this program and of other nodes are trusted.
+  using screened = raft::expected<raft::bytes, error>;
+  [[nodiscard]] virtual screened screen_command(raft::bytes command, const std::string& user) = 0;
+  [[nodiscard]] virtual screened screen_query(raft::bytes request, const std::string& user) = 0;
+
+  /// True if the gate has taken `done` and serves this query itself.
+  virtual bool hold_query(const raft::bytes& request, const query_options& options,
+                          completion& done) = 0;
+
+  /// The leader is about to append these commands. After an error it appends none; after no_leader
+  /// they wait as they do during an election.
+  [[nodiscard]] virtual error stamp(std::vector<raft::bytes>& commands) = 0;
+
+  /// The replica has loaded or applied the group's feature level.
+  virtual void agreed(const codec::agreement& on) = 0;
+  /// The replica has started, or its voters have changed.
+  virtual void configured(const std::vector<raft::node_id>& voters) = 0;
+  /// True if the state has only what the group writes by itself, which a restore may discard.
+  [[nodiscard]] virtual bool is_unused() const = 0;
+  /// Why a replica that is otherwise ready is not; empty if it is.
+  [[nodiscard]] virtual std::string not_ready() const = 0;
+
+  /// A graceful shutdown has begun: complete the held queries, and hold no more.
+  virtual void drain() = 0;
+  /// The node stops: end all actors and threads.
+  virtual void stop() = 0;
+};
+
+}  // namespace troupe::groups
