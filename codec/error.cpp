@@ -48,6 +48,8 @@ std::string_view name_of(error_code code) {
       return "not_caught_up";
     case error_code::session_expired:
       return "session_expired";
+    case error_code::cursor_expired:
+      return "cursor_expired";
   }
   return {};  // a number from outside that stands for no code
 }

@@ -35,6 +35,7 @@ enum class error_code : std::uint16_t {
   change_pending = 73,    ///< another membership change is not committed yet; try again later
   not_caught_up = 74,     ///< the learner is too far behind to become a voter
   session_expired = 75,   ///< the session is unknown or has expired
+  cursor_expired = 76,    ///< a watch cannot continue: events after its cursor are gone
 };
 
 /// The code as it appears in JSON and logs, such as "not_leader". Empty for an unknown value.

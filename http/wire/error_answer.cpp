@@ -49,6 +49,7 @@ unsigned status_of(error_code code) {
     case error_code::not_caught_up:
       return 409;
     case error_code::session_expired:
+    case error_code::cursor_expired:
       return 410;
   }
   return 500;

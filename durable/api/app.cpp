@@ -1,0 +1,104 @@
+#include "troupe/app.hpp"
+
+#include <limits>
+
+#include "codec/group_name.hpp"
+#include "durable/encoding/schema_builder.hpp"
+
+namespace troupe {
+
+namespace {
+
+void check_app_options(const std::string& name, const app_options& options) {
+  if (!codec::is_valid_group_name(name)) {
+    throw std::invalid_argument(
+        "the name is invalid; use a letter, then letters, digits, '_' or '-', at most 64 bytes");
+  }
+  // migrate() takes an int.
+  if (options.oldest_version < 1 || options.oldest_version > options.version ||
+      options.version > std::numeric_limits<std::int32_t>::max()) {
+    throw std::invalid_argument("version is " + std::to_string(options.version) +
+                                " and oldest_version is " + std::to_string(options.oldest_version) +
+                                "; they must satisfy 1 <= oldest_version <= version < 2^31");
+  }
+  const auto ttl = options.idempotency_key_ttl;
+  if (ttl < std::chrono::seconds{1} || ttl > std::chrono::days{365}) {
+    throw std::invalid_argument("idempotency_key_ttl is " + std::to_string(ttl.count()) +
+                                " ms; it must be from 1 s to 365 days");
+  }
+}
+
+durable::schema schema_of_app(const durable::app_definition& app) {
+  durable::schema described;
+  described.app = app.name;
+  described.version = app.version;
+  durable::schema_builder types(described);
+  for (const auto& [name, actor] : app.actors) {
+    auto& entry = described.actors[name];
+    entry.state = types.add(actor.state());
+    entry.event = types.add(actor.event());
+    for (const auto& [message, handler] : actor.handlers) {
+      entry.handlers[message] = {types.add(handler.message()), types.add(handler.result()),
+                                 handler.is_public, handler.is_query};
+    }
+  }
+  for (const auto& [name, effect] : app.effects) {
+    described.effects[name] = {types.add(effect.request()), types.add(effect.result())};
+  }
+  return described;
+}
+
+template <class Definition>
+durable::by_name<Definition> index_definitions(const std::string& what,
+                                               const std::vector<Definition>& all) {
+  durable::by_name<Definition> indexed;
+  for (const auto& one : all) {
+    if (!indexed.emplace(one.name, one).second) {
+      throw std::invalid_argument(what + " '" + one.name +
+                                  "' is added twice; remove or rename one");
+    }
+  }
+  return indexed;
+}
+
+}  // namespace
+
+void app::add_effect(durable::effect_definition added) {
+  added.name = added.request().name;
+  added.response_name = durable::response_name_of(added.result());
+  added.run = [run = std::move(added.run)](std::string_view request,
+                                           const attempt& current) -> durable::encoded_outcome {
+    try {
+      return run(request, current);
+    } catch (const permanent_error& e) {
+      return reject(e.what());
+    } catch (const durable::handler_failure& e) {
+      return raft::unexpected(error{e.code(), e.what(), {}});
+    }
+  };
+  effects_.push_back(std::move(added));
+}
+
+outcome<std::shared_ptr<const durable::app_definition>> app::definition() const {
+  try {
+    check_app_options(name_, options_);
+    if (actors_.empty()) throw std::invalid_argument("it has no actor types; call actors<...>()");
+    auto defined = std::make_shared<durable::app_definition>();
+    defined->name = name_;
+    defined->version = options_.version;
+    defined->oldest_version = options_.oldest_version;
+    defined->idempotency_key_ttl = options_.idempotency_key_ttl;
+    defined->actors = index_definitions("actor type", actors_);
+    defined->effects = index_definitions("effect", effects_);
+    defined->schema = schema_of_app(*defined);
+    const auto size =
+        durable::check_value_size("the schema", durable::encode_schema(defined->schema).size());
+    if (size.code != error_code::ok) throw std::length_error(size.message);
+    return {std::move(defined)};
+  } catch (const std::logic_error& e) {
+    return raft::unexpected(
+        error{error_code::invalid_argument, "app '" + name_ + "': " + e.what(), {}});
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,162 @@
+// Calls and queries. app_watches.cpp has the rest of app_client.
+#include "durable/api/app_client.hpp"
+
+#include "actors/callback.hpp"
+#include "durable/api/define_actor.hpp"
+#include "durable/api/lane_pool.hpp"
+#include "durable/api/retries.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+/// One command, from its first attempt to its result.
+class pending_call : public std::enable_shared_from_this<pending_call> {
+ public:
+  pending_call(group shard, retries attempts, std::shared_ptr<lane_pool> lanes,
+               call_command command, reading_callback done)
+      : shard_(std::move(shard)),
+        retries_(std::move(attempts)),
+        lanes_(std::move(lanes)),
+        command_(std::move(command)),
+        done_(std::move(done)) {
+    if (has_lane()) id() = lanes_->begin(retries_.now());
+  }
+
+  void attempt() {
+    propose_options options;
+    options.timeout = retries_.begin_attempt();
+    shard_.propose(raft::bytes(encode(command_)), options,
+                   [self = shared_from_this()](const result& r) { self->attempted(r); });
+  }
+
+ private:
+  [[nodiscard]] bool has_lane() const {
+    return std::get<call_command>(command_).idempotency_key.empty();
+  }
+  call_id& id() { return std::get<call_command>(command_).id; }
+
+  void attempted(const result& r) {
+    if (!r) return failed(r.error());
+    auto reply = decode_reply<call_reply>(r->data.view());
+    if (!reply) return give_up("the response is invalid: " + reply.error().message);
+    lanes_->observe(*reply, retries_.now());
+    if (reply->is_stale) return renew(*reply);
+    if (reply->failure.code != error_code::ok) return finish(raft::unexpected(reply->failure));
+    finish(encoded_reading{std::move(reply->value), {to_string(reply->cursor)}});
+  }
+
+  void renew(const call_reply& stale) {
+    const bool is_first_contact = id().position == 0 && stale.position != 0;
+    if (!call_lanes::renew(id(), stale, has_lost_attempt_)) {
+      return give_up("an attempt was lost, and the app no longer has its result");
+    }
+    has_lost_attempt_ = false;
+    if (is_first_contact) return attempt();
+    failed({error_code::unreachable, "every attempt reached the app too late", {}});
+  }
+
+  void failed(const error& why) {
+    has_lost_attempt_ = has_lost_attempt_ || why.code == error_code::outcome_unknown;
+    // With a lost attempt, it is worth waiting for capacity to learn the result.
+    const bool may_help = is_transient(why.code) || (has_lost_attempt_ && is_full(why.code));
+    if (may_help && retries_.schedule([self = shared_from_this()] { self->attempt(); })) return;
+    const bool may_have_run = has_lost_attempt_ && (!has_lane() || id().position != 0);
+    if (may_have_run && why.code != error_code::outcome_unknown) {
+      return give_up("an attempt was lost, and the last one failed with: " + why.message);
+    }
+    finish(raft::unexpected(why));
+  }
+
+  void give_up(std::string why) {
+    finish(raft::unexpected(error{error_code::outcome_unknown, std::move(why), {}}));
+  }
+
+  void finish(outcome<encoded_reading> r) {
+    if (has_lane()) lanes_->end(std::move(id()));
+    actors::call_back(std::exchange(done_, {}), std::move(r));
+  }
+
+  group shard_;
+  retries retries_;
+  std::shared_ptr<lane_pool> lanes_;
+  shard_command command_;
+  reading_callback done_;
+  bool has_lost_attempt_ = false;
+};
+
+struct pending_query {
+  group shard;
+  retries attempts;
+  raft::bytes request;
+  std::function<void(outcome<call_reply>)> done;
+};
+
+void attempt_query(const std::shared_ptr<pending_query>& query) {
+  query_options options;
+  options.timeout = query->attempts.begin_attempt();
+  query->shard.query(query->request, options, [query](const result& r) {
+    if (!r) {
+      if (is_transient(r.error().code) &&
+          query->attempts.schedule([query] { attempt_query(query); })) {
+        return;
+      }
+      return query->done(raft::unexpected(r.error()));
+    }
+    auto reply = decode_reply<call_reply>(r->data.view());
+    if (reply && reply->failure.code != error_code::ok) {
+      return query->done(raft::unexpected(reply->failure));
+    }
+    query->done(std::move(reply));
+  });
+}
+
+}  // namespace
+
+encoded_message encode_message(const type_info& type, const void* message) {
+  try {
+    return {std::string(type.name), encode_or_fail("the message", type, message)};
+  } catch (const handler_failure& e) {
+    return {{}, {}, {e.code(), e.what(), {}}};
+  }
+}
+
+app_client::app_client(group shard, std::shared_ptr<scheduler> timing,
+                       std::shared_ptr<lane_pool> lanes)
+    : shard_(std::move(shard)), timing_(std::move(timing)), lanes_(std::move(lanes)) {
+  if (!lanes_) lanes_ = std::make_shared<lane_pool>([from = timing_] { return from->random(); });
+}
+
+void app_client::call(const actor_address& to, encoded_message command, const call_options& options,
+                      reading_callback done) const {
+  if (command.failure.code != error_code::ok) {
+    return actors::call_back(done, raft::unexpected(command.failure));
+  }
+  std::make_shared<pending_call>(shard_, retries(timing_, options.timeout), lanes_,
+                                 call_command{.actor = to,
+                                              .name = std::move(command.name),
+                                              .message = std::move(command.bytes),
+                                              .idempotency_key = options.idempotency_key},
+                                 std::move(done))
+      ->attempt();
+}
+
+void app_client::query(const actor_address& to, encoded_message query, const call_options& options,
+                       reading_callback done) const {
+  run_query(to, std::move(query), options.timeout, [done = std::move(done)](outcome<call_reply> r) {
+    if (!r) return actors::call_back(done, raft::unexpected(r.error()));
+    actors::call_back(done, encoded_reading{std::move(r->value), {to_string(r->cursor)}});
+  });
+}
+
+void app_client::run_query(const actor_address& to, encoded_message query,
+                           std::chrono::milliseconds timeout,
+                           std::function<void(outcome<call_reply>)> done) const {
+  if (query.failure.code != error_code::ok) return done(raft::unexpected(query.failure));
+  const shard_query request =
+      actor_query{.actor = to, .name = std::move(query.name), .message = std::move(query.bytes)};
+  attempt_query(std::make_shared<pending_query>(pending_query{
+      shard_, retries(timing_, timeout), raft::bytes(encode(request)), std::move(done)}));
+}
+
+}  // namespace troupe::durable

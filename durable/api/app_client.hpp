@@ -1,0 +1,76 @@
+// app_client: the untyped client of one app, on which troupe::ref is built: calls that are retried
+// and take effect once, queries, and the polls behind watches. Independent of actor types, clocks
+// and sockets.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "durable/api/scheduler.hpp"
+#include "durable/encoding/type_info.hpp"
+#include "durable/protocol.hpp"
+#include "troupe/call.hpp"
+#include "troupe/group.hpp"
+#include "troupe/outcome.hpp"
+
+namespace troupe {
+class client;
+class node;
+}  // namespace troupe
+
+namespace troupe::durable {
+
+class lane_pool;
+
+struct encoded_message {
+  std::string name;
+  std::string bytes;
+  error failure{};  ///< set if the message could not be encoded; sending it then fails with this
+};
+
+encoded_message encode_message(const type_info& type, const void* message);
+
+using encoded_reading = reading<std::string>;
+using reading_callback = std::function<void(outcome<encoded_reading>)>;
+
+/// Thread-safe if its group and scheduler are. See troupe::ref for the behaviour of each function.
+/// Requests in flight do not need this object.
+class app_client {
+ public:
+  /// `shard` is the group with the app's name. Without `lanes` the client has its own.
+  app_client(group shard, std::shared_ptr<scheduler> timing, std::shared_ptr<lane_pool> lanes = {});
+
+  void call(const actor_address& to, encoded_message command, const call_options& options,
+            reading_callback done) const;
+  void query(const actor_address& to, encoded_message query, const call_options& options,
+             reading_callback done) const;
+  void wait_until(const actor_address& to, encoded_message query,
+                  std::function<bool(std::string_view result)> is_done,
+                  std::chrono::milliseconds timeout, reading_callback done) const;
+  /// `each` returns false to end the watch.
+  [[nodiscard]] subscription watch(
+      const actor_address& to, const cursor& from,
+      std::function<bool(outcome<std::string> event, cursor at)> each) const;
+
+ private:
+  class poller;
+  class state_wait;
+  class event_watch;
+
+  /// A handler's rejection arrives as an error.
+  void run_query(const actor_address& to, encoded_message query, std::chrono::milliseconds timeout,
+                 std::function<void(outcome<call_reply>)> done) const;
+
+  group shard_;
+  std::shared_ptr<scheduler> timing_;
+  std::shared_ptr<lane_pool> lanes_;
+};
+
+/// With real time. Defined in durable/host/connect.cpp.
+std::shared_ptr<app_client> connect(client& through, const std::string& app);
+std::shared_ptr<app_client> connect(node& through, const std::string& app);
+
+}  // namespace troupe::durable

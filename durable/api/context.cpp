@@ -1,0 +1,92 @@
+#include "troupe/context.hpp"
+
+#include <algorithm>
+
+#include "durable/api/define_actor.hpp"
+#include "durable/encoding/schema_builder.hpp"
+
+namespace troupe {
+
+namespace {
+
+/// The end of the year 9999, so that arithmetic on due times cannot overflow.
+constexpr std::chrono::milliseconds timer_due_max{253'402'300'799'999};
+
+[[noreturn]] void fail_handler(const std::string& why) {
+  throw durable::handler_failure(error_code::refused, why);
+}
+
+std::string type_name(const durable::type_info& type) {
+  return durable::name_of(durable::schema_type_of(type));
+}
+
+const durable::handler_definition& handler_for(const durable::actor_definition& actor,
+                                               const durable::type_info& message) {
+  const auto* handler = actor.find_handler(message.name);
+  if (handler == nullptr || &handler->message() != &message) {
+    fail_handler(actor.name + " does not handle " + type_name(message) +
+                 "; add it to the `internal` list");
+  }
+  return *handler;
+}
+
+}  // namespace
+
+time_point context::after(std::chrono::milliseconds delay) const {
+  return now() + std::clamp(delay, -timer_due_max, timer_due_max);
+}
+
+request_id context::post(const durable::type_info& actor, std::string_view key,
+                         const durable::type_info& type, const void* message, bool wants_response) {
+  const auto* receiver = app_.find_actor(actor.name);
+  if (receiver == nullptr || &receiver->state() != &actor) {
+    fail_handler("app " + app_.name + " has no actor type " + type_name(actor) +
+                 "; add it to actors<...>()");
+  }
+  durable::require_key("the receiver's key", key);
+  const auto& handler = handler_for(*receiver, type);
+  auto bytes = durable::encode_or_fail("the message", type, message);
+  if (!wants_response) {
+    backend_.send(*receiver, key, handler, std::move(bytes));
+    return 0;
+  }
+  if (actor_.find_handler(handler.response_name) == nullptr) {
+    fail_handler(actor_.name + " requests " + handler.name + " but does not handle " +
+                 handler.response_name + "; add it to the `internal` list, or use send()");
+  }
+  return backend_.request(*receiver, key, handler, std::move(bytes));
+}
+
+void context::start_timer(std::string_view name, time_point due, const durable::type_info& type,
+                          const void* message) {
+  durable::require_key("the timer's name", name);
+  const auto& handler = handler_for(actor_, type);
+  const auto due_ms =
+      std::clamp(due.time_since_epoch(), std::chrono::milliseconds{0}, timer_due_max);
+  backend_.set_timer(name, due_ms.count(), handler,
+                     durable::encode_or_fail("the timer's message", type, message));
+}
+
+void context::cancel_timer(std::string_view name) {
+  durable::require_key("the timer's name", name);
+  backend_.cancel_timer(name);
+}
+
+request_id context::start_effect(const durable::type_info& type, const void* request) {
+  const auto* defined = app_.find_effect(type.name);
+  if (defined == nullptr || &defined->request() != &type) {
+    fail_handler("app " + app_.name + " has no effect " + type_name(type) + "; add effect<" +
+                 type_name(type) + ">(handler)");
+  }
+  return backend_.effect(*defined, durable::encode_or_fail("the effect", type, request));
+}
+
+void context::add_event(const durable::type_info& type, const void* event) {
+  if (&actor_.event() != &type) {
+    fail_handler(actor_.name + " publishes " + type_name(type) + " but its event type is " +
+                 type_name(actor_.event()) + "; declare `using event = " + type_name(type) + ";`");
+  }
+  backend_.publish(durable::encode_or_fail("the event", type, event));
+}
+
+}  // namespace troupe

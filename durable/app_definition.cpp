@@ -1,0 +1,88 @@
+#include "durable/app_definition.hpp"
+
+#include "durable/api/define_actor.hpp"
+#include "durable/encoding/utf8.hpp"
+#include "troupe/context.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+template <class T>
+const T* find_definition(const by_name<T>& in, std::string_view name) {
+  const auto found = in.find(name);
+  return found == in.end() ? nullptr : &found->second;
+}
+
+struct handler_run {
+  const actor_definition& actor;
+  const handler_definition& handler;
+  const handler_input& input;
+  context& c;
+  raft::expected<handler_output, error> result = handler_output{};
+
+  void on(void* instance) {
+    const auto& type = actor.state();
+    if (!input.state.empty()) {
+      decode_or_fail("the stored state", type, input.state, instance);
+      if (input.migrate_from != 0 && actor.migrate != nullptr) {
+        actor.migrate(instance, c, static_cast<int>(input.migrate_from));
+      }
+    }
+    auto response = handler.invoke(instance, c, input);
+    if (!response) {
+      result = raft::unexpected(as_rejection(std::move(response).error()));
+      return;
+    }
+    result->response = *std::move(response);
+    if (!handler.is_query) result->state = encode_or_fail("the actor's state", type, instance);
+  }
+
+  /// A handler may pass on any error, but other codes would make the caller retry, or doubt the
+  /// outcome.
+  static error as_rejection(error returned) {
+    const bool is_final =
+        returned.code == error_code::invalid_argument || returned.code == error_code::too_large;
+    return {is_final ? returned.code : error_code::refused, std::move(returned.message), {}};
+  }
+};
+
+}  // namespace
+
+error check_key(std::string_view what, std::string_view key) {
+  if (key.empty() || key.size() > key_bytes_max) {
+    return {error_code::invalid_argument,
+            std::string(what) + " has " + std::to_string(key.size()) +
+                " bytes; it must have 1 to " + std::to_string(key_bytes_max),
+            {}};
+  }
+  if (is_utf8(key)) return {};
+  return {error_code::invalid_argument, std::string(what) + " is not valid UTF-8", {}};
+}
+
+const handler_definition* actor_definition::find_handler(std::string_view handler) const {
+  return find_definition(handlers, handler);
+}
+
+const actor_definition* app_definition::find_actor(std::string_view type) const {
+  return find_definition(actors, type);
+}
+
+const effect_definition* app_definition::find_effect(std::string_view effect) const {
+  return find_definition(effects, effect);
+}
+
+raft::expected<handler_output, error> run_handler(const app_definition& app,
+                                                  const actor_definition& actor,
+                                                  const handler_definition& handler,
+                                                  context_backend& backend,
+                                                  const handler_input& input) {
+  context c(app, actor, backend);
+  handler_run run{actor, handler, input, c};
+  actor.with_instance(&run, [](void* argument, void* instance) {
+    static_cast<handler_run*>(argument)->on(instance);
+  });
+  return std::move(run.result);
+}
+
+}  // namespace troupe::durable

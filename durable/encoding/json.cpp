@@ -1,0 +1,230 @@
+#include "durable/encoding/json.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "codec/base64.hpp"
+#include "durable/encoding/schema_lookup.hpp"
+#include "durable/encoding/value_codec.hpp"
+#include "durable/encoding/value_writer.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+/// Base64 and field names make JSON longer than the value that it stands for.
+constexpr std::size_t json_text_bytes_max = 2 * value_bytes_max;
+
+/// Checked before parsing, which takes about 100 bytes of memory for each '['. The parser's own
+/// callback is not used, because it takes quadratic time for an array of objects.
+void check_json_nesting(std::string_view text) {
+  int depth = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      i += c == '\\' ? 1 : 0;
+    } else if (c == ']' || c == '}') {
+      --depth;
+    } else if ((c == '[' || c == '{') && ++depth > value_depth_max) {
+      value_path().fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
+    }
+  }
+}
+
+nlohmann::json parse_json_text(std::string_view text) {
+  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return nlohmann::json::object();
+  check_json_nesting(text);
+  try {
+    return nlohmann::json::parse(text);
+  } catch (const nlohmann::json::parse_error& e) {
+    value_path().fail("is not valid JSON at byte " + std::to_string(e.byte));
+  } catch (const nlohmann::json::out_of_range&) {
+    value_path().fail("contains a number that is too large");
+  }
+}
+
+class json_importer {
+ public:
+  json_importer(const schema& active, value_writer& out) : active_(active), out_(out) {}
+
+  void write(const schema_type& type, const nlohmann::json& value, const value_path& at) {
+    switch (type.kind) {
+      case type_kind::nothing:
+        if (!value.is_null()) at.fail("must be null");
+        return out_.nil();
+      case type_kind::boolean:
+        if (!value.is_boolean()) at.fail("must be true or false");
+        return out_.boolean(value.get<bool>());
+      case type_kind::signed_integer:
+      case type_kind::unsigned_integer:
+        return write_integer(type, value, at);
+      case type_kind::real:
+        if (!value.is_number()) at.fail("must be a number");
+        return out_.real(value.get<double>());
+      case type_kind::text:
+        if (!value.is_string()) at.fail("must be a string");
+        return out_.text(value.get_ref<const std::string&>());
+      case type_kind::bytes: {
+        const auto bytes = value.is_string()
+                               ? codec::from_base64(value.get_ref<const std::string&>())
+                               : std::nullopt;
+        if (!bytes) at.fail("must be a string in Base64");
+        return out_.binary(*bytes);
+      }
+      case type_kind::optional:
+        return value.is_null() ? out_.nil() : write(type.element.front(), value, at);
+      case type_kind::list:
+        if (!value.is_array()) at.fail("must be an array");
+        out_.array(value.size());
+        for (std::size_t i = 0; i < value.size(); ++i) {
+          write(type.element.front(), value[i], at.element(i));
+        }
+        return;
+      case type_kind::map:
+        out_.map(members_of(value, at).size());
+        for (const auto& [key, element] : members_of(value, at)) {
+          out_.text(key);
+          write(type.element.front(), element, at.field(key));
+        }
+        return;
+      case type_kind::structure:
+        return write_fields(type, value, at);
+    }
+  }
+
+ private:
+  /// In name order.
+  static const nlohmann::json::object_t& members_of(const nlohmann::json& value,
+                                                    const value_path& at) {
+    if (!value.is_object()) at.fail("must be an object");
+    return value.get_ref<const nlohmann::json::object_t&>();
+  }
+
+  void write_integer(const schema_type& type, const nlohmann::json& value, const value_path& at) {
+    const bool is_signed = type.kind == type_kind::signed_integer;
+    if (!value.is_number_integer()) at.fail_range(is_signed, type.bits);
+    const wide_integer given{value.get<std::uint64_t>(),
+                             !value.is_number_unsigned() && value.get<std::int64_t>() < 0};
+    if (!given.fits(is_signed, type.bits)) at.fail_range(is_signed, type.bits);
+    if (given.is_negative) return out_.signed_integer(value.get<std::int64_t>());
+    out_.unsigned_integer(given.bits);
+  }
+
+  void write_fields(const schema_type& type, const nlohmann::json& value, const value_path& at) {
+    auto open = out_.begin_struct();
+    for (const auto& member : members_of(value, at)) {
+      const auto& field = settable_field(active_, type, member.first, at);
+      out_.field(open, member.first, field.default_value.view(),
+                 [&] { write(field.type, member.second, at.field(member.first)); });
+    }
+    out_.end_struct(open);
+  }
+
+  const schema& active_;
+  value_writer& out_;
+};
+
+nlohmann::json export_json(const schema& active, const schema_type& type, value_reader& in,
+                           const value_path& at);
+
+nlohmann::json export_struct(const schema& active, const schema_type& type, value_reader& in,
+                             const value_path& at) {
+  const auto& fields = active.structs.at(type.name);
+  auto object = nlohmann::json::object();
+  for (auto left = in.map(at); left > 0; --left) {
+    const auto name = in.text(at.field("(name)"));
+    const auto field = fields.find(name);
+    if (field == fields.end() || field->second.is_retired) {
+      in.skip(at.field(name));
+    } else {
+      object[field->first] = export_json(active, field->second.type, in, at.field(name));
+    }
+  }
+  for (const auto& [name, field] : fields) {
+    if (field.is_retired || object.contains(name)) continue;
+    value_reader default_value(field.default_value.view());
+    object[name] = export_json(active, field.type, default_value, at.field(name));
+  }
+  return object;
+}
+
+nlohmann::json export_json(const schema& active, const schema_type& type, value_reader& in,
+                           const value_path& at) {
+  // Defaults add levels below the stored ones.
+  at.check_depth(2 * value_depth_max);
+  switch (type.kind) {
+    case type_kind::nothing:
+      in.nil(at);
+      return nullptr;
+    case type_kind::boolean:
+      return in.boolean(at);
+    case type_kind::signed_integer:
+      return static_cast<std::int64_t>(in.integer(at, true, type.bits).bits);
+    case type_kind::unsigned_integer:
+      return in.integer(at, false, type.bits).bits;
+    case type_kind::real:
+      return in.real(at);
+    case type_kind::text:
+      return in.text(at);
+    case type_kind::bytes:
+      return codec::to_base64(in.binary(at));
+    case type_kind::optional:
+      return in.take_nil() ? nlohmann::json() : export_json(active, type.element.front(), in, at);
+    case type_kind::list: {
+      auto elements = nlohmann::json::array();
+      for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
+        elements.push_back(export_json(active, type.element.front(), in, at.element(i)));
+      }
+      return elements;
+    }
+    case type_kind::map: {
+      auto members = nlohmann::json::object();
+      for (auto left = in.map(at); left > 0; --left) {
+        const std::string key(in.text(at.field("(key)")));
+        members[key] = export_json(active, type.element.front(), in, at.field(key));
+      }
+      return members;
+    }
+    case type_kind::structure:
+      break;
+  }
+  return export_struct(active, type, in, at);
+}
+
+}  // namespace
+
+raft::expected<std::string, error> value_from_json(const schema& active, const schema_type& type,
+                                                   std::string_view text) {
+  if (text.size() > json_text_bytes_max) {
+    return raft::unexpected(error{error_code::too_large,
+                                  "the JSON text has " + std::to_string(text.size()) +
+                                      " bytes; the limit is " + std::to_string(json_text_bytes_max),
+                                  {}});
+  }
+  try {
+    value_writer out;
+    json_importer(active, out).write(type, parse_json_text(text), {});
+    auto bytes = std::move(out).take();
+    auto failure = check_value(active, type, bytes);
+    if (failure.code != error_code::ok) return raft::unexpected(std::move(failure));
+    return bytes;
+  } catch (const bad_value& bad) {
+    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
+  }
+}
+
+raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
+                                                 std::string_view bytes) {
+  try {
+    value_reader in(bytes);
+    const auto value = export_json(active, type, in, {});
+    in.finish();
+    return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  } catch (const bad_value& bad) {
+    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
+  }
+}
+
+}  // namespace troupe::durable

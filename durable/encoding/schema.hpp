@@ -1,0 +1,97 @@
+// schema: an app's actor types, messages and structs as plain data, which a shard stores and
+// compares. Independent of the C++ types, so a node can work with the schema of another version.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/bytes.hpp"
+#include "raft/expected.hpp"
+#include "troupe/error.hpp"
+#include "troupe/fields.hpp"
+
+namespace troupe::durable {
+
+template <class T>
+using by_name = std::map<std::string, T, std::less<>>;
+
+struct schema_type {
+  type_kind kind = type_kind::nothing;
+  std::uint8_t bits = 0;  ///< of an integer
+  std::string unit{};     ///< of a duration or time point, such as "ms" or "ms since 1970"
+  std::string name{};     ///< of a struct: a key of schema::structs
+  std::vector<schema_type> element{};  ///< exactly one for an optional, a list or a map
+  TROUPE_FIELDS(schema_type, kind, bits, unit, name, element)
+};
+
+struct schema_field {
+  schema_type type;
+  raft::bytes default_value;  ///< encoded
+  bool is_retired = false;
+  TROUPE_FIELDS(schema_field, type, default_value, is_retired)
+};
+
+struct schema_handler {
+  schema_type message;  ///< for a response handler, the type of the response's value
+  schema_type result;
+  bool is_public = false;  ///< in the actor's `api` list
+  bool is_query = false;
+  TROUPE_FIELDS(schema_handler, message, result, is_public, is_query)
+};
+
+struct schema_actor {
+  schema_type state;
+  schema_type event;  ///< kind `nothing` if the actor publishes none
+  by_name<schema_handler> handlers;
+  TROUPE_FIELDS(schema_actor, state, event, handlers)
+};
+
+struct schema_effect {
+  schema_type request;
+  schema_type result;
+  TROUPE_FIELDS(schema_effect, request, result)
+};
+
+struct schema {
+  std::string app;
+  std::uint32_t version = 1;
+  by_name<schema_actor> actors;
+  by_name<schema_effect> effects;
+  by_name<by_name<schema_field>> structs;
+  TROUPE_FIELDS(schema, app, version, actors, effects, structs)
+};
+
+/// Equal schemas give equal bytes.
+std::string encode_schema(const schema& described);
+/// Also checks that every type is complete, which the functions that take a schema rely on.
+/// Error: invalid_argument.
+raft::expected<schema, error> decode_schema(std::string_view bytes);
+
+/// Such as "int32", "list<string>" or "place".
+std::string name_of(const schema_type& type);
+
+/// Finds an actor type. Error: invalid_argument, which names it and lists the known ones.
+raft::expected<const schema_actor*, error> find_actor(const schema& active, std::string_view type);
+/// Finds a handler that clients may call. Error: invalid_argument, likewise.
+raft::expected<const schema_handler*, error> find_public_handler(const schema& active,
+                                                                 std::string_view type,
+                                                                 std::string_view name);
+
+/// In one value from a client. A struct takes one byte when encoded, but any size in memory.
+inline constexpr std::size_t value_structs_max = 65'536;
+
+/// Checks a value from a client: unknown or retired fields, types, ranges and limits. A value that
+/// passes can be decoded. Deterministic. Errors: invalid_argument, naming the field; too_large.
+[[nodiscard]] error check_value(const schema& active, const schema_type& type,
+                                std::string_view bytes);
+
+/// Whether a program with the schema `own` may run on state written under `stored`. Under the same
+/// version they must be equal. Otherwise the higher version may only add to the lower one and
+/// retire fields. Error: invalid_argument, naming the first difference and the fix.
+[[nodiscard]] error check_compatible(const schema& stored, const schema& own);
+
+}  // namespace troupe::durable

@@ -1,0 +1,113 @@
+// type_info: describes a C++ type at run time, so that one non-template encoder serves all types.
+// Independent of actors and of any encoding library.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::durable {
+
+/// The values are stored in schemas: never renumber them.
+enum class type_kind : std::uint8_t {
+  nothing = 0,  ///< void, encoded as nil
+  boolean = 1,
+  signed_integer = 2,  ///< also enums, durations and time points
+  unsigned_integer = 3,
+  real = 4,
+  text = 5,
+  bytes = 6,
+  optional = 7,
+  list = 8,
+  map = 9,
+  structure = 10,
+};
+
+struct type_info;
+/// Types refer to each other through functions, because a struct may contain a vector of itself.
+using type_getter = const type_info& (*)();
+
+struct field_info {
+  std::string name;
+  type_getter type = nullptr;
+  std::size_t offset = 0;
+  bool is_retired = false;
+  std::string default_value{};  ///< encoded
+};
+
+/// `key` is empty except in a map.
+using element_visitor = void (*)(void* state, std::string_view key, const void* element);
+
+struct type_info {
+  type_kind kind = type_kind::nothing;
+
+  // Integers.
+  std::uint8_t size_bytes = 0;
+  /// A duration or time point counts units of `unit_num / unit_den` seconds. Otherwise 0.
+  std::int64_t unit_num = 0;
+  std::int64_t unit_den = 0;
+  bool is_time_point = false;
+
+  /// Containers and structs: assigns a default-constructed value.
+  void (*reset)(void* value) = nullptr;
+
+  // Containers: optional, list and map.
+  type_getter element = nullptr;
+  std::size_t (*size)(const void* container) = nullptr;
+  void (*visit)(const void* container, void* state, element_visitor each) = nullptr;
+  /// Adds a default-constructed element and returns it.
+  void* (*insert)(void* container, std::string_view key) = nullptr;
+
+  // Structs.
+  std::string_view name{};
+  std::vector<field_info> fields{};  ///< in name order
+};
+
+/// Collects the members that TROUPE_FIELDS lists, from a default-constructed struct.
+class field_collector {
+ public:
+  field_collector(const void* prototype, std::size_t size_bytes)
+      : prototype_(prototype), size_bytes_(size_bytes) {}
+
+  /// `names` is the text of the macro's arguments. Defined in type_of.hpp.
+  template <class... Members>
+  void add(std::string_view names, bool is_retired, const Members&... members);
+  /// Alternating names and members. Defined in type_of.hpp.
+  template <class Member, class... Rest>
+  void add_named(bool is_retired, std::string_view name, const Member& member, const Rest&... rest);
+  void add_named(bool /*is_retired*/) {}
+
+  [[nodiscard]] type_info finish(std::string_view name, void (*reset)(void*)) &&;
+
+ private:
+  void add_one(std::string_view name, type_getter type, const void* member, bool is_retired);
+
+  const void* prototype_;
+  std::size_t size_bytes_;
+  std::vector<field_info> fields_;
+};
+
+/// Removes the first item of a comma-separated list and returns it without spaces.
+constexpr std::string_view take_item(std::string_view& items) {
+  std::size_t end = 0;
+  while (end < items.size() && items[end] != ',') ++end;
+  auto item = items.substr(0, end);
+  items.remove_prefix(end < items.size() ? end + 1 : end);
+  while (item.starts_with(' ')) item.remove_prefix(1);
+  while (item.ends_with(' ')) item.remove_suffix(1);
+  return item;
+}
+
+constexpr bool has_distinct_items(std::string_view items) {
+  while (!items.empty()) {
+    const auto item = take_item(items);
+    for (auto rest = items; !rest.empty();) {
+      if (take_item(rest) == item) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace troupe::durable

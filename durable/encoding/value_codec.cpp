@@ -1,0 +1,196 @@
+#include "durable/encoding/value_codec.hpp"
+
+#include <algorithm>
+#include <cstring>
+
+#include "durable/encoding/value_reader.hpp"
+#include "durable/encoding/value_writer.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+// Enums, durations and time points are copied as the integers that they contain.
+
+template <class Integer>
+Integer load_as(const void* from) {
+  Integer value = 0;
+  std::memcpy(&value, from, sizeof value);
+  return value;
+}
+
+std::uint64_t load_unsigned(const void* from, std::size_t size_bytes) {
+  if (size_bytes == 1) return load_as<std::uint8_t>(from);
+  if (size_bytes == 2) return load_as<std::uint16_t>(from);
+  if (size_bytes == 4) return load_as<std::uint32_t>(from);
+  return load_as<std::uint64_t>(from);
+}
+
+std::int64_t load_signed(const void* from, std::size_t size_bytes) {
+  const auto unused_bits = 64 - 8 * size_bytes;
+  return static_cast<std::int64_t>(load_unsigned(from, size_bytes) << unused_bits) >> unused_bits;
+}
+
+template <class Integer>
+void store_as(std::uint64_t bits, void* to) {
+  const auto value = static_cast<Integer>(bits);
+  std::memcpy(to, &value, sizeof value);
+}
+
+void store_integer(std::uint64_t bits, std::size_t size_bytes, void* to) {
+  if (size_bytes == 1) return store_as<std::uint8_t>(bits, to);
+  if (size_bytes == 2) return store_as<std::uint16_t>(bits, to);
+  if (size_bytes == 4) return store_as<std::uint32_t>(bits, to);
+  store_as<std::uint64_t>(bits, to);
+}
+
+void write_typed(value_writer& out, const type_info& type, const void* value, int depth);
+
+int one_level_deeper(int depth) {
+  if (depth < value_depth_max) return depth + 1;
+  throw std::length_error("a value is nested more than " + std::to_string(value_depth_max) +
+                          " levels deep");
+}
+
+void write_elements(value_writer& out, const type_info& type, const void* container, int depth) {
+  struct destination {
+    value_writer& out;
+    const type_info& container;
+    int depth;
+  } to{out, type, depth};
+  type.visit(container, &to, [](void* state, std::string_view key, const void* element) {
+    const auto& d = *static_cast<destination*>(state);
+    if (d.container.kind == type_kind::map) d.out.text(key);
+    write_typed(d.out, d.container.element(), element, d.depth);
+  });
+}
+
+void write_struct(value_writer& out, const type_info& type, const void* value, int depth) {
+  auto open = out.begin_struct();
+  for (const auto& field : type.fields) {
+    out.field(open, field.name, field.default_value, [&] {
+      write_typed(out, field.type(), static_cast<const char*>(value) + field.offset, depth);
+    });
+  }
+  out.end_struct(open);
+}
+
+void write_typed(value_writer& out, const type_info& type, const void* value, int depth) {
+  switch (type.kind) {
+    case type_kind::nothing:
+      return out.nil();
+    case type_kind::boolean:
+      return out.boolean(load_as<bool>(value));
+    case type_kind::signed_integer:
+      return out.signed_integer(load_signed(value, type.size_bytes));
+    case type_kind::unsigned_integer:
+      return out.unsigned_integer(load_unsigned(value, type.size_bytes));
+    case type_kind::real:
+      return out.real(*static_cast<const double*>(value));
+    case type_kind::text:
+      return out.text(*static_cast<const std::string*>(value));
+    case type_kind::bytes:
+      return out.binary(static_cast<const raft::bytes*>(value)->view());
+    case type_kind::optional:
+      return type.size(value) == 0 ? out.nil() : write_elements(out, type, value, depth);
+    case type_kind::list:
+      out.array(type.size(value));
+      return write_elements(out, type, value, one_level_deeper(depth));
+    case type_kind::map:
+      out.map(type.size(value));
+      return write_elements(out, type, value, one_level_deeper(depth));
+    case type_kind::structure:
+      return write_struct(out, type, value, one_level_deeper(depth));
+  }
+}
+
+void read_typed(value_reader& in, const type_info& type, void* value, const value_path& at);
+
+void read_struct(value_reader& in, const type_info& type, void* value, const value_path& at) {
+  for (auto left = in.map(at); left > 0; --left) {
+    const auto name = in.text(at.field("(name)"));
+    const auto field =
+        std::lower_bound(type.fields.begin(), type.fields.end(), name,
+                         [](const field_info& f, std::string_view n) { return f.name < n; });
+    if (field == type.fields.end() || field->name != name) {
+      in.skip(at.field(name));
+    } else {
+      read_typed(in, field->type(), static_cast<char*>(value) + field->offset, at.field(name));
+    }
+  }
+}
+
+void read_typed(value_reader& in, const type_info& type, void* value, const value_path& at) {
+  // The value starts as its field's default, but is encoded relative to its type's default.
+  if (type.reset != nullptr) type.reset(value);
+  if (type.kind >= type_kind::list) at.check_depth(value_depth_max);
+  switch (type.kind) {
+    case type_kind::nothing:
+      return in.nil(at);
+    case type_kind::boolean: {
+      const bool read = in.boolean(at);
+      std::memcpy(value, &read, sizeof read);
+      return;
+    }
+    case type_kind::signed_integer:
+    case type_kind::unsigned_integer: {
+      const auto read =
+          in.integer(at, type.kind == type_kind::signed_integer, 8U * type.size_bytes);
+      return store_integer(read.bits, type.size_bytes, value);
+    }
+    case type_kind::real:
+      *static_cast<double*>(value) = in.real(at);
+      return;
+    case type_kind::text:
+      *static_cast<std::string*>(value) = in.text(at);
+      return;
+    case type_kind::bytes:
+      *static_cast<raft::bytes*>(value) = raft::bytes(std::string(in.binary(at)));
+      return;
+    case type_kind::optional:
+      if (!in.take_nil()) read_typed(in, type.element(), type.insert(value, {}), at);
+      return;
+    case type_kind::list:
+      for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
+        read_typed(in, type.element(), type.insert(value, {}), at.element(i));
+      }
+      return;
+    case type_kind::map:
+      for (auto left = in.map(at); left > 0; --left) {
+        const auto key = in.text(at.field("(key)"));
+        read_typed(in, type.element(), type.insert(value, key), at.field(key));
+      }
+      return;
+    case type_kind::structure:
+      return read_struct(in, type, value, at);
+  }
+}
+
+}  // namespace
+
+std::string encode_value(const type_info& type, const void* value) {
+  value_writer out;
+  write_typed(out, type, value, 0);
+  return std::move(out).take();
+}
+
+error decode_value(const type_info& type, std::string_view bytes, void* value) {
+  try {
+    value_reader in(bytes);
+    read_typed(in, type, value, {});
+    in.finish();
+    return {};
+  } catch (const bad_value& bad) {
+    return {error_code::invalid_argument, bad.message, {}};
+  }
+}
+
+error check_value_size(std::string_view what, std::size_t size_bytes) {
+  if (size_bytes <= value_bytes_max) return {};
+  return {error_code::too_large,
+          std::string(what) + " has " + std::to_string(size_bytes) + " bytes; the limit is " +
+              std::to_string(value_bytes_max),
+          {}};
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,75 @@
+// Implements connect() of durable/api/app_client.hpp: an app_client with real time.
+#include <unistd.h>
+
+#include <map>
+#include <mutex>
+#include <random>
+#include <tuple>
+
+#include "durable/api/app_client.hpp"
+#include "durable/api/lane_pool.hpp"
+#include "groups/requests/pauses.hpp"
+#include "troupe/client.hpp"
+#include "troupe/node.hpp"
+
+namespace troupe::durable {
+
+namespace {
+
+std::uint64_t system_random() {
+  std::random_device source;
+  return std::uniform_int_distribution<std::uint64_t>()(source);
+}
+
+class system_scheduler final : public scheduler {
+ public:
+  explicit system_scheduler(const group_backend* owner) : owner_(owner) {}
+
+  [[nodiscard]] std::chrono::milliseconds now() const override {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(
+        std::chrono::steady_clock::now().time_since_epoch());
+  }
+  void after(std::chrono::milliseconds delay, std::function<void()> task) override {
+    groups::pauses::of_process().after(delay, owner_, std::move(task));
+  }
+  std::uint64_t random() override { return system_random(); }
+
+ private:
+  const group_backend* owner_;
+};
+
+/// Programs create a ref for a single call, so lanes must outlive refs. Any lane is valid for any
+/// shard: a client at the address of a destroyed one may inherit its lanes, but a forked process
+/// must not. When the table is full it is cleared, which costs each client one more round trip.
+std::shared_ptr<lane_pool> shared_lanes(const group& shard) {
+  constexpr std::size_t pools_max = 4096;
+  struct pool_table {
+    std::mutex guard;
+    std::map<std::tuple<pid_t, const group_backend*, std::string>, std::shared_ptr<lane_pool>>
+        pools;
+  };
+  static auto* const table = new pool_table;  // never destroyed: calls may outlive main()
+  const auto key = std::make_tuple(::getpid(), shard.backend(), shard.name());
+  const std::lock_guard lock(table->guard);
+  if (table->pools.size() >= pools_max) table->pools.clear();
+  auto& pool = table->pools[key];
+  if (!pool) pool = std::make_shared<lane_pool>(system_random);
+  return pool;
+}
+
+std::shared_ptr<app_client> connect_to_shard(const group& shard) {
+  return std::make_shared<app_client>(shard, std::make_shared<system_scheduler>(shard.backend()),
+                                      shared_lanes(shard));
+}
+
+}  // namespace
+
+std::shared_ptr<app_client> connect(client& through, const std::string& app) {
+  return connect_to_shard(through.group(app));
+}
+
+std::shared_ptr<app_client> connect(node& through, const std::string& app) {
+  return connect_to_shard(through.group(app));
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,103 @@
+// app: a set of durable actor types and effects with one name and one version. Pass it to
+// server::add() on every node. Independent of nodes and of the network.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "durable/api/define_actor.hpp"
+#include "durable/app_definition.hpp"
+#include "troupe/outcome.hpp"
+
+namespace troupe {
+
+struct app_options {
+  /// The program can run every version from `oldest_version` to `version`. The highest version that
+  /// all nodes can run becomes active; handlers read it from context::version().
+  std::uint32_t version = 1;
+  std::uint32_t oldest_version = 1;
+  /// How long the response to a call with an idempotency key is kept.
+  std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
+};
+
+/// One run of an effect handler.
+struct attempt {
+  /// The same for every attempt of one effect, and never reused. Pass it to the external system,
+  /// so that it can ignore repeats.
+  std::string key;
+  std::uint32_t number = 1;  ///< starts again at 1 on a new leader
+  time_point deadline{};     ///< the handler must return by this time
+};
+
+/// Throw this from an effect handler to fail the effect without a retry.
+class permanent_error : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+class app {
+ public:
+  /// The name is also that of the app's group: a letter, then letters, digits, '_' or '-'; at most
+  /// 64 bytes.
+  explicit app(std::string name, const app_options& options = {})
+      : name_(std::move(name)), options_(options) {}
+
+  /// Adds actor types; see actor.hpp.
+  template <class... Actors>
+  app& actors() {
+    static_assert(durable::has_unique_wire_names<Actors...>);
+    (actors_.push_back(durable::define_actor<Actors>()), ...);
+    return *this;
+  }
+
+  /// Adds the handler for context::effect(Request). It is called as handler(request, attempt) on
+  /// the leader, from several threads at once, and may block. It returns void, a T or an
+  /// outcome<T>. After an exception it is retried; after a rejection or a permanent_error it is
+  /// not.
+  template <class Request, class Handler>
+  app& effect(Handler handler) {
+    if constexpr (!durable::has_fields<Request>) {
+      static_assert(durable::never<Request>,
+                    "troupe: add TROUPE_FIELDS(type, fields...) to the effect's request");
+    } else if constexpr (!std::is_invocable_v<const Handler&, Request, const attempt&>) {
+      static_assert(
+          durable::never<Request>,
+          "troupe: give the effect handler the parameters (Request, troupe::attempt), and "
+          "do not make it mutable");
+    } else {
+      using returned = std::invoke_result_t<const Handler&, Request, const attempt&>;
+      using value = typename durable::without_outcome<std::remove_cvref_t<returned>>::type;
+      auto run = [handler = std::move(handler)](std::string_view request, const attempt& current) {
+        return durable::encode_result_of([&] {
+          return handler(durable::decode_or_fail<Request>("the effect", request), current);
+        });
+      };
+      add_effect({.request = &durable::type_of<Request>,
+                  .result = &durable::type_of<value>,
+                  .run = std::move(run)});
+    }
+    return *this;
+  }
+
+  [[nodiscard]] const std::string& name() const { return name_; }
+
+  /// Internal: checks the app and builds its schema. Error: invalid_argument.
+  [[nodiscard]] outcome<std::shared_ptr<const durable::app_definition>> definition() const;
+
+ private:
+  void add_effect(durable::effect_definition added);
+
+  std::string name_;
+  app_options options_;
+  std::vector<durable::actor_definition> actors_;
+  std::vector<durable::effect_definition> effects_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,152 @@
+// context: what a durable actor's handler can do besides changing its own fields. All of it commits
+// together with those fields, or not at all. Independent of where the actor runs.
+//
+// A function that is given a bad argument throws, which fails the handler with an error that names
+// the argument. Let such exceptions pass.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/api/handler_traits.hpp"
+#include "durable/api/table_rows.hpp"
+#include "durable/app_definition.hpp"
+#include "troupe/outcome.hpp"
+
+namespace troupe {
+
+/// Ordered rows that belong to one actor, for state that is too large for its fields. A key has at
+/// most 1,024 bytes and a value at most 1 MiB. Valid only during the handler.
+template <class V>
+class table_view {
+ public:
+  explicit table_view(durable::table_rows rows) : rows_(std::move(rows)) {}
+
+  [[nodiscard]] std::optional<V> get(std::string_view key) const {
+    std::optional<V> value = V();
+    if (!rows_.get(key, std::addressof(*value))) value.reset();
+    return value;
+  }
+  /// Visits the rows from the key `from` on, in byte order, until `visit` returns false.
+  void scan(std::string_view from,
+            const std::function<bool(std::string_view key, const V& value)>& visit) const {
+    V value = V();
+    rows_.scan(from, std::addressof(value),
+               [&](std::string_view key) { return visit(key, value); });
+  }
+
+ protected:
+  durable::table_rows rows_;
+};
+
+/// A table that the handler may change, also during a scan. Reads see its own writes.
+template <class V>
+class table : public table_view<V> {
+ public:
+  using table_view<V>::table_view;
+
+  void put(std::string_view key, const V& value) { this->rows_.put(key, std::addressof(value)); }
+  void erase(std::string_view key) { this->rows_.erase(key); }
+};
+
+/// Valid only during the handler. A query gets it as const, and so cannot change anything.
+class context {
+ public:
+  /// Internal.
+  context(const durable::app_definition& app, const durable::actor_definition& actor,
+          durable::context_backend& backend)
+      : app_(app), actor_(actor), backend_(backend) {}
+  context(const context&) = delete;
+  context& operator=(const context&) = delete;
+
+  [[nodiscard]] const std::string& key() const { return backend_.key(); }
+  /// Cluster time: the same on all replicas, and constant during the handler.
+  [[nodiscard]] time_point now() const {
+    return time_point(std::chrono::milliseconds(backend_.now_ms()));
+  }
+  /// The account that called, or empty.
+  [[nodiscard]] const std::string& caller() const { return backend_.caller(); }
+  /// The app's active version. Use a new field, message or rule only from its version on.
+  [[nodiscard]] std::uint32_t version() const { return backend_.version(); }
+  /// The same sequence on all replicas. It is predictable: do not use it for secrets.
+  std::uint64_t random() { return backend_.random(); }
+
+  /// Sends a message to an actor of this app. It is handled exactly once, and in order for each
+  /// sender and receiver. If the receiver rejects it, it becomes a dead letter.
+  template <class Actor, class Message>
+  void send(std::string_view key, const Message& message) {
+    check_receiver<Actor, Message>();
+    post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, false);
+  }
+  /// Like send(), but this actor receives exactly one response_of<T> with the returned ID, where T
+  /// is the receiver's result type. It must list that response in `internal`.
+  template <class Actor, class Message>
+  request_id request(std::string_view key, const Message& message) {
+    check_receiver<Actor, Message>();
+    return post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, true);
+  }
+
+  /// Sends a message to this actor at that time, exactly once. Replaces its timer of the same name.
+  template <class Message>
+  void set_timer(std::string_view name, time_point due, const Message& message) {
+    start_timer(name, due, durable::type_of<Message>(), &message);
+  }
+  template <class Message>
+  void set_timer(std::string_view name, std::chrono::milliseconds delay, const Message& message) {
+    set_timer(name, after(delay), message);
+  }
+  /// Does nothing if there is no such timer.
+  void cancel_timer(std::string_view name);
+
+  /// Runs the app's effect handler for this request after the commit, at least once. If this actor
+  /// lists response_of<T> for the effect's result type T, it receives exactly one.
+  template <class Request>
+  request_id effect(const Request& request) {
+    return start_effect(durable::type_of<Request>(), &request);
+  }
+
+  /// Sends an event to this actor's watchers. Its type must be the actor's `event`.
+  template <class Event>
+  void publish(const Event& event) {
+    add_event(durable::type_of<Event>(), &event);
+  }
+
+  /// Use the same V for a name in every handler and version: the schema does not cover tables.
+  template <class V>
+  [[nodiscard]] troupe::table<V> table(std::string_view name) {
+    return troupe::table<V>({backend_, name, durable::type_of<V>()});
+  }
+  template <class V>
+  [[nodiscard]] table_view<V> table(std::string_view name) const {
+    return table_view<V>({backend_, name, durable::type_of<V>()});
+  }
+
+  /// Deletes the actor's fields, tables and timers when the handler returns.
+  void destroy() { backend_.destroy(); }
+
+ private:
+  template <class Actor, class Message>
+  static void check_receiver() {
+    static_assert(durable::accepts<Actor, Message>,
+                  "troupe: add this message to the receiver's `api` or `internal` list");
+    static_assert(!durable::is_instance<Message, response_of>,
+                  "troupe: return the value from the handler instead of sending a response_of<T>");
+  }
+  [[nodiscard]] time_point after(std::chrono::milliseconds delay) const;
+  request_id post(const durable::type_info& actor, std::string_view key,
+                  const durable::type_info& type, const void* message, bool wants_response);
+  void start_timer(std::string_view name, time_point due, const durable::type_info& type,
+                   const void* message);
+  request_id start_effect(const durable::type_info& type, const void* request);
+  void add_event(const durable::type_info& type, const void* event);
+
+  const durable::app_definition& app_;
+  const durable::actor_definition& actor_;
+  durable::context_backend& backend_;
+};
+
+}  // namespace troupe

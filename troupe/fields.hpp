@@ -1,0 +1,53 @@
+// fields: TROUPE_FIELDS lists the fields of an actor or a message once, for storage, JSON and the
+// schema. Includes neither CAF, msgpack-c nor a JSON library.
+//
+// A field is a bool, an integer, a double, an enum, a std::string, raft::bytes, a duration, a
+// troupe::time_point, a struct with TROUPE_FIELDS, or a std::optional, std::vector or
+// std::map<std::string, V> of these. The struct must be default-constructible and assignable.
+//
+// A field that equals its default is not stored. A default must therefore be a constant, and can
+// never change. The order of the fields does not matter.
+#pragma once
+
+#include "durable/encoding/type_of.hpp"
+
+/// Put it in the public part of a struct. The C++ names become the stored and JSON names.
+///
+///     struct place { std::string item; int count = 0; TROUPE_FIELDS(place, item, count) };
+#define TROUPE_FIELDS(type, ...)                                              \
+  TROUPE_WIRE_NAME(type, #type, #__VA_ARGS__)                                 \
+  void troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
+    TROUPE_CHECK_SELF(type)                                                   \
+    troupe_list.add(#__VA_ARGS__, false __VA_OPT__(, ) __VA_ARGS__);          \
+  }
+
+/// The same with explicit names, so that renaming in C++ changes nothing stored. A name is a
+/// letter or '_', then letters, digits or '_'; at most 64 bytes.
+///
+///     TROUPE_NAMED_FIELDS(place_order, "place", "item", article, "count", quantity)
+#define TROUPE_NAMED_FIELDS(type, name, ...)                                  \
+  TROUPE_WIRE_NAME(type, name, #__VA_ARGS__)                                  \
+  void troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
+    TROUPE_CHECK_SELF(type)                                                   \
+    troupe_list.add_named(false __VA_OPT__(, ) __VA_ARGS__);                  \
+  }
+
+/// A field can never be removed, because stored values may have it. Move it from TROUPE_FIELDS to
+/// this list instead. It is still loaded and stored, so migrate() can read it and reset it, but it
+/// is missing from JSON, and clients cannot set it.
+#define TROUPE_RETIRED_FIELDS(...)                                                    \
+  void troupe_retired_fields(::troupe::durable::field_collector& troupe_list) const { \
+    troupe_list.add(#__VA_ARGS__, true, __VA_ARGS__);                                 \
+  }
+
+// Internal.
+#define TROUPE_WIRE_NAME(type, name, items)                               \
+  static_assert(::troupe::durable::has_distinct_items(items),             \
+                "troupe: list each field and each field name only once"); \
+  using troupe_self = type; /* NOLINT(bugprone-macro-parentheses) */      \
+  static constexpr ::std::string_view troupe_name() {                     \
+    return name;                                                          \
+  }
+#define TROUPE_CHECK_SELF(type)                                       \
+  static_assert(::std::is_same_v<decltype(this), const troupe_self*>, \
+                "troupe: replace " #type " with the name of the enclosing struct");
