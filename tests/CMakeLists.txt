@@ -66,7 +66,8 @@ troupe_tests(groups DEPENDS troupe::groups RocksDB::rocksdb-shared)
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-troupe_use_precompiled(actor_tests actors_tests groups_tests)
+troupe_tests(durable/host DEPENDS troupe::durable)
+troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
 if(TROUPE_SANITIZE MATCHES "undefined")
   # CAF binds a null reference where an actor is spawned without arguments, as only these tests do.
   # A report that a program cannot go on after cannot be suppressed (sanitizers/undefined.txt).
@@ -114,6 +115,9 @@ if(TROUPE_APPS)
   add_executable(module_server process/module_server.cpp)
   target_link_libraries(module_server PRIVATE troupe::server_core)
   target_compile_options(module_server PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  add_executable(shop ../examples/shop/main.cpp)
+  target_link_libraries(shop PRIVATE troupe::server_core)
+  target_compile_options(shop PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
   add_executable(orders_server process/orders_server.cpp)
   target_link_libraries(orders_server PRIVATE troupe::server)
 endif()

@@ -11,8 +11,8 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "persistence", "actors", "groups", "processors", "http", "server",
-         "nacos", "apps"]
+ARROW = ["raft", "codec", "persistence", "actors", "groups", "durable", "processors", "http",
+         "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
           "client": "groups", "node": "groups", "testing": "groups", "caf": "groups",

@@ -1,0 +1,282 @@
+#include "durable/protocol.hpp"
+
+#include <array>
+#include <charconv>
+
+#include "codec/big_endian.hpp"
+#include "durable/protocol_fields.hpp"
+
+namespace troupe::durable {
+
+// The field lists are found by argument-dependent lookup, so they cannot have internal linkage.
+
+void fields(auto& f, codec::is<call_command> auto& m) {
+  f("actor", m.actor);
+  f("name", m.name);
+  f("message", m.message, codec::as::binary{});
+  f("caller", m.caller, codec::as::text{caller_bytes_max});
+  f("idempotency key", m.idempotency_key);
+  f("lane", m.id.lane, codec::as::binary{lane_bytes});
+  f.require(m.id.lane.empty() || m.id.lane.size() == lane_bytes, "lane: must have 0 or 16 bytes");
+  f("sequence", m.id.sequence);
+  f("position", m.id.position);
+}
+
+void fields(auto& f, codec::is<declare_command> auto& m) {
+  f("schema", m.schema, codec::as::binary{});
+}
+
+void fields(auto& f, codec::is<effect_done_command> auto& m) {
+  f("id", m.id);
+  f("key", m.key);
+  f("failure", m.failure, as_error{});
+  f("value", m.value, codec::as::binary{});
+}
+
+void fields(auto& f, codec::is<resolve_command> auto& m) {
+  f("id", m.id);
+  f("retry", m.retry);
+}
+
+template <class Empty>
+requires std::is_empty_v<Empty>
+void fields(auto& /*f*/, Empty& /*m*/) {}
+
+void fields(auto& f, codec::is<actor_query> auto& m) {
+  f("actor", m.actor);
+  f("name", m.name);
+  f("message", m.message, codec::as::binary{});
+  f("caller", m.caller, codec::as::text{caller_bytes_max});
+}
+
+void fields(auto& f, codec::is<poll_query> auto& m) {
+  f("actor", m.actor);
+  f("cursor", m.after, codec::as::optional{codec::as::tuple{3}});
+  f("revision", m.revision, codec::as::optional{codec::as::plain{}});
+  f("limit", m.limit, codec::as::limit{page_items_max});
+  f("wait_ms", m.wait_ms);
+}
+
+void fields(auto& f, codec::is<actors_query> auto& m) {
+  f("actor type", m.type);
+  f("from", m.from);
+  f("limit", m.limit, codec::as::limit{page_items_max});
+}
+
+void fields(auto& f, codec::is<inspect_query> auto& m) {
+  f("actor", m.actor);
+}
+
+void fields(auto& f, codec::is<effects_query> auto& m) {
+  f("from", m.from);
+  f("limit", m.limit, codec::as::limit{page_items_max});
+}
+
+void fields(auto& f, codec::is<dead_letters_query> auto& m) {
+  f("from", m.from);
+  f("limit", m.limit, codec::as::limit{page_items_max});
+}
+
+void fields(auto& f, codec::is<published_event> auto& m) {
+  f("value", m.value, codec::as::binary{});
+  f("cursor", m.cursor);
+}
+
+void fields(auto& f, codec::is<poll_reply> auto& m) {
+  f("is_expired", m.is_expired);
+  f("events", m.events, codec::as::list{page_items_max, "event", codec::as::tuple{4}});
+  f("cursor", m.cursor);
+  f("revision", m.revision);
+}
+
+void fields(auto& f, codec::is<actors_reply> auto& m) {
+  f("keys", m.keys, codec::as::list{page_items_max, "key"});
+  f("next", m.next);
+}
+
+constexpr codec::as::list work_item_list{page_items_max, "item", codec::as::tuple{18}};
+
+void fields(auto& f, codec::is<inspect_reply> auto& m) {
+  f("exists", m.exists);
+  f("state", m.state, codec::as::binary{});
+  f("version", m.version);
+  f("pending", m.pending, work_item_list);
+  f("is_truncated", m.is_truncated);
+}
+
+void fields(auto& f, codec::is<work_reply> auto& m) {
+  f("items", m.items, work_item_list);
+  f("next", m.next);
+  f("has_more", m.has_more);
+}
+
+namespace {
+
+constexpr char request_format = 1;
+constexpr std::size_t query_header_bytes = 2;
+constexpr std::size_t stamp_time_offset = 2;
+constexpr std::size_t stamp_origin_offset = 10;
+constexpr std::size_t command_header_bytes = 18;
+
+// The alternatives of each variant are in the order of their operations.
+constexpr auto first_command = static_cast<std::size_t>(operation::call);
+constexpr auto first_query = static_cast<std::size_t>(operation::query);
+static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
+              static_cast<std::size_t>(operation::start));
+static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
+              static_cast<std::size_t>(operation::list_dead_letters));
+
+/// Which alternative of `Variant` the bytes claim to be.
+template <class Variant>
+std::optional<std::size_t> alternative_of(std::string_view bytes, std::size_t first,
+                                          std::size_t header_bytes) {
+  if (bytes.size() < header_bytes || bytes[0] != request_format) return std::nullopt;
+  const std::size_t number = static_cast<unsigned char>(bytes[1]);
+  if (number < first || number - first >= std::variant_size_v<Variant>) return std::nullopt;
+  return number - first;
+}
+
+std::optional<std::size_t> command_alternative(std::string_view bytes) {
+  return alternative_of<shard_command>(bytes, first_command, command_header_bytes);
+}
+
+std::optional<std::size_t> query_alternative(std::string_view bytes) {
+  return alternative_of<shard_query>(bytes, first_query, query_header_bytes);
+}
+
+template <class Variant>
+std::string encode_request(const Variant& request, std::size_t first, std::size_t header_bytes) {
+  auto bytes = std::visit([](const auto& one) { return encode_fields(one); }, request);
+  bytes.insert(0, header_bytes, '\0');
+  bytes[0] = request_format;
+  bytes[1] = static_cast<char>(first + request.index());
+  return bytes;
+}
+
+template <class Variant, std::size_t Index = 0>
+void read_alternative(codec::field_reader& r, std::size_t alternative, Variant& request) {
+  if constexpr (Index < std::variant_size_v<Variant>) {
+    if (alternative != Index) return read_alternative<Variant, Index + 1>(r, alternative, request);
+    fields(r, request.template emplace<Index>());
+    r.finish();
+  }
+}
+
+raft::unexpected<error> malformed(std::string why) {
+  return raft::unexpected(error{error_code::invalid_argument, std::move(why), {}});
+}
+
+}  // namespace
+
+std::optional<operation> operation_of(std::string_view request) {
+  if (!command_alternative(request) && !query_alternative(request)) return std::nullopt;
+  return static_cast<operation>(request[1]);
+}
+
+void set_stamp(std::string& command, const leader_stamp& stamp) {
+  if (!command_alternative(command)) return;
+  codec::store_big_endian(stamp.time_ms, command.data() + stamp_time_offset);
+  codec::store_big_endian(stamp.origin, command.data() + stamp_origin_offset);
+}
+
+std::string to_string(const event_cursor& cursor) {
+  std::string text;
+  for (const auto part : {cursor.epoch, cursor.history, cursor.event}) {
+    std::array<char, 16> digits{};
+    if (!text.empty()) text += '-';
+    text.append(digits.data(),
+                std::to_chars(digits.data(), digits.data() + digits.size(), part, 16).ptr);
+  }
+  return text;
+}
+
+raft::expected<event_cursor, error> parse_cursor(std::string_view text) {
+  event_cursor cursor;
+  auto rest = text;
+  for (auto* part : {&cursor.epoch, &cursor.history, &cursor.event}) {
+    const auto* end = std::from_chars(rest.data(), rest.data() + rest.size(), *part, 16).ptr;
+    rest.remove_prefix(std::min(rest.size(), static_cast<std::size_t>(end - rest.data()) + 1));
+  }
+  if (to_string(cursor) != text) return malformed("cursor: is not a cursor from a response");
+  return cursor;
+}
+
+bool has_update(const poll_query& query, const poll_reply& reply) {
+  return reply.is_expired || !reply.events.empty() ||
+         (query.revision && *query.revision != reply.revision);
+}
+
+std::string_view name_of(work_kind kind) {
+  constexpr std::array<std::string_view, 5> names{"message", "request", "response", "timer",
+                                                  "effect"};
+  return names.at(static_cast<std::size_t>(kind));
+}
+
+error as_final(error failure) {
+  if (failure.code < error_code::unknown_group) failure.code = error_code::refused;
+  if (failure.message.size() > error_message_bytes_max) {
+    auto size = error_message_bytes_max;
+    // Do not split a UTF-8 sequence.
+    while (size > 0 && (static_cast<unsigned char>(failure.message[size]) & 0xc0U) == 0x80U) --size;
+    failure.message.resize(size);
+  }
+  failure.leader.clear();
+  return failure;
+}
+
+std::string encode(const shard_command& command) {
+  return encode_request(command, first_command, command_header_bytes);
+}
+
+std::string encode(const shard_query& query) {
+  return encode_request(query, first_query, query_header_bytes);
+}
+
+raft::expected<stamped_command, error> decode_command(std::string_view bytes) {
+  const auto alternative = command_alternative(bytes);
+  if (!alternative) return malformed("header: is not that of an actor command");
+  stamped_command decoded{{codec::load_big_endian<std::uint64_t>(&bytes[stamp_time_offset]),
+                           codec::load_big_endian<std::uint64_t>(&bytes[stamp_origin_offset])},
+                          {}};
+  codec::field_reader r(bytes.substr(command_header_bytes));
+  // So that adding a duration cannot overflow.
+  r.require(decoded.stamp.time_ms < std::uint64_t{1} << 62U, "stamp: is too far in the future");
+  read_alternative(r, *alternative, decoded.command);
+  if (!r.ok()) return malformed(r.error().what);
+  return decoded;
+}
+
+raft::expected<shard_query, error> decode_query(std::string_view bytes) {
+  const auto alternative = query_alternative(bytes);
+  if (!alternative) return malformed("header: is not that of an actor query");
+  shard_query decoded;
+  codec::field_reader r(bytes.substr(query_header_bytes));
+  read_alternative(r, *alternative, decoded);
+  if (!r.ok()) return malformed(r.error().what);
+  return decoded;
+}
+
+template <class Reply>
+std::string encode_reply(const Reply& reply) {
+  return encode_fields(reply);
+}
+
+template <class Reply>
+raft::expected<Reply, error> decode_reply(std::string_view bytes) {
+  return decode_fields<Reply>(bytes);
+}
+
+template std::string encode_reply(const call_reply&);
+template std::string encode_reply(const poll_reply&);
+template std::string encode_reply(const shard_status&);
+template std::string encode_reply(const actors_reply&);
+template std::string encode_reply(const inspect_reply&);
+template std::string encode_reply(const work_reply&);
+template raft::expected<call_reply, error> decode_reply(std::string_view);
+template raft::expected<poll_reply, error> decode_reply(std::string_view);
+template raft::expected<shard_status, error> decode_reply(std::string_view);
+template raft::expected<actors_reply, error> decode_reply(std::string_view);
+template raft::expected<inspect_reply, error> decode_reply(std::string_view);
+template raft::expected<work_reply, error> decode_reply(std::string_view);
+
+}  // namespace troupe::durable

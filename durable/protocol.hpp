@@ -1,0 +1,312 @@
+// protocol: the commands, queries and replies of a shard, and their bytes
+// (docs/internals/actor-format.md). Independent of how a shard stores or runs anything.
+//
+// A failed troupe::result means that this attempt changed nothing, unless it is outcome_unknown. A
+// handler's rejection is recorded, so it travels inside a successful result, in call_reply.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "raft/expected.hpp"
+#include "troupe/error.hpp"
+
+namespace troupe::durable {
+
+/// The second byte of a request. The values are in the log: never renumber them.
+enum class operation : std::uint8_t {
+  // Commands of clients.
+  call = 1,
+  // Commands of the driver. Accept them only from nodes.
+  declare = 2,
+  deliver = 3,
+  tick = 4,
+  effect_done = 5,
+  // Commands of administrators.
+  resolve = 6,
+  reset_time = 7,
+  start = 8,
+  // Queries of clients.
+  query = 64,
+  poll = 65,
+  get_schema = 66,
+  // Queries of administrators and the driver.
+  get_status = 67,
+  list_actors = 68,
+  inspect = 69,
+  list_effects = 70,
+  list_dead_letters = 71,
+};
+
+/// Nullopt if the bytes do not start like a request. Does not validate the rest.
+std::optional<operation> operation_of(std::string_view request);
+
+/// What the leader adds to every command before it appends it. encode() leaves it zero, and a shard
+/// rejects a command whose time is zero with no_leader.
+struct leader_stamp {
+  std::uint64_t time_ms = 0;  ///< cluster time, since 1970
+  /// Identifies the cluster, and must differ after a restore. A shard that was written under
+  /// another origin is stopped until it gets a start_command.
+  std::uint64_t origin = 0;
+};
+
+/// Overwrites the stamp, which has a fixed offset. Does nothing if `command` is not a command.
+void set_stamp(std::string& command, const leader_stamp& stamp);
+
+struct actor_address {
+  std::string type{};
+  std::string key{};
+  friend auto operator<=>(const actor_address&, const actor_address&) = default;
+};
+
+/// A place between two events of a shard. The default is the start of a new shard.
+struct event_cursor {
+  std::uint64_t epoch = 0;    ///< counts the terms and restores in the shard's history
+  std::uint64_t history = 0;  ///< a hash of the index, term and stamp of the epoch's first entry
+  std::uint64_t event = 0;    ///< the number of the next event
+  friend bool operator==(const event_cursor&, const event_cursor&) = default;
+};
+
+/// Hexadecimal digits and '-', at most 50 bytes.
+std::string to_string(const event_cursor& cursor);
+/// Error: invalid_argument.
+raft::expected<event_cursor, error> parse_cursor(std::string_view text);
+
+/// Makes the attempts of one call take effect once. Get it from call_lanes (call_lanes.hpp), and
+/// send the same one in every attempt. With the default, every attempt runs the handler.
+struct call_id {
+  std::string lane{};          ///< empty, or lane_bytes random bytes; has one call at a time
+  std::uint64_t sequence = 0;  ///< rises with each call of the lane
+  std::uint64_t position = 0;  ///< a shard position that was seen before the first attempt
+  friend bool operator==(const call_id&, const call_id&) = default;
+};
+inline constexpr std::size_t lane_bytes = 16;
+inline constexpr std::size_t caller_bytes_max = 1024;
+
+// Commands.
+
+/// Runs a public command handler. Reply: call_reply. Errors: invalid_argument, too_large,
+/// overloaded; no_leader until the schema is declared; refused while the app is stopped.
+struct call_command {
+  actor_address actor{};
+  std::string name{};
+  std::string message{};
+  std::string caller{};           ///< set by the node that authenticated the client
+  std::string idempotency_key{};  ///< if not empty, `id` is ignored
+  call_id id{};
+};
+
+// The reply to each of the following commands is a shard_status.
+
+/// Stores the schema of the active version.
+struct declare_command {
+  std::string schema{};
+};
+/// Handles the oldest queued messages.
+struct deliver_command {};
+/// Fires the timers that are due and deletes expired rows.
+struct tick_command {};
+/// Ends an effect. Does nothing if it has already ended.
+struct effect_done_command {
+  std::uint64_t id = 0;
+  std::string key{};  ///< work_item::effect_key, because IDs repeat after a restore
+  error failure{};
+  std::string value{};
+};
+/// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
+struct resolve_command {
+  std::uint64_t id = 0;
+  bool retry = false;
+};
+/// Sets the shard's time to this entry's stamp, even if that is earlier. Timers keep their times.
+struct reset_time_command {};
+/// Starts a restored app. Does nothing if the app is running.
+struct start_command {};
+
+using shard_command =
+    std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
+                 resolve_command, reset_time_command, start_command>;
+
+// Queries.
+
+inline constexpr std::uint32_t page_items_max = 1000;
+
+/// Runs a public query handler. Reply: call_reply. Errors: invalid_argument, too_large.
+struct actor_query {
+  actor_address actor{};
+  std::string name{};
+  std::string message{};
+  std::string caller{};
+};
+/// An actor's events after a cursor. The shard responds at once; the node that hosts it may hold
+/// the query for `wait_ms` while has_update() is false. Send it as a linearizable query, because a
+/// replica that is behind the cursor reports it as expired. Reply: poll_reply.
+struct poll_query {
+  actor_address actor{};
+  std::optional<event_cursor> after{};      ///< nullopt: from now on
+  std::optional<std::uint64_t> revision{};  ///< also stop waiting if the actor's revision differs
+  std::uint32_t limit = page_items_max;
+  std::uint32_t wait_ms = 0;
+};
+/// Reply: the bytes of the active schema, for decode_schema().
+struct schema_query {};
+/// Reply: shard_status.
+struct status_query {};
+/// The keys of one type in byte order, starting at `from`. Reply: actors_reply.
+struct actors_query {
+  std::string type{};
+  std::string from{};
+  std::uint32_t limit = 100;
+};
+/// Reply: inspect_reply.
+struct inspect_query {
+  actor_address actor{};
+};
+/// Pending effects by ID, starting at `from`. Reply: work_reply.
+struct effects_query {
+  std::uint64_t from = 0;
+  std::uint32_t limit = 100;
+};
+/// Dead letters by ID, starting at `from`. Reply: work_reply.
+struct dead_letters_query {
+  std::uint64_t from = 0;
+  std::uint32_t limit = 100;
+};
+
+using shard_query = std::variant<actor_query, poll_query, schema_query, status_query, actors_query,
+                                 inspect_query, effects_query, dead_letters_query>;
+
+// Replies.
+
+struct call_reply {
+  /// This attempt did not run, because call_id::position is 0 or too old. See call_lanes.hpp.
+  bool is_stale = false;
+  error failure{};  ///< the handler's rejection or exception; never a retriable code
+  std::string value{};
+  event_cursor cursor{};       ///< just after the handler's own events
+  std::uint64_t revision = 0;  ///< differs whenever the actor has changed; 0 if it does not exist
+  std::uint64_t position = 0;  ///< shard_status::position
+};
+
+struct published_event {
+  std::string value{};
+  event_cursor cursor{};  ///< just after this event
+};
+
+struct poll_reply {
+  /// Events after the cursor were dropped, or the cursor is from a lost history. `events` is empty.
+  bool is_expired = false;
+  std::vector<published_event> events{};
+  event_cursor cursor{};  ///< for the next poll
+  std::uint64_t revision = 0;
+};
+
+/// Whether a poll that waits must end with this reply.
+bool has_update(const poll_query& query, const poll_reply& reply);
+
+struct queue_size {
+  std::uint64_t count = 0;
+  std::uint64_t bytes = 0;
+};
+
+inline constexpr std::uint64_t never_ms = UINT64_MAX;
+
+struct shard_status {
+  std::uint64_t position = 1;  ///< rises with every entry that writes
+  std::uint64_t now_ms = 0;    ///< the highest stamp
+  std::uint64_t origin = 0;
+  std::uint32_t version = 1;              ///< active at the last entry
+  std::uint32_t schema_version = 0;       ///< 0 until the first declare_command
+  std::uint64_t next_tick_ms = never_ms;  ///< no timer or row is due earlier
+  std::uint64_t next_id = 1;              ///< of requests, timers, effects and dead letters
+  std::uint64_t last_effect_id = 0;
+  std::uint64_t oldest_message_ms = 0;  ///< when the oldest queued message was sent; 0 if none
+  std::uint64_t actors = 0;
+  std::uint64_t timers = 0;
+  std::uint64_t lanes = 0;
+  queue_size messages{};
+  queue_size effects{};
+  queue_size events{};
+  queue_size idempotency_keys{};
+  queue_size dead_letters{};
+  std::uint64_t dead_letters_dropped = 0;  ///< over the shard's life, for lack of space
+
+  /// Whether the shard was restored from another cluster and has not been started.
+  [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {
+    return position > 1 && origin != own_origin;
+  }
+};
+
+/// The values are stored: never renumber them.
+enum class work_kind : std::uint8_t {
+  message = 0,
+  request = 1,
+  response = 2,
+  timer = 3,
+  effect = 4
+};
+std::string_view name_of(work_kind kind);
+
+/// A queued message, a timer, an effect, or the dead letter that one of them became.
+struct work_item {
+  work_kind kind = work_kind::message;
+  std::uint64_t id = 0;       ///< of the request, timer or effect; a response repeats it
+  std::uint64_t time_ms = 0;  ///< when a timer is due; otherwise when the item was created
+  actor_address actor{};      ///< the receiver; for a timer or an effect, its owner
+  actor_address sender{};     ///< of a message or request
+  std::string name{};         ///< of the receiver's handler, or of the effect
+  std::string payload{};
+  error failure{};  ///< a response's error
+  std::string timer_name{};
+  std::string effect_key{};  ///< attempt::key
+  // Only in a dead letter.
+  std::uint64_t dead_letter_id = 0;
+  std::uint64_t failed_ms = 0;
+  error reason{};
+  bool can_retry = false;  ///< false if the sender has already received the error
+};
+
+struct actors_reply {
+  std::vector<std::string> keys{};
+  std::string next{};  ///< `from` for the next page; empty after the last
+};
+
+struct inspect_reply {
+  bool exists = false;
+  std::string state{};
+  std::uint32_t version = 0;  ///< that stored the state
+  /// Its timers, the queued messages from and to it, and its effects: at most page_items_max.
+  std::vector<work_item> pending{};
+  bool is_truncated = false;
+};
+
+struct work_reply {
+  std::vector<work_item> items{};
+  std::uint64_t next = 0;  ///< `from` for the next page, or for items that are added later
+  bool has_more = false;
+};
+
+std::string encode(const shard_command& command);
+std::string encode(const shard_query& query);
+
+struct stamped_command {
+  leader_stamp stamp;
+  shard_command command;
+};
+
+// Decoders accept any bytes. Error: invalid_argument, naming the field.
+raft::expected<stamped_command, error> decode_command(std::string_view bytes);
+raft::expected<shard_query, error> decode_query(std::string_view bytes);
+
+/// For call_reply, poll_reply, shard_status, actors_reply, inspect_reply and work_reply.
+template <class Reply>
+std::string encode_reply(const Reply& reply);
+template <class Reply>
+raft::expected<Reply, error> decode_reply(std::string_view bytes);
+
+}  // namespace troupe::durable

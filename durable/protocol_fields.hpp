@@ -1,0 +1,114 @@
+// protocol_fields: the field lists that the protocol and a shard's rows share (codec/fields.hpp).
+// Independent of operations and keys.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "codec/fields.hpp"
+#include "durable/protocol.hpp"
+
+namespace troupe::durable {
+
+inline constexpr std::size_t error_message_bytes_max = 4096;
+
+/// The rule for an error: its code and its message.
+struct as_error {
+  static void write(codec::field_writer& w, const error& value) {
+    w.integer(static_cast<std::uint64_t>(value.code));
+    w.text(value.message);
+  }
+  static void read(codec::field_reader& r, std::string_view field, error& value) {
+    value.code = static_cast<error_code>(r.integer(field, UINT16_MAX));
+    value.message = r.text(field, error_message_bytes_max);
+  }
+};
+
+/// Shortens the message to its limit, and replaces a code that would mislead the receiver of a
+/// final result: success, or one that calls for a retry.
+error as_final(error failure);
+
+// Names and keys are limited where they are used, so that the error can explain the rule.
+void fields(auto& f, codec::is<actor_address> auto& m) {
+  f("actor type", m.type);
+  f("actor key", m.key);
+}
+
+void fields(auto& f, codec::is<event_cursor> auto& m) {
+  f("cursor epoch", m.epoch);
+  f("cursor history", m.history);
+  f("cursor event", m.event);
+}
+
+void fields(auto& f, codec::is<queue_size> auto& m) {
+  f("count", m.count);
+  f("bytes", m.bytes);
+}
+
+void fields(auto& f, codec::is<call_reply> auto& m) {
+  f("is_stale", m.is_stale);
+  f("failure", m.failure, as_error{});
+  f("value", m.value, codec::as::binary{});
+  f("cursor", m.cursor);
+  f("revision", m.revision);
+  f("position", m.position);
+}
+
+void fields(auto& f, codec::is<shard_status> auto& m) {
+  f("position", m.position);
+  f("now_ms", m.now_ms);
+  f("origin", m.origin);
+  f("version", m.version);
+  f("schema_version", m.schema_version);
+  f("next_tick_ms", m.next_tick_ms);
+  f("next_id", m.next_id);
+  f("last_effect_id", m.last_effect_id);
+  f("oldest_message_ms", m.oldest_message_ms);
+  f("actors", m.actors);
+  f("timers", m.timers);
+  f("lanes", m.lanes);
+  f("messages", m.messages);
+  f("effects", m.effects);
+  f("events", m.events);
+  f("idempotency_keys", m.idempotency_keys);
+  f("dead_letters", m.dead_letters);
+  f("dead_letters_dropped", m.dead_letters_dropped);
+}
+
+void fields(auto& f, codec::is<work_item> auto& m) {
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::effect)});
+  f("id", m.id);
+  f("time_ms", m.time_ms);
+  f("actor", m.actor);
+  f("sender", m.sender);
+  f("name", m.name);
+  f("payload", m.payload, codec::as::binary{});
+  f("failure", m.failure, as_error{});
+  f("timer_name", m.timer_name);
+  f("effect_key", m.effect_key);
+  f("dead_letter_id", m.dead_letter_id);
+  f("failed_ms", m.failed_ms);
+  f("reason", m.reason, as_error{});
+  f("can_retry", m.can_retry);
+}
+
+template <class Record>
+std::string encode_fields(const Record& record) {
+  constexpr std::size_t typical_bytes = 128;
+  codec::field_writer w(typical_bytes);
+  fields(w, record);
+  return std::move(w).take();
+}
+
+template <class Record>
+raft::expected<Record, error> decode_fields(std::string_view bytes) {
+  codec::field_reader r(bytes);
+  auto record = r.read<Record>();
+  r.finish();
+  if (!r.ok()) return raft::unexpected(error{error_code::invalid_argument, r.error().what, {}});
+  return record;
+}
+
+}  // namespace troupe::durable

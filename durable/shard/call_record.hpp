@@ -1,0 +1,46 @@
+// call_record: the stored response of a call with a lane or an idempotency key, so that a repeat
+// does not run again. durable/call_lanes.hpp has the client's side. Independent of handlers.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "durable/shard/shard_write.hpp"
+
+namespace troupe::durable {
+
+struct lane_record {
+  std::uint64_t sequence = 0;
+  std::uint64_t position = 0;  ///< of the entry that ran the call
+  std::uint64_t expires_ms = 0;
+  std::uint64_t large_bytes = 0;  ///< if not 0, the response is in the row numbered `position`
+  std::string response{};
+};
+
+/// For one call. The arguments must outlive it.
+class call_record {
+ public:
+  call_record(shard_write& w, const call_command& call) : w_(w), call_(call) {}
+
+  /// The reply to send if the call must not run. Writes nothing.
+  [[nodiscard]] std::optional<reply> find_reply();
+  /// After find_reply() found none. `response` is an encoded call_reply.
+  void store(const std::string& response, std::uint64_t key_ttl_ms);
+
+ private:
+  std::optional<reply> find_by_key();
+  std::optional<reply> find_by_lane();
+  void store_in_lane(const std::string& response);
+
+  shard_write& w_;
+  const call_command& call_;
+  std::string key_;  ///< of the row; empty if the call is not deduplicated
+  std::uint64_t command_hash_ = 0;
+  std::optional<lane_record> lane_;
+};
+
+/// Deletes expired lanes and idempotency keys, and returns how many rows it visited.
+std::uint64_t expire_call_records(shard_write& w, std::uint64_t rows_max);
+
+}  // namespace troupe::durable

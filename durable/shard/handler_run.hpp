@@ -1,0 +1,126 @@
+// handler_run: one run of one handler. Buffers everything that the handler does, because a batch
+// has only one savepoint and an entry runs many handlers. Independent of why the handler runs.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "durable/app_definition.hpp"
+#include "durable/shard/shard_write.hpp"
+#include "durable/shard/work_queues.hpp"
+
+namespace troupe::durable {
+
+/// What the handlers of one entry or query share.
+struct run_scope {
+  const app_definition& app;
+  const state_view& view;
+  const shard_record& shard;
+  const shard_limits& limits;
+  /// Unique to the entry, also across clusters and restores. Seeds random() and effect keys.
+  std::string_view entry_id{};
+};
+
+struct run_result {
+  handler_report::result how = handler_report::result::returned;
+  error failure{};  ///< unless it returned
+  std::string response{};
+};
+
+class handler_run final : public context_backend {
+ public:
+  /// The arguments must outlive it. `ordinal` numbers the entry's handlers.
+  handler_run(const run_scope& scope, const actor_address& actor, const std::string& caller,
+              std::uint64_t ordinal);
+
+  /// Call it once. Throws only if this machine is out of memory or file descriptors.
+  run_result invoke(const actor_definition& type, const handler_definition& handler,
+                    handler_input input);
+  /// Writes what the handler did. Returns whether the actor's revision changed.
+  bool commit(shard_write& w, outbox& messages);
+
+  [[nodiscard]] std::uint64_t revision() const { return record_.revision; }
+  [[nodiscard]] std::uint64_t written_bytes() const { return written_bytes_; }
+  [[nodiscard]] std::uint64_t message_bytes() const { return message_bytes_; }
+  [[nodiscard]] std::uint64_t effect_bytes() const { return effect_bytes_; }
+
+  [[nodiscard]] const std::string& key() const override { return actor_.key; }
+  [[nodiscard]] std::int64_t now_ms() const override;
+  [[nodiscard]] const std::string& caller() const override { return caller_; }
+  [[nodiscard]] std::uint32_t version() const override { return scope_.shard.status.version; }
+  std::uint64_t random() override;
+  void send(const actor_definition& to, std::string_view key, const handler_definition& handler,
+            std::string message) override;
+  std::uint64_t request(const actor_definition& to, std::string_view key,
+                        const handler_definition& handler, std::string message) override;
+  void set_timer(std::string_view name, std::int64_t due_ms, const handler_definition& handler,
+                 std::string message) override;
+  void cancel_timer(std::string_view name) override;
+  std::uint64_t effect(const effect_definition& effect, std::string request) override;
+  void publish(std::string event) override;
+  void destroy() override { is_destroyed_ = true; }
+  [[nodiscard]] std::optional<std::string> get_row(std::string_view table,
+                                                   std::string_view key) const override;
+  void scan_rows(std::string_view table, std::string_view from,
+                 const row_visitor& visit) const override;
+  void put_row(std::string_view table, std::string_view key, std::string value) override;
+  void erase_row(std::string_view table, std::string_view key) override;
+
+ private:
+  struct timer_change {
+    std::optional<work_item> stored{};
+    std::optional<work_item> next{};
+  };
+
+  /// Counts `added` bytes in place of `replaced` against the handler's limit.
+  void charge(std::uint64_t added, std::uint64_t replaced = 0);
+  [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
+  void post(work_item message);
+  void change_timer(std::string_view name, std::optional<work_item> next);
+  void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);
+  void commit_destruction(shard_write& w);
+  void commit_rows_and_timers(shard_write& w);
+
+  const run_scope& scope_;
+  const actor_address& actor_;
+  const std::string& caller_;
+  const std::uint64_t ordinal_;
+  actor_record record_;
+  std::uint64_t next_id_;
+  std::uint64_t timer_count_;
+  std::uint64_t random_numbers_ = 0;
+  std::uint64_t written_bytes_ = 0;
+  std::uint64_t message_bytes_ = 0;
+  std::uint64_t effect_bytes_ = 0;
+
+  std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
+  bool is_destroyed_ = false;
+  std::vector<work_item> messages_;
+  std::vector<work_item> effects_;
+  std::vector<std::string> events_;
+  std::map<std::string, timer_change, std::less<>> timers_;
+  /// By table and row key, in the order of the stored rows. Nullopt: erased.
+  std::map<std::string, std::optional<std::string>, std::less<>> rows_;
+};
+
+/// Deletes table rows of destroyed actors.
+void delete_garbage(shard_write& w, std::uint64_t rows_max);
+
+/// A public handler of both the active schema and this program.
+struct public_handler {
+  const actor_definition* type = nullptr;
+  const handler_definition* handler = nullptr;
+};
+
+/// Checks a client's request, but not the actor's key. Errors: invalid_argument, too_large.
+raft::expected<public_handler, error> check_request(const app_definition& app, const schema& active,
+                                                    const actor_address& actor,
+                                                    std::string_view name, std::string_view message,
+                                                    bool is_query);
+/// Error: invalid_argument.
+[[nodiscard]] error check_address(const schema& active, const actor_address& actor);
+
+}  // namespace troupe::durable

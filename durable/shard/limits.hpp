@@ -1,0 +1,46 @@
+// limits: the budgets of a shard. They decide what apply() writes, so all replicas must use the
+// same ones: only tests change them. Byte limits count row_overhead_bytes for each item.
+#pragma once
+
+#include <cstdint>
+
+namespace troupe::durable {
+
+inline constexpr std::uint64_t row_overhead_bytes = 64;
+
+struct shard_limits {
+  static constexpr std::uint64_t mib = std::uint64_t{1} << 20U;
+
+  // One entry. The work that is left waits for the next deliver or tick.
+  std::uint64_t entry_handlers_max = 256;
+  std::uint64_t entry_message_bytes_max = mib;
+  std::uint64_t entry_written_bytes_max = 16 * mib;
+  std::uint64_t tick_rows_max = 4096;
+
+  // One handler or actor. Above these, the handler fails with too_large.
+  std::uint64_t handler_bytes_max = 4 * mib;
+  std::uint64_t actor_timers_max = 10'000;
+
+  // Above a soft limit, a call that adds to the queue gets overloaded. Above a hard limit, any
+  // other handler that adds to it fails.
+  std::uint64_t message_bytes_soft = 8 * mib;
+  std::uint64_t message_bytes_hard = 32 * mib;
+  std::uint64_t effect_bytes_soft = 64 * mib;
+  std::uint64_t effect_bytes_hard = 128 * mib;
+
+  // Above these, the oldest are dropped.
+  std::uint64_t event_bytes_max = 16 * mib;
+  std::uint64_t dead_letter_bytes_max = 64 * mib;
+  std::uint64_t large_response_bytes_max = 256 * mib;
+  std::uint64_t epochs_max = 1024;
+
+  // Above these, a call with a new lane or idempotency key gets overloaded.
+  std::uint64_t lanes_max = 1'000'000;
+  std::uint64_t idempotency_bytes_max = 1024 * mib;
+
+  std::uint64_t lane_ttl_ms = 900'000;
+  /// A longer response of a lane is stored apart, and counts against large_response_bytes_max.
+  std::uint64_t inline_response_bytes_max = 512;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,124 @@
+#include "durable/shard/query_run.hpp"
+
+#include <algorithm>
+
+#include "durable/shard/event_log.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// A list of work items ends with the item that exceeds this.
+constexpr std::uint64_t page_bytes_max = std::uint64_t{4} << 20U;
+/// Messages and effects have no index by actor, so an inspection reads this many of each.
+constexpr std::uint64_t inspected_rows_max = 100'000;
+
+class query_run {
+ public:
+  query_run(const run_scope& scope, const schema& active) : scope_(scope), active_(active) {}
+
+  reply operator()(const actor_query& query) const {
+    auto problem = check_address(active_, query.actor);
+    if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+    auto target = check_request(scope_.app, active_, query.actor, query.name, query.message, true);
+    if (!target) return failed_reply(std::move(target).error());
+    handler_run run(scope_, query.actor, query.caller, 0);
+    auto result = run.invoke(*target->type, *target->handler, {.message = query.message});
+    return reply::ok(encode_reply(call_reply{.failure = std::move(result.failure),
+                                             .value = std::move(result.response),
+                                             .cursor = scope_.shard.cursor,
+                                             .revision = run.revision(),
+                                             .position = scope_.shard.status.position}));
+  }
+
+  reply operator()(const poll_query& query) const {
+    auto problem = check_address(active_, query.actor);
+    if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+    return reply::ok(encode_reply(read_events(scope_.view, scope_.shard, query)));
+  }
+
+  reply operator()(const schema_query& /*query*/) const {
+    return reply::ok(encode_schema(active_));
+  }
+
+  reply operator()(const status_query& /*query*/) const {
+    return reply::ok(encode_reply(scope_.shard.status));
+  }
+
+  reply operator()(const actors_query& query) const {
+    auto type = find_actor(active_, query.type);
+    if (!type) return failed_reply(std::move(type).error());
+    actors_reply page;
+    const auto prefix = actor_key(query.type, {});
+    scope_.view.scan(prefix, prefix + query.from, [&](std::string_view key, auto /*value*/) {
+      const bool has_space = page.keys.size() < query.limit;
+      (has_space ? page.keys.emplace_back() : page.next) = key.substr(prefix.size());
+      return has_space;
+    });
+    return reply::ok(encode_reply(page));
+  }
+
+  reply operator()(const inspect_query& query) const {
+    auto problem = check_address(active_, query.actor);
+    if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+    auto record = load_actor(scope_.view, scope_.shard, query.actor);
+    inspect_reply out{record.revision != 0, std::move(record.state), record.version};
+    std::uint64_t bytes = 0;
+    const auto collect = [&](std::string_view prefix, std::string_view from) {
+      std::uint64_t rows = 0;
+      scope_.view.scan(prefix, from, [&](auto /*key*/, std::string_view value) {
+        auto item = decode_row<work_item>(value);
+        const bool is_own = item.actor == query.actor || item.sender == query.actor;
+        const bool is_full = out.pending.size() == page_items_max || bytes > page_bytes_max;
+        if (++rows > inspected_rows_max || (is_own && is_full)) {
+          out.is_truncated = true;
+          return false;
+        }
+        if (!is_own) return true;
+        bytes += size_of(item);
+        out.pending.push_back(std::move(item));
+        return true;
+      });
+    };
+    collect(row_key(row_kind::timer, query.actor), {});
+    collect(row_key(row_kind::message), row_key(row_kind::message, scope_.shard.first_message));
+    collect(row_key(row_kind::effect), {});
+    return reply::ok(encode_reply(out));
+  }
+
+  reply operator()(const effects_query& query) const {
+    return list_work(row_kind::effect, query.from, query.limit);
+  }
+
+  reply operator()(const dead_letters_query& query) const {
+    const auto from = std::max(query.from, scope_.shard.first_dead_letter);
+    return list_work(row_kind::dead_letter, from, query.limit);
+  }
+
+ private:
+  [[nodiscard]] reply list_work(row_kind kind, std::uint64_t from, std::uint32_t limit) const {
+    work_reply page{.next = std::max(from, scope_.shard.status.next_id)};
+    std::uint64_t bytes = 0;
+    scope_.view.scan(row_key(kind), row_key(kind, from), [&](auto key, auto value) {
+      if (page.items.size() == limit || bytes > page_bytes_max) {
+        page.next = number_in(key);
+        page.has_more = true;
+        return false;
+      }
+      bytes += value.size();
+      page.items.push_back(decode_row<work_item>(value));
+      return true;
+    });
+    return reply::ok(encode_reply(page));
+  }
+
+  const run_scope& scope_;
+  const schema& active_;
+};
+
+}  // namespace
+
+reply run_query(const run_scope& scope, const schema& active, const shard_query& query) {
+  return std::visit(query_run(scope, active), query);
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,149 @@
+// rows: the keys and values of a shard's state (docs/internals/actor-format.md). Independent of
+// when they are written.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "durable/protocol.hpp"
+#include "durable/protocol_fields.hpp"
+#include "troupe/processor.hpp"
+
+namespace troupe::durable {
+
+/// The first byte of a key.
+enum class row_kind : char {
+  actor = 'a',
+  lane = 'c',
+  timer_index = 'd',
+  event = 'e',
+  effect = 'f',
+  garbage = 'g',
+  epoch = 'h',
+  idempotency_key = 'i',
+  dead_letter = 'l',
+  shard = 'm',
+  event_index = 'n',
+  message = 'o',
+  response_index = 'q',
+  response = 'r',
+  schema = 's',
+  table = 't',
+  timer = 'w',
+  expiry_index = 'x',
+};
+
+std::string row_key(row_kind kind);
+/// The kind, then a big-endian number.
+std::string row_key(row_kind kind, std::uint64_t number);
+/// The kind, then the address in a form that is no prefix of another address.
+std::string row_key(row_kind kind, const actor_address& actor);
+/// Sorts the actors of a type by key.
+std::string actor_key(std::string_view type, std::string_view key);
+void append_number(std::string& key, std::uint64_t number);
+/// Appends a 16-bit length and the text.
+void append_sized(std::string& key, std::string_view text);
+/// The number that follows the kind.
+std::uint64_t number_in(std::string_view key);
+
+/// The one row that every entry reads and writes. Each `first_` or `next_…_ms` is a lower bound at
+/// which a scan starts, so that it does not pass over deleted rows.
+struct shard_record {
+  shard_status status{};
+  std::uint64_t schema_hash = 0;
+  std::uint64_t last_index = 0;
+  std::uint64_t last_term = 0;
+  event_cursor cursor{.event = 1};
+  std::uint64_t last_revision = 0;
+  std::uint64_t last_orphan_event = 0;  ///< the newest event of any destroyed actor
+  std::uint64_t first_message = 0;
+  std::uint64_t first_dead_letter = 0;
+  std::uint64_t first_response = 0;
+  std::uint64_t response_bytes = 0;
+  std::uint64_t forgotten_position = 0;  ///< the last use of any lane that was deleted
+  std::uint64_t next_timer_ms = never_ms;
+  std::uint64_t next_expiry_ms = never_ms;
+  std::uint64_t first_garbage = 0;
+  std::uint64_t garbage = 0;  ///< destroyed actors whose tables are not deleted yet
+};
+
+void fields(auto& f, codec::is<shard_record> auto& m) {
+  f("status", m.status);
+  f("schema_hash", m.schema_hash);
+  f("last_index", m.last_index);
+  f("last_term", m.last_term);
+  f("cursor", m.cursor);
+  f("last_revision", m.last_revision);
+  f("last_orphan_event", m.last_orphan_event);
+  f("first_message", m.first_message);
+  f("first_dead_letter", m.first_dead_letter);
+  f("first_response", m.first_response);
+  f("response_bytes", m.response_bytes);
+  f("forgotten_position", m.forgotten_position);
+  f("next_timer_ms", m.next_timer_ms);
+  f("next_expiry_ms", m.next_expiry_ms);
+  f("first_garbage", m.first_garbage);
+  f("garbage", m.garbage);
+}
+
+struct actor_record {
+  std::uint32_t version = 0;
+  std::uint64_t revision = 0;    ///< 0: the actor does not exist
+  std::uint64_t last_event = 0;  ///< none of its events is newer
+  std::uint64_t tables_id = 0;   ///< 0: it has no table rows
+  std::uint64_t timers = 0;
+  std::string state{};
+};
+
+void fields(auto& f, codec::is<actor_record> auto& m) {
+  f("version", m.version);
+  f("revision", m.revision);
+  f("last_event", m.last_event);
+  f("tables_id", m.tables_id);
+  f("timers", m.timers);
+  f("state", m.state, codec::as::binary{});
+}
+
+/// Throws std::runtime_error, which undoes the entry, if the value is corrupt.
+template <class Record>
+Record decode_row(std::string_view value) {
+  auto record = decode_fields<Record>(value);
+  if (!record) throw std::runtime_error("a shard row is corrupt: " + record.error().message);
+  return *std::move(record);
+}
+
+template <class Record>
+std::optional<Record> find_row(const state_view& view, std::string_view key) {
+  const auto value = view.get(key);
+  if (!value) return std::nullopt;
+  return decode_row<Record>(*value);
+}
+
+/// For a row that must exist. A failed read looks like a missing row, so this throws and does not
+/// abort.
+template <class Record>
+Record get_row(const state_view& view, std::string_view key) {
+  auto record = find_row<Record>(view, key);
+  if (!record) throw std::runtime_error("a shard row is missing");
+  return *std::move(record);
+}
+
+shard_record load_shard(const state_view& view);
+actor_record load_actor(const state_view& view, const shard_record& shard,
+                        const actor_address& actor);
+
+/// The first row of this kind whose number is at least `from`.
+std::optional<std::pair<std::string, std::string>> first_row(const state_view& view, row_kind kind,
+                                                             std::uint64_t from);
+
+/// For shard_record::schema_hash; never 0.
+std::uint64_t hash_of_schema(std::string_view bytes);
+
+/// What an item counts against a byte limit.
+std::uint64_t size_of(const work_item& item);
+
+}  // namespace troupe::durable

@@ -1,0 +1,167 @@
+#include "durable/shard/shard.hpp"
+
+#include <iterator>
+#include <new>
+#include <stdexcept>
+
+#include "durable/shard/entry_run.hpp"
+#include "durable/shard/query_run.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// A replica with the wrong program must neither apply nor reject an entry, because the others may
+/// do the opposite. Only a lack of resources makes the node hold an entry back.
+class schema_conflict final : public std::bad_alloc {
+ public:
+  explicit schema_conflict(const std::string& message) : message_(message) {}
+  [[nodiscard]] const char* what() const noexcept override { return message_.what(); }
+
+ private:
+  std::runtime_error message_;  ///< can be copied without throwing
+};
+
+/// Whether the shard is in a state to apply this command.
+error check_running(const std::string& app, const shard_status& status,
+                    const stamped_command& sent) {
+  if (sent.stamp.time_ms == 0) {
+    return {error_code::no_leader, "the leader of app " + app + " has no cluster time yet", {}};
+  }
+  if (std::holds_alternative<start_command>(sent.command)) return {};
+  if (status.is_stopped(sent.stamp.origin)) {
+    return {error_code::refused,
+            "app " + app + " was restored and is stopped; run: troupectl app start " + app,
+            {}};
+  }
+  if (status.schema_version == 0 && !std::holds_alternative<declare_command>(sent.command)) {
+    return {error_code::no_leader, "app " + app + " is starting: its schema is not stored yet", {}};
+  }
+  return {};
+}
+
+/// The declared schema, if it may replace `stored`, which is null in a new shard.
+raft::expected<schema, error> check_declared(const declare_command& declare, const command& entry,
+                                             const std::string& app, const schema* stored) {
+  auto declared = decode_schema(declare.schema);
+  if (!declared) return declared;
+  if (declared->app != app || declared->version != entry.version) {
+    return raft::unexpected(
+        error{error_code::invalid_argument,
+              "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
+              {}});
+  }
+  auto conflict = stored == nullptr ? error{} : check_compatible(*stored, *declared);
+  if (conflict.code != error_code::ok) return raft::unexpected(std::move(conflict));
+  return declared;
+}
+
+}  // namespace
+
+shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits)
+    : app_(std::move(app)),
+      on_commit_(std::move(on_commit)),
+      limits_(limits),
+      applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
+      committed_(applied_) {}
+
+reply shard::apply(const command& entry, state_batch& batch) {
+  auto sent = decode_command(entry.data.view());
+  if (!sent) return failed_reply(std::move(sent).error());
+  shard_write w{batch, limits_, load_shard(batch)};
+  if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
+  if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
+  auto problem = check_running(app_->name, w.record.status, *sent);
+  if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+
+  if (const auto* declare = std::get_if<declare_command>(&sent->command)) {
+    const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
+    auto declared = check_declared(*declare, entry, app_->name, stored);
+    if (!declared) return failed_reply(std::move(declared).error());
+    const auto conflict = check_compatible(*declared, app_->schema);
+    if (conflict.code != error_code::ok) {
+      publish(std::make_shared<checked_schema>(
+          checked_schema{applied_->hash, applied_->active, conflict}));
+      throw schema_conflict(conflict.message);
+    }
+  }
+
+  entry_run current(*app_, *applied_->active, w, entry, sent->stamp);
+  auto response = std::visit(current, sent->command);
+  if (!response.success || !current.has_written()) return response;
+  if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
+  has_written_ = true;
+  uncommitted_.status = w.record.status;
+  uncommitted_.is_reloaded = uncommitted_.is_reloaded || w.summary.is_reloaded;
+  uncommitted_.dead_letters_added += w.summary.dead_letters_added;
+  uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
+  if (on_commit_) {
+    std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
+              std::back_inserter(uncommitted_.handlers));
+  }
+  return response;
+}
+
+reply shard::query(std::string_view request, const state_view& view) const {
+  auto sent = decode_query(request);
+  if (!sent) return failed_reply(std::move(sent).error());
+  const auto record = load_shard(view);
+  const auto current = schema_of(record, view);
+  if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
+    return reply::refused(current->conflict.message);
+  }
+  return run_query({*app_, view, record, limits_}, *current->active, *sent);
+}
+
+bool shard::query_may_scan(std::string_view request) const {
+  const auto what = operation_of(request);
+  return what == operation::list_actors || what == operation::inspect ||
+         what == operation::list_dead_letters;
+}
+
+void shard::loaded(const state_view& view) {
+  const auto record = load_shard(view);
+  uncommitted_ = {.status = record.status, .is_reloaded = true};
+  has_written_ = true;
+  applied_ = schema_of(record, view);
+  committed();
+}
+
+void shard::committed() {
+  if (!std::exchange(has_written_, false)) return;
+  publish(applied_);
+  const auto summary = std::exchange(uncommitted_, {});
+  if (on_commit_) on_commit_(summary);
+}
+
+std::shared_ptr<const schema> shard::active_schema() const {
+  const std::lock_guard lock(mutex_);
+  return committed_->active;
+}
+
+error shard::incompatibility() const {
+  const std::lock_guard lock(mutex_);
+  return committed_->conflict;
+}
+
+void shard::publish(std::shared_ptr<const checked_schema> current) {
+  const std::lock_guard lock(mutex_);
+  committed_ = std::move(current);
+}
+
+std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record& record,
+                                                              const state_view& view) const {
+  {
+    const std::lock_guard lock(mutex_);
+    if (committed_->hash == record.schema_hash) return committed_;
+  }
+  if (record.schema_hash == 0) {
+    return std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}});
+  }
+  auto stored = decode_schema(view.get(row_key(row_kind::schema)).value_or(""));
+  if (!stored) throw std::runtime_error("the stored schema is corrupt: " + stored.error().message);
+  auto conflict = check_compatible(*stored, app_->schema);
+  return std::make_shared<checked_schema>(checked_schema{
+      record.schema_hash, std::make_shared<schema>(*std::move(stored)), std::move(conflict)});
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,69 @@
+// shard: runs the actors of one app as an ordinary processor. Their state, timers, messages,
+// effects and events are rows of the group's state. Independent of clocks, threads and the network:
+// time comes from the stamps of entries, and a driver (driver.hpp) proposes the work that is due.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+
+#include "durable/app_definition.hpp"
+#include "durable/protocol.hpp"
+#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/limits.hpp"
+#include "troupe/processor.hpp"
+
+namespace troupe::durable {
+
+struct shard_record;
+
+/// A subclass may add the leadership hooks, which this class does not use.
+class shard : public processor {
+ public:
+  /// Called from loaded() and committed(). It must not block.
+  using listener = std::function<void(const commit_summary&)>;
+
+  explicit shard(std::shared_ptr<const app_definition> app, listener on_commit = {},
+                 shard_limits limits = {});
+
+  [[nodiscard]] std::string group() const override { return app_->name; }
+  /// While incompatibility() is set, throws an exception that derives from std::bad_alloc. The node
+  /// then holds the entry back, as it does when it is out of memory, and reports the reason.
+  reply apply(const command& entry, state_batch& batch) override;
+  [[nodiscard]] reply query(std::string_view request, const state_view& view) const override;
+  [[nodiscard]] bool query_may_scan(std::string_view request) const override;
+  void loaded(const state_view& view) override;
+  void committed() override;
+
+  // These may be called from any thread.
+
+  /// The schema that calls are checked against: the stored one, or before that the program's own.
+  [[nodiscard]] std::shared_ptr<const schema> active_schema() const;
+  /// How this program's schema conflicts with the stored one; ok if it does not.
+  [[nodiscard]] error incompatibility() const;
+
+ private:
+  /// A stored schema, decoded and compared with the program's.
+  struct checked_schema {
+    std::uint64_t hash = 0;  ///< 0 if none is stored
+    std::shared_ptr<const schema> active;
+    error conflict;
+  };
+
+  [[nodiscard]] std::shared_ptr<const checked_schema> schema_of(const shard_record& record,
+                                                                const state_view& view) const;
+  void publish(std::shared_ptr<const checked_schema> current);
+
+  const std::shared_ptr<const app_definition> app_;
+  const listener on_commit_;
+  const shard_limits limits_;
+  commit_summary uncommitted_;
+  bool has_written_ = false;                       ///< since the last commit
+  std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry
+  mutable std::mutex mutex_;
+  std::shared_ptr<const checked_schema> committed_;  ///< written under mutex_
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,45 @@
+// shard_write: what the parts of a shard share while one entry is applied.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "durable/shard/commit_summary.hpp"
+#include "durable/shard/limits.hpp"
+#include "durable/shard/rows.hpp"
+
+namespace troupe::durable {
+
+struct shard_write {
+  state_batch& batch;
+  const shard_limits& limits;
+  shard_record record;       ///< written once, at the end of the entry
+  commit_summary summary{};  ///< discarded if the entry is rejected
+
+  [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
+  std::uint64_t take_id() { return record.status.next_id++; }
+};
+
+/// Rejects an entry or a query.
+inline reply failed_reply(error_code code, std::string message) {
+  auto rejected = reply::refused(std::move(message));
+  rejected.code = code;
+  return rejected;
+}
+
+inline reply failed_reply(error failure) {
+  return failed_reply(failure.code, std::move(failure.message));
+}
+
+inline void add_to(queue_size& queue, std::uint64_t bytes) {
+  ++queue.count;
+  queue.bytes += bytes;
+}
+
+inline void remove_from(queue_size& queue, std::uint64_t bytes) {
+  --queue.count;
+  queue.bytes -= bytes;
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,34 @@
+// timer_table: a shard's timers, by actor and name, and indexed by due time. Independent of
+// handlers; the caller keeps actor_record::timers up to date.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "durable/shard/shard_write.hpp"
+
+namespace troupe::durable {
+
+/// Identifies a timer without its message.
+struct timer_ref {
+  actor_address actor{};
+  std::string name{};
+  std::uint64_t id = 0;
+};
+
+std::optional<work_item> find_timer(const state_view& view, const actor_address& actor,
+                                    std::string_view name);
+/// The actor must not have a timer of that name.
+void add_timer(shard_write& w, const work_item& timer);
+void remove_timer(shard_write& w, const work_item& timer);
+void remove_timers_of(shard_write& w, const actor_address& actor);
+
+/// By due time, then in the order in which they were set.
+std::vector<timer_ref> due_timers(const shard_write& w, std::uint64_t count_max);
+/// Makes shard_record::next_timer_ms exact. Removing a timer leaves it too early, because finding
+/// the next one takes a scan.
+void update_next_timer(shard_write& w);
+
+}  // namespace troupe::durable
