@@ -26,7 +26,7 @@ struct console_page {
 };
 
 struct extension {
-  std::string name;
+  std::string name;  ///< of the module; empty for a part of the server itself
   /// Called once, after the server's own routes were added. The guard outlives the routes.
   std::function<void(router&, const guard&)> add_routes;
   /// The access rule for a request, if it is the module's.

@@ -20,8 +20,8 @@ void reject_registration(module_context::internals& context, std::string message
 std::string_view route_problem(std::string_view method, std::string_view pattern) {
   constexpr std::array<std::string_view, 6> methods{"GET",   "PUT",    "POST",
                                                     "PATCH", "DELETE", "OPTIONS"};
-  constexpr std::array<std::string_view, 7> reserved{"",   "admin",   "console", "health",
-                                                     "kv", "metrics", "nacos"};
+  constexpr std::array<std::string_view, 8> reserved{"",       "actors", "admin",   "console",
+                                                     "health", "kv",     "metrics", "nacos"};
   if (std::ranges::count(methods, method) == 0) {
     return "the method must be GET, PUT, POST, PATCH, DELETE or OPTIONS";
   }

@@ -16,6 +16,7 @@
 #include "groups/node_internals.hpp"
 #include "groups/requests/node_poll.hpp"
 #include "http/access/client_check.hpp"
+#include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
 #include "http/server.hpp"
 #include "persistence/descriptor_share.hpp"
@@ -34,6 +35,7 @@
 #include "server/stop.hpp"
 #include "server/supervisor.hpp"
 #include "server/tls.hpp"
+#include "troupe/app.hpp"
 
 namespace troupe {
 
@@ -147,6 +149,9 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));
   };
+  parts.extensions.push_back(http::actors_extension(
+      {[running](const std::string& name) { return durable::find_app(*running, name); },
+       [running] { return durable::apps_of(*running); }}));
   return parts;
 }
 
@@ -285,6 +290,10 @@ server& server::add(std::shared_ptr<processor> p, std::optional<text_form> form)
   auto name = p->group();
   auto make = [p = std::move(p)](node& on, const std::string&) { return on.add(p); };
   return add(std::move(name), std::move(make), std::move(form));
+}
+
+server& server::add(const app& added) {
+  return add(added.name(), [added](node& on, const std::string&) { return on.add(added); });
 }
 
 server& server::add(std::string name, group_maker make, std::optional<text_form> form) {

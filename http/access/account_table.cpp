@@ -29,14 +29,17 @@ std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
   const auto first = text.find(':');
   auto last = text.rfind(':');
   for (const auto kind : kinds) last = std::min(last, text.find(kind));
-  if (first == std::string_view::npos || last <= first) return std::nullopt;
   const auto id = text.substr(0, first);
+  // An actor's key may contain anything, but an app's name has no colon.
+  if (id == actor_namespace) last = text.find(':', id.size() + 1);
+  if (last == std::string_view::npos || last <= first) return std::nullopt;
   return resource_pattern{std::string(id.empty() ? default_namespace : id),
                           std::string(text.substr(first + 1, last - first - 1)),
                           std::string(text.substr(last + 1))};
 }
 
 bool resource_pattern::covers(const resource& r) const {
+  if (r.is_actor != (namespace_id == actor_namespace)) return false;
   return matches_wildcard(namespace_id, r.namespace_id) && matches_wildcard(group, r.group) &&
          matches_wildcard(name, r.name);
 }

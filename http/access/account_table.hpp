@@ -21,8 +21,12 @@ namespace troupe::http {
 struct resource {
   std::string namespace_id;  ///< "public" for the default one
   std::string group;
-  std::string name;  ///< with its kind: "naming/orders", "config/app.yaml"
+  std::string name;       ///< with its kind: "naming/orders", "config/app.yaml"
+  bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
 };
+
+/// Starts the permissions for durable actors. No wildcard matches it.
+inline constexpr std::string_view actor_namespace = "@actor";
 
 enum class access_mode : std::uint8_t { read, write };
 

@@ -44,7 +44,7 @@ form_ptr whole_form(const exchange& call, const access_need& need) {
   auto form = call.form();
   // Where access does not depend on parameters, bodies have any bytes, which curl calls forms.
   const bool is_opaque =
-      need.what == access_class::administrator ||
+      need.what == access_class::administrator || begins_with(call.request().path, "/actors/") ||
       (need.what == access_class::signed_in && !begins_with(call.request().path, "/nacos"));
   if (form || !is_opaque) return form;
   return read_form(without_body(call.request()));

@@ -35,7 +35,7 @@ json state_of(const node_status& node, const access_services& access,
 json modules_of(const std::vector<extension>& extensions) {
   json out{{"modules", json::array()}, {"pages", json::array()}};
   for (const auto& e : extensions) {
-    out["modules"].push_back(e.name);
+    if (!e.name.empty()) out["modules"].push_back(e.name);
     for (const auto& page : e.pages) {
       out["pages"].push_back({{"title", page.title}, {"path", page.path}});
     }

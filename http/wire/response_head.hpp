@@ -13,7 +13,8 @@ namespace troupe::http {
 struct answer_terms {
   unsigned version = 11;  ///< 10 or 11, of HTTP
   bool keep_alive = true;
-  std::string_view date;  ///< as HTTP writes it; no header when empty
+  std::string_view date;   ///< as HTTP writes it; no header when empty
+  bool has_length = true;  ///< false: the body ends with the connection
 };
 
 /// Up to and with the empty line. Tells the body's length, also where it is not sent (RFC 7230

@@ -23,6 +23,7 @@
 #include "http/wire/request_reader.hpp"
 #include "http/wire/request_trace.hpp"
 #include "http/wire/response_head.hpp"
+#include "http/wire/streamed_response.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
@@ -235,6 +236,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   void refuse(response why);
   void dispatch();
   void answer(response a);
+  void write_part(response part, std::function<void()> next);
 
   void answered(error_code failure, std::size_t) {
     out_head_ = std::string();
@@ -293,6 +295,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   unsigned version_ = 11;
   bool closed_ = false;
   bool owes_ = false;
+  bool is_streaming_ = false;
   std::string remote_;
   std::uint64_t calls_ = 0;     ///< answered so far
   std::function<void()> gone_;  ///< of the call in work
@@ -300,6 +303,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
 
 class session::call final : public exchange,
                             public answers_aside,
+                            public streamed_response,
                             public std::enable_shared_from_this<call> {
  public:
   call(std::shared_ptr<session> owner, std::unique_ptr<const request_reader> asked)
@@ -330,6 +334,17 @@ class session::call final : public exchange,
     }
     respond(answer_of(
         {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
+  }
+
+  void write_part(response part, std::function<void()> next) override {
+    post([self = shared_from_this(), part = std::move(part), next = std::move(next)]() mutable {
+      // A stream is counted when it starts.
+      if (auto* const tally = std::exchange(self->tally_, nullptr)) {
+        tally->add(outcome_of_status(part.status), self->begun_);
+      }
+      self->session_->write_part(std::move(part),
+                                 [self, then = std::move(next)] { self->guard(then); });
+    });
   }
 
   void on_disconnect(std::function<void()> gone) override { session_->watch(std::move(gone)); }
@@ -433,6 +448,7 @@ void session::answer(response a) {
   ++calls_;
   gone_ = nullptr;
   if (closed_) return;
+  if (is_streaming_) return answered({}, 0);
   // It may take its reader long to take a large one. What was done has to be told, though.
   const bool is_large = a.body.size() > actors::memory_budget::small_bytes_max;
   if (is_large && !out_memory_.grow_to(a.body.size())) {
@@ -452,6 +468,28 @@ void session::answer(response a) {
   out_memory_.hold(out_body_.size());
   expires_after(shared_->options.write_timeout);
   stream_.async_write(actors::bytes_after({out[0], out[1]}, taken), then(&session::answered));
+}
+
+void session::write_part(response part, std::function<void()> next) {
+  if (closed_) return;
+  const bool is_large = part.body.size() > actors::memory_budget::small_bytes_max;
+  if (is_large && !out_memory_.grow_to(part.body.size())) return finish();
+  keep_alive_ = false;
+  out_head_ = std::exchange(is_streaming_, true)
+                  ? std::string()
+                  : response_head(part, {version_, keep_alive_, date_now(), false});
+  out_body_ = std::move(part.body);
+  expires_after(shared_->options.write_timeout);
+  stream_.async_write(
+      {asio::buffer(std::as_const(out_head_)), asio::buffer(std::as_const(out_body_))},
+      [self = shared_from_this(), next = std::move(next)](error_code failure, std::size_t) {
+        if (self->closed_) return;
+        if (failure) return self->finish();
+        self->out_body_ = std::string();
+        self->out_memory_.hold(0);
+        self->deadline_.expires_never();
+        if (!self->shared_->is_draining()) next();
+      });
 }
 
 std::uint64_t serving::added(const std::shared_ptr<connection>& c) {

@@ -1,0 +1,158 @@
+#include "http/actors/actor_events.hpp"
+
+#include <chrono>
+
+#include "http/access/guard.hpp"
+#include "http/wire/streamed_response.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+constexpr std::uint32_t poll_wait_ms_default = 30'000;
+/// An idle stream writes this often, which keeps proxies from closing it and detects a lost client.
+constexpr std::uint32_t stream_wait_ms = 15'000;
+/// hosted_app ends a wait this long before the timeout.
+constexpr std::chrono::seconds poll_margin{1};
+constexpr std::string_view event_stream_type = "text/event-stream";
+
+struct event_poll {
+  app_ptr app;
+  durable::poll_query query;
+  std::chrono::milliseconds timeout;  ///< in addition to the wait
+
+  void send(completion done) const {
+    app->query(query, {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
+               std::move(done));
+  }
+  [[nodiscard]] std::string json_of(const durable::published_event& event) const {
+    const auto active = app->active_schema();
+    return json_of_value(*active, active->actors.at(query.actor.type).event, event.value);
+  }
+};
+
+or_refusal<event_poll> read_poll(const request& r, const app_ptr& app, const actor_path& path) {
+  const auto active = app->active_schema();
+  const auto type = durable::find_actor(*active, path.actor.type);
+  if (!type) return raft::unexpected(answer_of(type.error()));
+  if ((*type)->event.kind == durable::type_kind::nothing) {
+    return malformed_part("actor type '" + path.actor.type + "' publishes no events");
+  }
+  const auto query = read_query(r, query_options{}.timeout);
+  if (!query) return raft::unexpected(query.error());
+  const auto limit = read_page_limit(*query);
+  if (!limit) return raft::unexpected(limit.error());
+  const auto wait_ms =
+      read_number(*query, "wait_ms", 0, durable::poll_wait_ms_max, poll_wait_ms_default);
+  if (!wait_ms) return raft::unexpected(wait_ms.error());
+
+  event_poll poll{app, {.actor = path.actor, .limit = *limit}, query->timeout};
+  // A browser reconnects to the same URL, so the header is newer than the parameter.
+  const auto last_seen = r.header("Last-Event-ID");
+  if (const auto text = last_seen ? last_seen : query->values.find("cursor")) {
+    const auto cursor = durable::parse_cursor(*text);
+    if (!cursor) return raft::unexpected(answer_of(cursor.error()));
+    poll.query.after = *cursor;
+    poll.query.wait_ms = static_cast<std::uint32_t>(*wait_ms);
+  }
+  return poll;
+}
+
+response cursor_expired() {
+  return answer_of({error_code::cursor_expired,
+                    "events after this cursor are no longer stored; query the actor, and watch "
+                    "from the cursor of that response",
+                    {}});
+}
+
+response poll_response(const event_poll& poll, const durable::poll_reply& reply) {
+  if (reply.is_expired) return cursor_expired();
+  std::vector<std::string> events;
+  events.reserve(reply.events.size());
+  for (const auto& event : reply.events) {
+    events.push_back(
+        with_json_member({{"cursor", to_string(event.cursor)}}, "value", poll.json_of(event)));
+  }
+  return json_text_response(
+      with_json_member({{"cursor", to_string(reply.cursor)}}, "events", json_array_of(events)));
+}
+
+response stream_part(std::string text) {
+  // The second header keeps nginx from buffering the stream.
+  return {200,
+          std::move(text),
+          std::string(event_stream_type),
+          {{"Cache-Control", "no-store"}, {"X-Accel-Buffering", "no"}}};
+}
+
+/// One step runs at a time. Responding to the exchange ends the stream.
+class event_stream : public std::enable_shared_from_this<event_stream> {
+ public:
+  event_stream(exchange_ptr call, streamed_response& out, event_poll poll, const guard& door,
+               access_need need)
+      : call_(std::move(call)), out_(out), poll_(std::move(poll)), door_(door), need_(need) {
+    poll_.query.wait_ms = 0;  // the client gets the headers at once
+  }
+
+  void poll() {
+    poll_.send([self = shared_from_this()](const result& r) {
+      if (!r) return self->fail(r.error());
+      const auto work = [self, r] { self->write(reply_in<durable::poll_reply>(*r)); };
+      const auto& call = self->call_;
+      r->data.view().size() > inline_json_bytes_max ? post_aside(call, work) : call->post(work);
+    });
+  }
+
+ private:
+  /// A browser reconnects after a stream has ended, but never after an error status.
+  void fail(const error& why) const {
+    call_->respond(is_retriable(why.code)
+                       ? stream_part(": " + std::string(name_of(why.code)) + "\n\n")
+                       : answer_of(why));
+  }
+
+  void write(const durable::poll_reply& reply) {
+    if (reply.is_expired) return call_->respond(cursor_expired());
+    std::string text;
+    for (const auto& event : reply.events) {
+      text.append("id: ").append(to_string(event.cursor));
+      text.append("\ndata: ").append(poll_.json_of(event)).append("\n\n");
+    }
+    // Without data, this only moves the client's Last-Event-ID.
+    if (reply.events.empty()) text = "id: " + to_string(reply.cursor) + "\n\n";
+    poll_.query.after = reply.cursor;
+    poll_.query.wait_ms = stream_wait_ms;
+    out_.write_part(stream_part(std::move(text)), [self = shared_from_this()] {
+      self->door_.admit(self->call_, self->need_, [self] { self->poll(); });
+    });
+  }
+
+  const exchange_ptr call_;
+  streamed_response& out_;  ///< the same object as `call_`
+  event_poll poll_;
+  const guard& door_;
+  const access_need need_;
+};
+
+bool wants_stream(const request& r) {
+  return r.method == "GET" &&
+         r.header("Accept").value_or("").find(event_stream_type) != std::string_view::npos;
+}
+
+}  // namespace
+
+void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                 const guard& door) {
+  const auto& r = call->request();
+  const auto poll = read_poll(r, app, path);
+  if (!poll) return call->respond(poll.error());
+  auto* const out = dynamic_cast<streamed_response*>(call.get());
+  if (out != nullptr && wants_stream(r)) {
+    const auto need = actor_need_of(r, path, &app->definition());
+    return std::make_shared<event_stream>(call, *out, *poll, door, need)->poll();
+  }
+  poll->send(respond_to_read<durable::poll_reply>(
+      call, [sent = *poll](const auto& reply) { return poll_response(sent, reply); }));
+}
+
+}  // namespace troupe::http

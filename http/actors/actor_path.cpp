@@ -1,0 +1,55 @@
+#include "http/actors/actor_path.hpp"
+
+#include <array>
+#include <utility>
+
+namespace troupe::http {
+
+namespace {
+
+std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/) {
+  const auto path = parse_actor_path(r.path).value();
+  return {{.namespace_id = std::string(actor_namespace),
+           .group = path.app,
+           .name = path.actor.type + '/' + path.actor.key,
+           .is_actor = true}};
+}
+
+}  // namespace
+
+std::optional<actor_path> parse_actor_path(std::string_view path) {
+  if (!path.starts_with(actors_prefix)) return std::nullopt;
+  path.remove_prefix(actors_prefix.size());
+  actor_path parsed;
+  for (auto* segment :
+       std::array{&parsed.app, &parsed.actor.type, &parsed.actor.key, &parsed.name}) {
+    const auto end = path.find('/');
+    auto decoded = percent_decode(path.substr(0, end));
+    if (!decoded || decoded->empty()) return std::nullopt;
+    *segment = std::move(*decoded);
+    ++parsed.segments;
+    if (end == std::string_view::npos) {
+      return parsed.segments < 2 ? std::nullopt : std::optional(std::move(parsed));
+    }
+    path.remove_prefix(end + 1);
+  }
+  return std::nullopt;
+}
+
+bool names_query(const durable::app_definition& app, const actor_path& path) {
+  const auto* const type = app.find_actor(path.actor.type);
+  const auto* const called = type == nullptr ? nullptr : type->find_handler(path.name);
+  return called != nullptr && called->is_query;
+}
+
+access_need actor_need_of(const request& r, const actor_path& path,
+                          const durable::app_definition* app) {
+  auto how = mode_of(r.method);
+  if (path.is_openapi()) return {access_class::signed_in, how};
+  // Lists and inspections show state that no handler has chosen to return.
+  if (path.segments < 4) return {access_class::administrator, how};
+  if (app != nullptr && names_query(*app, path)) how = access_mode::read;
+  return {access_class::permitted, how, addressed_actor};
+}
+
+}  // namespace troupe::http

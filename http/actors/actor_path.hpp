@@ -1,0 +1,38 @@
+// actor_path: splits a path under /actors/v1, and derives the permission that a request needs.
+// Independent of what the routes do.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/app_definition.hpp"
+#include "durable/protocol.hpp"
+#include "http/access/access_rules.hpp"
+
+namespace troupe::http {
+
+inline constexpr std::string_view actors_prefix = "/actors/v1/";
+
+/// /actors/v1/{app}/{type}[/{key}[/{name}]], with each segment percent-decoded.
+struct actor_path {
+  std::string app;
+  durable::actor_address actor;
+  std::string name;
+  std::size_t segments = 0;
+
+  [[nodiscard]] bool is_openapi() const { return segments == 2 && actor.type == "openapi.json"; }
+};
+
+/// Nullopt unless the path has two to four segments after the prefix, none empty or malformed.
+std::optional<actor_path> parse_actor_path(std::string_view path);
+
+/// Decides both the permission and how the call is sent, so the two cannot disagree.
+bool names_query(const durable::app_definition& app, const actor_path& path);
+
+/// `app` is null if the node has no app of that name.
+access_need actor_need_of(const request& r, const actor_path& path,
+                          const durable::app_definition* app);
+
+}  // namespace troupe::http

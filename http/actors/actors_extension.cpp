@@ -1,0 +1,77 @@
+#include "http/actors/actors_extension.hpp"
+
+#include "durable/encoding/openapi.hpp"
+#include "http/actors/actor_calls.hpp"
+#include "http/actors/actor_events.hpp"
+#include "http/actors/app_administration.hpp"
+#include "http/actors/app_metrics.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+response no_actor_route(const request& r) {
+  return answer_of(404, "not_found",
+                   "no route matches " + std::string(r.path) +
+                       "; a call is POST /actors/v1/{app}/{type}/{key}/{name}, with any '/' in "
+                       "the key written as %2F");
+}
+
+response wrong_actor_method(const request& r, const char* allowed) {
+  auto out = answer_of(405, "method_not_allowed",
+                       std::string(r.method) + " is not allowed; use " + allowed);
+  out.headers.emplace_back("Allow", allowed);
+  return out;
+}
+
+void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call) {
+  const auto& r = call->request();
+  const auto path = parse_actor_path(r.path);
+  if (!path) return call->respond(no_actor_route(r));
+  const auto app = apps.find(path->app);
+  if (!app) return call->respond(unknown_app(path->app));
+  if (r.method == "POST") {
+    if (path->segments < 4) return call->respond(wrong_actor_method(r, "GET, HEAD"));
+    return call_actor(call, app, *path);
+  }
+  if (path->is_openapi()) {
+    return post_aside(call, [call, app] {
+      call->respond(json_text_response(durable::openapi_document(*app->active_schema())));
+    });
+  }
+  if (path->segments == 2) return list_actors(call, app, *path);
+  if (path->segments == 3) return inspect_actor(call, app, *path);
+  if (path->name != "events") return call->respond(wrong_actor_method(r, "POST"));
+  watch_actor(call, app, *path, door);
+}
+
+}  // namespace
+
+extension actors_extension(const app_source& apps) {
+  extension added;
+  added.add_routes = [apps](router& routes, const guard& door) {
+    // The router would decode %2F in a key before the path is split, so the handler parses it.
+    for (const auto* method : {"GET", "POST"}) {
+      routes.add(method, std::string(actors_prefix) + "{path...}",
+                 [apps, &door](const exchange_ptr& call, const std::string&) {
+                   route_actor_request(apps, door, call);
+                 });
+    }
+    add_app_routes(routes, apps);
+  };
+  added.need_of = [apps](const request& r) -> std::optional<access_need> {
+    const auto path = parse_actor_path(r.path);
+    if (!path) return std::nullopt;
+    const auto app = apps.find(path->app);
+    return actor_need_of(r, *path, app ? &app->definition() : nullptr);
+  };
+  added.add_metrics = [apps](const node_status&, std::vector<prometheus::MetricFamily>& all) {
+    add_app_metrics(apps.all(), all);
+  };
+  added.drain = [apps] {
+    for (const auto& app : apps.all()) app->release_polls();
+  };
+  return added;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,195 @@
+#include "http/actors/app_administration.hpp"
+
+#include <limits>
+
+#include "durable/encoding/json.hpp"
+#include "http/wire/on_strand.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+constexpr auto work_id_max = std::numeric_limits<std::uint64_t>::max();
+
+json describe_address(const durable::actor_address& actor) {
+  return actor.type.empty() ? json() : json{{"type", actor.type}, {"key", actor.key}};
+}
+
+json describe_failure(const error& failure) {
+  return {{"code", name_of(failure.code)}, {"message", failure.message}};
+}
+
+/// Null if the schema has no such handler or effect.
+const durable::schema_type* payload_type(const durable::schema& active,
+                                         const durable::work_item& item) {
+  if (item.kind == durable::work_kind::effect) {
+    const auto effect = active.effects.find(item.name);
+    return effect == active.effects.end() ? nullptr : &effect->second.request;
+  }
+  const auto type = active.actors.find(item.actor.type);
+  if (type == active.actors.end()) return nullptr;
+  const auto found = type->second.handlers.find(item.name);
+  return found == type->second.handlers.end() ? nullptr : &found->second.message;
+}
+
+/// A payload that cannot be decoded is shown as null: it may be why the item is a dead letter.
+std::string describe_work(const durable::schema& active, const durable::work_item& item) {
+  json out{{"kind", name_of(item.kind)},
+           {"name", item.name},
+           {"actor", describe_address(item.actor)},
+           {"sender", describe_address(item.sender)},
+           {"time_ms", item.time_ms}};
+  if (!item.timer_name.empty()) out["timer"] = item.timer_name;
+  if (!item.effect_key.empty()) out["effect_key"] = item.effect_key;
+  if (item.failure.code != error_code::ok) out["error"] = describe_failure(item.failure);
+  if (item.reason.code != error_code::ok) {
+    out["id"] = item.dead_letter_id;
+    out["failed_ms"] = item.failed_ms;
+    out["reason"] = describe_failure(item.reason);
+    out["can_retry"] = item.can_retry;
+  }
+  const auto* const type = payload_type(active, item);
+  if (type == nullptr) return with_json_member(out, "value", "null");
+  const auto value = durable::value_to_json(active, *type, item.payload);
+  return with_json_member(out, "value", value ? *value : "null");
+}
+
+std::string describe_work(const durable::schema& active,
+                          const std::vector<durable::work_item>& items) {
+  std::vector<std::string> described;
+  described.reserve(items.size());
+  for (const auto& item : items) described.push_back(describe_work(active, item));
+  return json_array_of(described);
+}
+
+response describe_actor(const durable::schema& active, const durable::actor_address& actor,
+                        const durable::inspect_reply& reply) {
+  if (!reply.exists && reply.pending.empty()) {
+    return answer_of(404, "not_found", "actor " + actor.type + '/' + actor.key + " does not exist");
+  }
+  const auto state = reply.exists
+                         ? json_of_value(active, active.actors.at(actor.type).state, reply.state)
+                         : "null";
+  auto text = with_json_member({{"version", reply.version}, {"truncated", reply.is_truncated}},
+                               "state", state);
+  append_json_member(text, "pending", describe_work(active, reply.pending));
+  return json_text_response(std::move(text));
+}
+
+json describe_app(const durable::hosted_app& app) {
+  const auto report = app.report();
+  const auto& status = report.status;
+  auto types = json::array();
+  const auto active = app.active_schema();
+  for (const auto& type : active->actors) types.push_back(type.first);
+  return {{"name", app.definition().name},
+          {"version", status.schema_version},
+          {"stopped", report.is_stopped},
+          {"problem", report.problem.empty() ? json() : json(report.problem)},
+          {"types", types},
+          {"time_ms", status.now_ms},
+          {"actors", status.actors},
+          {"timers", status.timers},
+          {"messages", status.messages.count},
+          {"effects", status.effects.count},
+          {"dead_letters", status.dead_letters.count}};
+}
+
+void list_dead_letters(const exchange_ptr& call, const app_ptr& app) {
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
+  const auto from = read_number(given->query, "from", 0, work_id_max, 0);
+  if (!from) return call->respond(from.error());
+  const auto limit = read_page_limit(given->query);
+  if (!limit) return call->respond(limit.error());
+  app->query(durable::dead_letters_query{*from, *limit}, given->options,
+             respond_to_read<durable::work_reply>(call, [app](const auto& page) {
+               return json_text_response(
+                   with_json_member({{"next", page.has_more ? json(page.next) : json()}}, "items",
+                                    describe_work(*app->active_schema(), page.items)));
+             }));
+}
+
+using command_reader = or_refusal<durable::shard_command> (*)(const query_string&);
+
+template <class Command>
+or_refusal<durable::shard_command> read_plain_command(const query_string& /*query*/) {
+  return durable::shard_command(Command{});
+}
+
+template <bool Retry>
+or_refusal<durable::shard_command> read_resolve_command(const query_string& query) {
+  if (!query.values.find("id")) return malformed_part("id: is missing");
+  const auto id = read_number(query, "id", 0, work_id_max, 0);
+  if (!id) return raft::unexpected(id.error());
+  return durable::shard_command(durable::resolve_command{*id, Retry});
+}
+
+template <command_reader Read>
+void operate_app(const exchange_ptr& call, const app_ptr& app) {
+  propose_options options;
+  const auto query = read_query(call->request(), options.timeout);
+  if (!query) return call->respond(query.error());
+  const auto command = Read(*query);
+  if (!command) return call->respond(command.error());
+  options.timeout = query->timeout;
+  app->propose(*command, with_trace(call, options),
+               on_strand(
+                   call,
+                   [call](const troupe::response& r) {
+                     const auto status = reply_in<durable::shard_status>(r);
+                     call->respond(json_answer({{"time_ms", status.now_ms},
+                                                {"dead_letters", status.dead_letters.count}}));
+                   },
+                   [](const error& why) { return answer_of(why); }));
+}
+
+}  // namespace
+
+void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
+  const auto limit = read_page_limit(given->query);
+  if (!limit) return call->respond(limit.error());
+  const std::string from(given->query.values.find("from").value_or(""));
+  app->query(durable::actors_query{path.actor.type, from, *limit}, given->options,
+             respond_to_read<durable::actors_reply>(call, [](const auto& page) {
+               return json_answer(
+                   {{"keys", page.keys}, {"next", page.next.empty() ? json() : json(page.next)}});
+             }));
+}
+
+void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
+  app->query(
+      durable::inspect_query{path.actor}, given->options,
+      respond_to_read<durable::inspect_reply>(call, [app, actor = path.actor](const auto& reply) {
+        return describe_actor(*app->active_schema(), actor, reply);
+      }));
+}
+
+void add_app_routes(router& routes, const app_source& apps) {
+  routes.add("GET", "/admin/v1/apps", [apps](const exchange_ptr& call, const std::string&) {
+    auto all = json::array();
+    for (const auto& app : apps.all()) all.push_back(describe_app(*app));
+    call->respond(json_answer({{"apps", all}}));
+  });
+  const auto add = [&](const char* method, const std::string& path,
+                       void (*handle)(const exchange_ptr&, const app_ptr&)) {
+    routes.add(method, "/admin/v1/apps/{app}/" + path,
+               [apps, handle](const exchange_ptr& call, const std::string& name) {
+                 const auto app = apps.find(name);
+                 app ? handle(call, app) : call->respond(unknown_app(name));
+               });
+  };
+  add("GET", "dead-letters", list_dead_letters);
+  add("POST", "retry", operate_app<read_resolve_command<true>>);
+  add("POST", "drop", operate_app<read_resolve_command<false>>);
+  add("POST", "start", operate_app<read_plain_command<durable::start_command>>);
+  add("POST", "reset-time", operate_app<read_plain_command<durable::reset_time_command>>);
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,117 @@
+#include "http/actors/app_metrics.hpp"
+
+#include <string>
+#include <utility>
+
+namespace troupe::http {
+
+namespace {
+
+using durable::app_report;
+using metrics::counter;
+using metrics::gauge;
+using metrics::number;
+
+double seconds_of(std::uint64_t ms) {
+  return number(ms) / 1'000;
+}
+
+double oldest_message_age(const app_report& r) {
+  const auto sent_ms = r.status.oldest_message_ms;
+  return sent_ms == 0 || sent_ms > r.clock.time_ms ? 0 : seconds_of(r.clock.time_ms - sent_ms);
+}
+
+constexpr metrics::metric_of<app_report> app_table[] = {
+    {"troupe_app_running", "1 if the app is started and has no problem on this node.", gauge,
+     [](const app_report& r) { return !r.is_stopped && r.problem.empty() ? 1.0 : 0.0; }},
+    {"troupe_app_clocks_agree", "1 if cluster time is the median of the voters' clocks.", gauge,
+     [](const app_report& r) { return r.clock.state == durable::clock_state::agreed ? 1.0 : 0.0; }},
+    {"troupe_app_actors", "Stored actors.", gauge,
+     [](const app_report& r) { return number(r.status.actors); }},
+    {"troupe_app_timers", "Timers that have not fired.", gauge,
+     [](const app_report& r) { return number(r.status.timers); }},
+    {"troupe_app_waiting_polls", "Watches that wait on this node.", gauge,
+     [](const app_report& r) { return number(r.waiting_polls); }},
+    {"troupe_app_oldest_message_seconds", "Age of the oldest queued message.", gauge,
+     oldest_message_age},
+    {"troupe_app_timers_fired_total", "Timers that fired.", counter,
+     [](const app_report& r) { return number(r.counters.timer_delay.count); }},
+    {"troupe_app_timer_delay_seconds_total", "Sum of the times by which timers fired late.",
+     counter, [](const app_report& r) { return seconds_of(r.counters.timer_delay.total_ms); }},
+    {"troupe_app_messages_delivered_total", "Messages delivered between actors.", counter,
+     [](const app_report& r) { return number(r.counters.message_delay.count); }},
+    {"troupe_app_message_delay_seconds_total", "Sum of the times that messages were queued.",
+     counter, [](const app_report& r) { return seconds_of(r.counters.message_delay.total_ms); }},
+    {"troupe_app_dead_letters_total", "Messages, timers and effects that became dead letters.",
+     counter, [](const app_report& r) { return number(r.counters.dead_letters); }},
+    {"troupe_app_dead_letters_dropped_total", "Dead letters dropped for lack of space.", counter,
+     [](const app_report& r) { return number(r.status.dead_letters_dropped); }},
+};
+
+using named_reports = std::vector<std::pair<std::string, app_report>>;
+
+metrics::MetricFamily queue_family(const named_reports& reports, const char* name, const char* help,
+                                   std::uint64_t durable::queue_size::*measure) {
+  using status = durable::shard_status;
+  constexpr std::pair<const char*, durable::queue_size status::*> queues[] = {
+      {"messages", &status::messages},
+      {"effects", &status::effects},
+      {"events", &status::events},
+      {"idempotency_keys", &status::idempotency_keys},
+      {"dead_letters", &status::dead_letters}};
+  auto family = metrics::gauges(name, help);
+  for (const auto& [app, report] : reports) {
+    for (const auto& [queue, size] : queues) {
+      metrics::add(family, {{"app", app}, {"queue", queue}}, number(report.status.*size.*measure));
+    }
+  }
+  return family;
+}
+
+void add_outcomes(metrics::MetricFamily& family, metrics::labels with,
+                  const durable::run_counts& runs) {
+  with.push_back({"outcome", {}});
+  for (const auto& [outcome, count] :
+       {std::pair{"returned", runs.returned}, std::pair{"rejected", runs.rejected},
+        std::pair{"failed", runs.failed}}) {
+    with.back().value = outcome;
+    metrics::add(family, with, number(count));
+  }
+}
+
+}  // namespace
+
+void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& apps,
+                     std::vector<metrics::MetricFamily>& all) {
+  if (apps.empty()) return;
+  named_reports reports;
+  for (const auto& app : apps) reports.emplace_back(app->definition().name, app->report());
+
+  for (const auto& row : app_table) {
+    metrics::MetricFamily family{row.name, row.help, row.type, {}};
+    for (const auto& [app, report] : reports)
+      metrics::add(family, {{"app", app}}, row.read(report));
+    all.push_back(std::move(family));
+  }
+  all.push_back(queue_family(reports, "troupe_app_queue_items", "Items in an app's queue.",
+                             &durable::queue_size::count));
+  all.push_back(queue_family(reports, "troupe_app_queue_bytes", "Bytes in an app's queue.",
+                             &durable::queue_size::bytes));
+
+  metrics::MetricFamily handlers{
+      "troupe_app_handler_runs_total", "Runs of command handlers on this replica.", counter, {}};
+  metrics::MetricFamily effects{
+      "troupe_app_effect_attempts_total", "Attempts of effects on this node.", counter, {}};
+  for (const auto& [app, report] : reports) {
+    for (const auto& [name, runs] : report.counters.handlers) {
+      add_outcomes(handlers, {{"app", app}, {"type", name.first}, {"handler", name.second}}, runs);
+    }
+    for (const auto& [name, runs] : report.counters.effects) {
+      add_outcomes(effects, {{"app", app}, {"effect", name}}, runs);
+    }
+  }
+  all.push_back(std::move(handlers));
+  all.push_back(std::move(effects));
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,16 @@
+// app_metrics: the Prometheus metrics of apps. No label contains an actor's key.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "durable/host/hosted_app.hpp"
+#include "http/metrics/families.hpp"
+
+namespace troupe::http {
+
+/// Adds nothing if there are no apps.
+void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& apps,
+                     std::vector<metrics::MetricFamily>& all);
+
+}  // namespace troupe::http

@@ -1,0 +1,66 @@
+#include "http/actors/app_request.hpp"
+
+#include "durable/encoding/json.hpp"
+
+namespace troupe::http {
+
+response unknown_app(const std::string& name) {
+  return answer_of(
+      {error_code::unknown_group, "there is no app '" + name + "'; see troupectl app list", {}});
+}
+
+or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,
+                                      std::uint64_t min, std::uint64_t max,
+                                      std::uint64_t otherwise) {
+  const auto text = query.values.find(name);
+  if (!text) return otherwise;
+  if (const auto number = parse_number(*text, min, max)) return *number;
+  return malformed_part(std::string(name) + ": is not a number from " + std::to_string(min) +
+                        " to " + std::to_string(max));
+}
+
+or_refusal<std::uint32_t> read_page_limit(const query_string& query) {
+  const auto limit = read_number(query, "limit", 1, durable::page_items_max, 100);
+  if (!limit) return raft::unexpected(limit.error());
+  return static_cast<std::uint32_t>(*limit);
+}
+
+or_refusal<read_parameters> parameters_of_read(const request& r) {
+  auto query = read_query(r, query_options{}.timeout);
+  if (!query) return raft::unexpected(query.error());
+  const auto options = read_options(*query);
+  if (!options) return raft::unexpected(options.error());
+  return read_parameters{*std::move(query), *options};
+}
+
+std::string json_of_value(const durable::schema& active, const durable::schema_type& type,
+                          std::string_view bytes) {
+  auto text = durable::value_to_json(active, type, bytes);
+  if (!text) throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
+  return *std::move(text);
+}
+
+void append_json_member(std::string& object, std::string_view name, std::string_view value) {
+  object.pop_back();
+  object.append(",\"").append(name).append("\":").append(value).append("}");
+}
+
+std::string with_json_member(const nlohmann::ordered_json& object, std::string_view name,
+                             std::string_view value) {
+  auto text = json_answer(object).body;
+  append_json_member(text, name, value);
+  return text;
+}
+
+std::string json_array_of(const std::vector<std::string>& elements) {
+  std::string text = "[";
+  for (const auto& element : elements) text.append(text.size() > 1 ? "," : "").append(element);
+  text += ']';
+  return text;
+}
+
+response json_text_response(std::string body) {
+  return {200, std::move(body), std::string(json_type), {}};
+}
+
+}  // namespace troupe::http

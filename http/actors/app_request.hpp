@@ -1,0 +1,74 @@
+// app_request: the steps that all routes of apps share: parameters, shard replies, and values as
+// JSON. Independent of any one route.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "durable/host/hosted_app.hpp"
+#include "http/query_string.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/long_answer.hpp"
+
+namespace troupe::http {
+
+using app_ptr = std::shared_ptr<durable::hosted_app>;
+
+/// Longer values are converted to and from JSON on a worker thread.
+inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
+
+response unknown_app(const std::string& name);
+
+/// The parameter `name`, or `otherwise` if it is absent.
+or_refusal<std::uint64_t> read_number(const query_string& query, const char* name,
+                                      std::uint64_t min, std::uint64_t max,
+                                      std::uint64_t otherwise);
+
+/// Reads `limit`, whose default is 100.
+or_refusal<std::uint32_t> read_page_limit(const query_string& query);
+
+/// The parameters of a read, with `timeout_ms` and `consistency` parsed.
+struct read_parameters {
+  query_string query;
+  query_options options;
+};
+or_refusal<read_parameters> parameters_of_read(const request& r);
+
+/// Throws if the shard's bytes do not have this type; the request then ends with status 500.
+std::string json_of_value(const durable::schema& active, const durable::schema_type& type,
+                          std::string_view bytes);
+
+/// Add a member whose value is JSON text already. `object` has at least one member.
+void append_json_member(std::string& object, std::string_view name, std::string_view value);
+std::string with_json_member(const nlohmann::ordered_json& object, std::string_view name,
+                             std::string_view value);
+std::string json_array_of(const std::vector<std::string>& elements);
+response json_text_response(std::string body);
+
+/// Throws like json_of_value().
+template <class Reply>
+Reply reply_in(const troupe::response& received) {
+  auto reply = durable::decode_reply<Reply>(received.data.view());
+  if (!reply) throw std::runtime_error(reply.error().message);
+  return *std::move(reply);
+}
+
+/// Completes a query: responds with its error, or with what `render` makes of the Reply. Not for
+/// commands, because a full worker queue responds with `overloaded`, which means "not applied".
+template <class Reply, class Render>
+completion respond_to_read(const exchange_ptr& call, Render render) {
+  return [call, render = std::move(render)](const result& r) {
+    if (!r) return call->respond(answer_of(r.error()));
+    const auto work = [call, render, r] { call->respond(render(reply_in<Reply>(*r))); };
+    r->data.view().size() > inline_json_bytes_max ? post_aside(call, work) : call->post(work);
+  };
+}
+
+}  // namespace troupe::http

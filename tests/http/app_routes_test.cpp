@@ -1,0 +1,113 @@
+// The routes for dead letters, in front of an app whose replies the test chooses.
+#include <catch2/catch.hpp>
+#include <nlohmann/json.hpp>
+
+#include "http/actors/app_administration.hpp"
+#include "troupe/actor.hpp"
+
+namespace app_routes_test {
+
+using namespace troupe;
+
+namespace {
+
+struct ring {
+  int times = 0;
+  TROUPE_FIELDS(ring, times)
+};
+
+struct bell {
+  TROUPE_FIELDS(bell)
+  using api = troupe::list<ring>;
+  void on(troupe::context&, ring) {}
+};
+
+class scripted_app final : public durable::hosted_app {
+ public:
+  [[nodiscard]] const durable::app_definition& definition() const override { return *definition_; }
+  [[nodiscard]] std::shared_ptr<const durable::schema> active_schema() const override {
+    return {definition_, &definition_->schema};
+  }
+  void propose(const durable::shard_command& command, const propose_options&,
+               completion done) override {
+    commands.push_back(command);
+    done(troupe::response{raft::bytes(encode_reply(durable::shard_status{})), {}, {}});
+  }
+  void query(const durable::shard_query& query, const query_options&, completion done) override {
+    queries.push_back(query);
+    done(troupe::response{raft::bytes(encode_reply(dead_letters)), {}, {}});
+  }
+  [[nodiscard]] durable::app_report report() const override { return {}; }
+  void release_polls() override {}
+
+  durable::work_reply dead_letters;
+  std::vector<durable::shard_command> commands;
+  std::vector<durable::shard_query> queries;
+
+ private:
+  std::shared_ptr<const durable::app_definition> definition_ =
+      troupe::app("tower").actors<bell>().definition().value();
+};
+
+struct direct_exchange final : http::exchange {
+  [[nodiscard]] const http::request& request() const override { return sent; }
+  void respond(http::response answer) override { received = std::move(answer); }
+  void post(std::function<void()> work) override { work(); }
+
+  http::request sent;
+  http::response received{0, {}, {}, {}};
+};
+
+http::response send_to(const std::shared_ptr<scripted_app>& app, std::string_view method,
+                       std::string_view path, std::string_view query) {
+  http::router routes;
+  http::add_app_routes(routes, {[app](const std::string&) { return app; }, {}});
+  const auto call = std::make_shared<direct_exchange>();
+  call->sent = {method, path, query, {}, {}, {}};
+  routes.route(call);
+  return call->received;
+}
+
+}  // namespace
+
+TEST_CASE("dead letters are listed with their reason, even if the payload cannot be decoded") {
+  const auto app = std::make_shared<scripted_app>();
+  durable::work_item letter{.actor = {"bell", "north"},
+                            .sender = {"bell", "south"},
+                            .name = "ring",
+                            .payload = durable::encode_value(ring{3}),
+                            .dead_letter_id = 7,
+                            .reason = {error_code::refused, "cracked", {}},
+                            .can_retry = true};
+  app->dead_letters = {{letter}, 12, true};
+  letter.payload = "not msgpack";
+  app->dead_letters.items.push_back(letter);
+
+  const auto listed = send_to(app, "GET", "/admin/v1/apps/tower/dead-letters", "from=5&limit=2");
+  REQUIRE(listed.status == 200);
+  const auto& sent = std::get<durable::dead_letters_query>(app->queries.at(0));
+  CHECK(sent.from == 5);
+  CHECK(sent.limit == 2);
+  const auto page = nlohmann::json::parse(listed.body);
+  CHECK(page.at("next") == 12);
+  CHECK(page.at("items").at(0) == nlohmann::json::parse(R"({
+      "id": 7, "kind": "message", "name": "ring", "value": {"times": 3}, "can_retry": true,
+      "actor": {"type": "bell", "key": "north"}, "sender": {"type": "bell", "key": "south"},
+      "reason": {"code": "refused", "message": "cracked"}, "time_ms": 0, "failed_ms": 0})"));
+  CHECK(page.at("items").at(1).at("value").is_null());
+}
+
+TEST_CASE("retry and drop resolve the dead letter that they name, and need a valid ID") {
+  const auto app = std::make_shared<scripted_app>();
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/drop", "").status == 400);
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/drop", "id=-1").status == 400);
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/retry", "id=7").status == 200);
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/drop", "id=8").status == 200);
+  REQUIRE(app->commands.size() == 2);
+  const auto& retried = std::get<durable::resolve_command>(app->commands[0]);
+  const auto& dropped = std::get<durable::resolve_command>(app->commands[1]);
+  CHECK((retried.id == 7 && retried.retry));
+  CHECK((dropped.id == 8 && !dropped.retry));
+}
+
+}  // namespace app_routes_test
