@@ -18,11 +18,11 @@ struct bounded_json {
 };
 
 /// Stops at the first value that is nested too deeply.
-template <class Json>
+template <class Json, int DepthMax = json_depth_max>
 bounded_json<Json> read_json(std::string_view text) {
   struct too_deep {};
   const auto watch = [](int depth, typename Json::parse_event_t, Json&) {
-    if (depth > json_depth_max) throw too_deep{};
+    if (depth > DepthMax) throw too_deep{};
     return true;
   };
   try {

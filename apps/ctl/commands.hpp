@@ -34,6 +34,8 @@ void add_call_commands(CLI::App& group, command& selected);
 void add_control_commands(CLI::App& group, command& selected);
 void add_member_commands(CLI::App& app, command& selected);
 void add_replace_command(CLI::App& member, command& selected);
+void add_actor_commands(CLI::App& app, command& selected);
+void add_app_commands(CLI::App& app, command& selected);
 void add_kv_commands(CLI::App& app, command& selected);
 void add_config_commands(CLI::App& app, command& selected);
 void add_service_commands(CLI::App& app, command& selected);

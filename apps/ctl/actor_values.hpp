@@ -1,0 +1,19 @@
+// actor_values: requests and prints the JSON values of durable actors, which nest deeper than the
+// server's own responses. Independent of the commands.
+#pragma once
+
+#include <string>
+
+#include "apps/ctl/commands.hpp"
+
+namespace troupe::apps {
+
+/// Like send_for_json().
+raft::expected<nlohmann::json, failure> send_for_values(session& s, const http_request& request);
+
+/// "type/key", or "-" for null.
+std::string actor_cell(const nlohmann::json& address);
+/// Milliseconds since 1970 as UTC, such as "2025-01-31T12:00:00Z".
+std::string utc_cell(const nlohmann::json& time_ms);
+
+}  // namespace troupe::apps

@@ -1,0 +1,163 @@
+// troupectl actor: calls, watches, lists and inspects durable actors.
+#include <algorithm>
+#include <iostream>
+#include <limits>
+#include <random>
+
+#include "apps/ctl/actor_values.hpp"
+#include "apps/ctl/input_file.hpp"
+#include "apps/ctl/shown_text.hpp"
+#include "apps/ctl/table.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using nlohmann::json;
+
+struct actor_arguments {
+  std::string app;
+  std::string type;
+  std::string key;
+  std::string name;
+  std::string message;
+  std::string idempotency_key;
+  std::string cursor;
+  std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();
+
+  [[nodiscard]] std::string type_target() const {
+    return "/actors/v1/" + http::percent_encode(app) + '/' + http::percent_encode(type);
+  }
+  [[nodiscard]] std::string target() const {
+    return type_target() + '/' + http::percent_encode(key);
+  }
+};
+
+std::string limit_parameter(std::uint64_t left) {
+  return "limit=" + std::to_string(std::min<std::uint64_t>(left, 1'000));
+}
+
+std::string random_idempotency_key() {
+  std::random_device source;
+  std::string key(32, '0');
+  for (auto& digit : key) digit = "0123456789abcdef"[source() % 16];
+  return key;
+}
+
+outcome call_actor(session& s, const actor_arguments& given) {
+  auto message = given.message;
+  if (message == "-") {
+    auto input = read_input("-");
+    if (!input) return raft::unexpected<failure>(input.error());
+    message = std::move(*input);
+  }
+  const auto key = given.idempotency_key.empty() ? random_idempotency_key() : given.idempotency_key;
+  const auto value =
+      send_for_values(s, {"POST",
+                          given.target() + '/' + http::percent_encode(given.name),
+                          std::move(message),
+                          {{"Content-Type", "application/json"}, {"Idempotency-Key", key}},
+                          true});
+  if (value) return report(s, *value, printable(value->dump()));
+  auto failed = value.error();
+  if (failed.exit_code == exit_outcome_unknown) {
+    failed.message += "; to retry safely, add --idempotency-key " + key;
+  }
+  return raft::unexpected<failure>(failed);
+}
+
+outcome watch_actor(session& s, const actor_arguments& given) {
+  // The client gives each endpoint an equal share of its timeout. A poll waits for half of that.
+  const auto share_ms = s.client.timeout().count() / std::ssize(s.client.endpoints());
+  const auto wait_ms = std::clamp<std::int64_t>(share_ms / 2, 1, 30'000);
+  const auto target = given.target() + "/events?wait_ms=" + std::to_string(wait_ms) + '&';
+  auto cursor = given.cursor;
+  for (auto left = given.limit; left > 0 && std::cout.good();) {
+    auto next = target + limit_parameter(left);
+    if (!cursor.empty()) next += "&cursor=" + http::percent_encode(cursor);
+    const auto page = send_for_values(s, {"GET", next, {}, {}, true});
+    if (!page) return raft::unexpected<failure>(page.error());
+    for (const auto& event : page->at("events")) {
+      static_cast<void>(report(s, event, printable(event.at("value").dump())));
+      --left;
+    }
+    std::cout.flush();
+    cursor = page->at("cursor").get<std::string>();
+  }
+  return {};
+}
+
+outcome list_actors(session& s, const actor_arguments& given) {
+  const bool is_json = s.output == output_format::json;
+  std::string from;
+  std::uint64_t count = 0;
+  do {
+    const auto page =
+        send_for_json(s, {"GET",
+                          given.type_target() + '?' + limit_parameter(given.limit - count) +
+                              "&from=" + http::percent_encode(from),
+                          {},
+                          {},
+                          true});
+    if (!page) return raft::unexpected<failure>(page.error());
+    if (is_json && from.empty()) std::cout << R"({"keys":[)";
+    for (const auto& key : page->at("keys")) {
+      if (is_json) std::cout << (count == 0 ? "" : ",") << key;
+      if (!is_json) std::cout << printable(cell(key)) << '\n';
+      ++count;
+    }
+    from = page->at("next").is_null() ? "" : page->at("next").get<std::string>();
+  } while (!from.empty() && count < given.limit && std::cout.good());
+  if (is_json) std::cout << "]}\n";
+  return {};
+}
+
+outcome show_actor(session& s, const actor_arguments& given) {
+  const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
+  if (!actor) return raft::unexpected<failure>(actor.error());
+  if (s.output == output_format::json) return report(s, *actor, {});
+  std::cout << printable(actor->at("state").dump()) << '\n';
+  if (actor->at("pending").empty()) return {};
+  table lines({"PENDING", "NAME", "ACTOR", "TIME", "VALUE"});
+  for (const auto& item : actor->at("pending")) {
+    lines.add({cell(item.at("kind")), item.value("timer", cell(item.at("name"))),
+               actor_cell(item.at("actor")), utc_cell(item.at("time_ms")),
+               printable(item.at("value").dump(), 60)});
+  }
+  std::cout << '\n';
+  lines.print(std::cout);
+  if (actor->at("truncated").get<bool>()) std::cout << "more work may be pending\n";
+  return {};
+}
+
+}  // namespace
+
+void add_actor_commands(CLI::App& app, command& selected) {
+  auto* actor =
+      app.add_subcommand("actor", "call, watch and inspect durable actors")->require_subcommand(1);
+  const auto add = [&](const char* name, const char* help, decltype(&call_actor) run) {
+    const auto [added, given] = add_command(*actor, name, help, selected, run);
+    added->add_option("app", given->app, "name of the app")->required();
+    added->add_option("type", given->type, "the actor type")->required();
+    if (run != list_actors) added->add_option("key", given->key, "the actor's key")->required();
+    return std::pair{added, given};
+  };
+
+  const auto [call, called] = add("call", "run a command or query of an actor", call_actor);
+  call->add_option("name", called->name, "the command or query")->required();
+  call->add_option("message", called->message, "its fields as JSON; - reads stdin (default {})");
+  call->add_option("--idempotency-key", called->idempotency_key,
+                   "calls with the same key take effect once (default: a random key)");
+
+  const auto [watch, watched] = add("watch", "print an actor's events", watch_actor);
+  watch->add_option("--cursor", watched->cursor, "start after this cursor (default: now)");
+  watch->add_option("--limit", watched->limit, "exit after this many events")
+      ->check(CLI::PositiveNumber);
+
+  const auto [list, listed] = add("list", "list the keys of an actor type", list_actors);
+  list->add_option("--limit", listed->limit, "maximum number of keys")->check(CLI::PositiveNumber);
+
+  add("show", "show an actor's state, timers and pending work", show_actor);
+}
+
+}  // namespace troupe::apps
