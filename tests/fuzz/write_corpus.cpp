@@ -21,6 +21,7 @@
 #include "persistence/segments/log_records.hpp"
 #include "persistence/snapshot.hpp"
 #include "tests/codec/samples.hpp"
+#include "tests/durable/shard/protocol_samples.hpp"
 #include "tests/fuzz/corpus_writing.hpp"
 #include "tests/fuzz/forms.hpp"
 
@@ -216,6 +217,11 @@ void write_replica_reports(const seeds& to) {
          codec::encode_report_batch({{1, 2}, {{.checkpoints = {{raft::log_index{14}, 15, 16}}}}}));
 }
 
+void write_actor_protocol(const seeds& to) {
+  for (const auto& each : durable::shard_test::protocol_samples()) to.add(each.name, each.bytes);
+  to.add("cursor", to_string(durable::event_cursor{1, 2, 3}));
+}
+
 void write_membership_bodies(const seeds& to) {
   to.add("changes", R"({"transition":"implicit","changes":[
 {"op":"add","id":4,"address":"127.0.0.1:7104","voter":true},{"op":"promote","id":3},
@@ -306,6 +312,7 @@ int main(int argc, char** argv) {
   write_http(seeds(corpus / "http_parameters"));
   write_membership_bodies(seeds(corpus / "membership_body"));
   write_replica_reports(seeds(corpus / "replica_reports"));
+  write_actor_protocol(seeds(corpus / "actor_protocol"));
   write_options(seeds(corpus / "server_options"));
   write_copies_messages(seeds(corpus / "copies_messages"));
   return 0;

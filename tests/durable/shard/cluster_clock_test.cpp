@@ -1,0 +1,54 @@
+// Cluster time from the voters' clocks.
+#include "durable/shard/cluster_clock.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace troupe::durable::shard_test {
+namespace {
+
+constexpr std::uint64_t true_ms = 1'000'000'000;
+constexpr std::uint64_t hour_ms = 3'600'000;
+
+}  // namespace
+
+TEST_CASE("one wrong clock changes nothing before or after a third node fails") {
+  const auto wrong_ms = GENERATE(true_ms + hour_ms, true_ms - hour_ms);
+  cluster_clock clock;
+  CHECK(clock.read({{wrong_ms, true_ms, true_ms}, 3, 50}).time_ms == true_ms);
+  const auto two = clock.read({{wrong_ms + 60'000, true_ms + 60'000}, 3, 60'050});
+  CHECK(two.time_ms == true_ms + 60'000);
+  CHECK(two.state == clock_state::disagreeing);
+  const auto one = clock.read({{wrong_ms + 61'000}, 3, 61'050});
+  CHECK(one.time_ms == true_ms + 61'000);
+  CHECK(one.state == clock_state::alone);
+}
+
+TEST_CASE("two clocks within 2 s give the lower one") {
+  const auto reading = cluster_clock().read({{true_ms + 2000, true_ms}, 3});
+  CHECK(reading.time_ms == true_ms);
+  CHECK(reading.state == clock_state::agreed);
+}
+
+TEST_CASE("after a restart one clock of three gives no time") {
+  const auto reading = cluster_clock().read({{true_ms}, 3, 50, true_ms - hour_ms});
+  CHECK(reading.time_ms == 0);
+  CHECK(reading.state == clock_state::unknown);
+}
+
+TEST_CASE("after a restart two clocks that disagree give a time that is not ahead") {
+  CHECK(cluster_clock().read({{true_ms, true_ms + hour_ms}, 3, 0, 5}).time_ms == true_ms);
+  cluster_clock clock;
+  clock.read({{true_ms, true_ms - hour_ms}, 3, 0, true_ms - 9});
+  CHECK(clock.read({{true_ms + 5, true_ms - hour_ms + 5}, 3, 5}).time_ms == true_ms - 4);
+}
+
+TEST_CASE("a single voter follows its clock and reports a jump of over an hour") {
+  cluster_clock clock;
+  CHECK_FALSE(clock.read({{true_ms}, 1, 0}).has_jumped);
+  CHECK_FALSE(clock.read({{true_ms + 2 * hour_ms}, 1, 2 * hour_ms}).has_jumped);
+  const auto jumped = clock.read({{true_ms + 4 * hour_ms}, 1, 2 * hour_ms});
+  CHECK(jumped.has_jumped);
+  CHECK(jumped.time_ms == true_ms + 4 * hour_ms);
+}
+
+}  // namespace troupe::durable::shard_test

@@ -1,0 +1,84 @@
+// protocol_samples: one value of each command, query and reply, with its bytes as hexadecimal text.
+// The golden-byte test and the fuzzer's corpus share them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "durable/protocol.hpp"
+
+namespace troupe::durable::shard_test {
+
+struct protocol_sample {
+  std::string name;
+  std::string bytes;
+  std::string golden;  ///< spaces are ignored
+};
+
+inline std::vector<protocol_sample> protocol_samples() {
+  const auto command = [](const char* name, const shard_command& value, const char* operation,
+                          const char* fields) {
+    auto bytes = encode(value);
+    set_stamp(bytes, {1000, 7});
+    return protocol_sample{
+        name, bytes, std::string("01") + operation + "00000000000003e8 0000000000000007" + fields};
+  };
+  const actor_address actor{"t", "k"};
+  const error refused{error_code::refused, "e", ""};
+  const work_item item{work_kind::timer, 1,   2, actor, {"s", "r"}, "n", "p", {}, "w", "f", 3, 4,
+                       refused,          true};
+  const std::string item_hex =
+      "dc0012 03 01 02 a174a16b a173a172 a16e c40170 00a0 a177 a166 03 04 45a165 c3";
+  return {
+      command("call", call_command{actor, "n", "\x80", "u", "i", {"0123456789abcdef", 2, 300}},
+              "01",
+              "a174a16b a16e c40180 a175 a169 c410 30313233343536373839616263646566 02 cd012c"),
+      command("declare", declare_command{"\x80"}, "02", "c40180"),
+      command("deliver", deliver_command{}, "03", ""),
+      command("tick", tick_command{}, "04", ""),
+      command("effect_done", effect_done_command{9, "f", refused, "v"}, "05",
+              "09 a166 45a165 c40176"),
+      command("resolve", resolve_command{9, true}, "06", "09 c3"),
+      command("reset_time", reset_time_command{}, "07", ""),
+      command("start", start_command{}, "08", ""),
+      {"query", encode(actor_query{actor, "n", "\x80", "u"}), "0140 a174a16b a16e c40180 a175"},
+      {"poll", encode(poll_query{actor, event_cursor{1, 2, 3}, 4, 5, 6}),
+       "0141 a174a16b 91 93010203 9104 05 06"},
+      {"get_schema", encode(schema_query{}), "0142"},
+      {"get_status", encode(status_query{}), "0143"},
+      {"list_actors", encode(actors_query{"t", "k", 5}), "0144 a174 a16b 05"},
+      {"inspect", encode(inspect_query{actor}), "0145 a174a16b"},
+      {"list_effects", encode(effects_query{1, 2}), "0146 01 02"},
+      {"list_dead_letters", encode(dead_letters_query{1, 2}), "0147 01 02"},
+      {"call_reply", encode_reply(call_reply{false, refused, "v", {1, 2, 3}, 4, 5}),
+       "c2 45a165 c40176 010203 04 05"},
+      {"poll_reply", encode_reply(poll_reply{false, {{"v", {1, 2, 3}}}, {1, 2, 4}, 5}),
+       "c2 91 94c40176010203 010204 05"},
+      {"status",
+       encode_reply(shard_status{1,
+                                 2,
+                                 3,
+                                 4,
+                                 5,
+                                 6,
+                                 7,
+                                 8,
+                                 9,
+                                 10,
+                                 11,
+                                 12,
+                                 {13, 14},
+                                 {15, 16},
+                                 {17, 18},
+                                 {19, 20},
+                                 {21, 22},
+                                 23}),
+       "0102030405060708090a0b0c 0d0e 0f10 1112 1314 1516 17"},
+      {"actors_reply", encode_reply(actors_reply{{"k"}, "l"}), "91a16b a16c"},
+      {"inspect_reply", encode_reply(inspect_reply{true, "\x80", 1, {item}, false}),
+       "c3 c40180 01 91" + item_hex + "c2"},
+      {"work_reply", encode_reply(work_reply{{item}, 5, true}), "91" + item_hex + "05 c3"},
+  };
+}
+
+}  // namespace troupe::durable::shard_test

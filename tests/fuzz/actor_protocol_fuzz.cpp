@@ -1,0 +1,50 @@
+// Commands, queries, replies and cursors of durable actors. Each decoder gets every input.
+#include "durable/protocol.hpp"
+#include "tests/fuzz/demands.hpp"
+
+using namespace troupe;
+
+namespace {
+
+/// A work item takes about 500 bytes, and vectors grow by doubling.
+constexpr fuzz::memory_limit limit{256, 16'384};
+
+template <class Decode, class Encode>
+bool check(std::string_view bytes, Decode decode, Encode encode) {
+  const auto first = [&] {
+    const fuzz::memory_meter meter(limit, bytes.size());
+    return decode(bytes);
+  }();
+  if (!first) {
+    fuzz::demand_named(first.error().message);
+    return false;
+  }
+  const std::string encoded = encode(*first);
+  const auto second = decode(encoded);
+  fuzz::demand(second && encode(*second) == encoded, "a value survives encoding", encoded);
+  return true;
+}
+
+template <class... Replies>
+void check_replies(std::string_view bytes) {
+  (check(bytes, durable::decode_reply<Replies>, durable::encode_reply<Replies>), ...);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const auto bytes = fuzz::view_of(data, size);
+  const bool is_command = check(bytes, durable::decode_command, [](const auto& sent) {
+    auto encoded = durable::encode(sent.command);
+    durable::set_stamp(encoded, sent.stamp);
+    return encoded;
+  });
+  const bool is_query =
+      check(bytes, durable::decode_query, [](const auto& query) { return durable::encode(query); });
+  fuzz::demand(!(is_command || is_query) || durable::operation_of(bytes).has_value(),
+               "a request has an operation");
+  check(bytes, durable::parse_cursor, [](const auto& cursor) { return to_string(cursor); });
+  check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
+                durable::actors_reply, durable::inspect_reply, durable::work_reply>(bytes);
+  return 0;
+}
