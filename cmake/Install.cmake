@@ -11,6 +11,7 @@ foreach(folder IN LISTS troupe_libraries)
   install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
           FILES_MATCHING PATTERN "*.hpp")
 endforeach()
+install(TARGETS troupe_testing EXPORT troupeTargets)
 set(troupe_internal_folders ${troupe_libraries})
 set(troupe_nacos_state_flag "")
 if(TROUPE_NACOS)

@@ -1,5 +1,7 @@
 troupe_unit(durable_shard protocol call_lanes shard/*)
 troupe_unit(durable_host host/*)
-file(GLOB test_kit_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/testing/*.cpp")
-troupe_folder(durable DEPENDS troupe::groups WITHOUT ${test_kit_sources} PRIVATE_DEPENDS
+file(GLOB testing_sources CONFIGURE_DEPENDS testing/*.cpp)
+troupe_folder(durable WITHOUT ${testing_sources}
+              DEPENDS troupe::groups PRIVATE_DEPENDS
               $<BUILD_INTERFACE:msgpackc-cxx> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+add_subdirectory(testing)

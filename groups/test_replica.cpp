@@ -3,7 +3,7 @@
 
 #include "actors/apply_command.hpp"
 #include "persistence/memory_state.hpp"
-#include "troupe/testing.hpp"
+#include "troupe/test_replica.hpp"
 
 namespace troupe {
 

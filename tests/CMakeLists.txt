@@ -66,7 +66,10 @@ troupe_tests(groups DEPENDS troupe::groups RocksDB::rocksdb-shared)
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
+troupe_tests(durable/shard DEPENDS troupe::durable)
+troupe_tests(durable/testing DEPENDS troupe::testing)
 troupe_tests(durable/host DEPENDS troupe::durable)
+troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
 if(TROUPE_SANITIZE MATCHES "undefined")
   # CAF binds a null reference where an actor is spawned without arguments, as only these tests do.
@@ -118,6 +121,9 @@ if(TROUPE_APPS)
   add_executable(shop ../examples/shop/main.cpp)
   target_link_libraries(shop PRIVATE troupe::server_core)
   target_compile_options(shop PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  troupe_tests(durable/processes DEPENDS troupe::testing)
+  target_compile_definitions(durable_processes_tests PRIVATE SHOP_PROGRAM="$<TARGET_FILE:shop>")
+  add_dependencies(durable_processes_tests shop)
   add_executable(orders_server process/orders_server.cpp)
   target_link_libraries(orders_server PRIVATE troupe::server)
 endif()
@@ -133,6 +139,10 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py)
   add_test(NAME "tidy: the documentation fits the tree"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/pages.py)
+  add_test(NAME "durable: a mistake in an actor gives a compile error that says what to change"
+           COMMAND Python3::Interpreter
+                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_errors_test.py
+                   ${CMAKE_CXX_COMPILER})
   add_test(NAME "docs: what comments cite is there"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/nacos/citations_test.py)
   add_test(NAME "docs: the reference check detects broken links"

@@ -1,48 +1,10 @@
-// testing: runs a processor in a unit test, on the calling thread and with its state in memory.
-// Independent of nodes, disks and test frameworks.
+// testing: everything needed to test processors and durable actors. Independent of test frameworks.
+//
+//   test_replica          one processor without a cluster; link troupe::troupe
+//   testing::simulation   a cluster on one thread in virtual time; link troupe::testing
+//   testing::processes    a cluster of real processes, with the same methods; likewise
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <memory>
-#include <string>
-#include <string_view>
-
-#include "troupe/processor.hpp"
-
-namespace troupe {
-
-namespace persistence {
-class memory_state;
-}
-
-/// Calls a processor as a node would. Not thread-safe. Unlike a node, it lets exceptions from
-/// query() and hooks reach the test. To test the leadership hooks, call them directly.
-class test_replica {
- public:
-  /// Starts with an empty state and calls loaded(). `tested` must outlive its use here.
-  explicit test_replica(processor& tested);
-  ~test_replica();
-  test_replica(const test_replica&) = delete;
-  test_replica& operator=(const test_replica&) = delete;
-
-  /// Applies `data` as the next log entry, commits it and calls committed(). If the processor
-  /// rejects the command or throws, its writes are undone. Throws std::runtime_error where a node
-  /// would retry the command, as after std::bad_alloc.
-  reply apply(std::string data, std::uint32_t version = 1);
-  [[nodiscard]] reply query(std::string_view request) const;
-
-  /// Simulates a restart: keeps the state, continues with `fresh` and calls its loaded().
-  void restart(processor& fresh);
-
-  /// The committed state. To check that apply() is deterministic, apply the same commands to two
-  /// replicas and compare their keys.
-  [[nodiscard]] const std::map<std::string, std::string, std::less<>>& keys() const;
-
- private:
-  processor* tested_;
-  std::unique_ptr<persistence::memory_state> state_;
-};
-
-}  // namespace troupe
+#include "troupe/processes.hpp"
+#include "troupe/simulation.hpp"
+#include "troupe/test_replica.hpp"

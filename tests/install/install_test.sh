@@ -9,7 +9,7 @@ ROOT=$PWD
 BUILD=$(realpath "${1:-build/release}")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-install.XXXXXX")
 PREFIX=$WORK/prefix
-EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster"
+EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster shop bank lock"
 JOBS=${JOBS:-2}
 FAILED=0
 trap 'rm -rf "$WORK"' EXIT
@@ -119,6 +119,14 @@ embed() {
     ninja -C "$WORK/embedding" -t commands -s own_cluster | grep libtroupe_grpc.a
 }
 
+# Likewise for the shop as a template, from this repository's last commit.
+embed_from_git() {
+  cmake -S "$WORK/shop" -B "$WORK/shop_from_git" -G Ninja -DTROUPE_GIT="file://$ROOT" \
+    -DTROUPE_COMMIT="$(git rev-parse HEAD)" &&
+    ninja -C "$WORK/shop_from_git" CMakeFiles/shop.dir/main.cpp.o &&
+    ninja -C "$WORK/shop_from_git" -t commands -s failover_test | grep libtroupe_testing.a
+}
+
 check "install" cmake --install "$BUILD" --prefix "$PREFIX" || exit 1
 # In the background, because the other builds mostly use one core. kv_failover is identical in both.
 {
@@ -142,6 +150,10 @@ check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
 check "counter_test" timeout 60 "$WORK/counter/build/counter_test"
 check "tags_test" timeout 60 "$WORK/tags/build/tags_test"
+for example in shop bank lock; do
+  check "the tests of $example" \
+    ctest --test-dir "$WORK/$example/build" --no-tests=error --timeout 300 --output-on-failure
+done
 check "tags as a server" server_test tags/build/tags TagsTest
 check "counter, built with pkg-config" timeout 60 "$WORK/counter_pc"
 check "three_types" timeout 60 "$WORK/three_types/build/three_types"
@@ -156,4 +168,5 @@ for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
 done
 check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_cluster ReleasedTest
 check "an embedding project gets the same headers and libraries" embed
+[ -e .git ] && check "the shop can fetch Troupe from a git URL" embed_from_git
 [ "$FAILED" -eq 0 ]

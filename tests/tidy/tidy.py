@@ -15,7 +15,11 @@ ARROW = ["raft", "codec", "persistence", "actors", "groups", "durable", "process
          "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
-          "client": "groups", "node": "groups", "testing": "groups", "caf": "groups",
+          "client": "groups", "node": "groups", "test_replica": "groups", "caf": "groups",
+          "testing": "durable", "test_cluster": "durable", "simulation": "durable",
+          "processes": "durable",
+          "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
+          "fields": "durable", "outcome": "durable", "ref": "durable",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}

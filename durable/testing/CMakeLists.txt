@@ -1,0 +1,4 @@
+troupe_unit(testing_simulation *)
+troupe_unit(testing_processes COLD processes node_process link_relay loopback)
+troupe_folder(testing DEPENDS troupe::durable
+              PRIVATE_DEPENDS $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

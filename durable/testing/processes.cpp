@@ -1,0 +1,219 @@
+#include "troupe/processes.hpp"
+
+#include <unistd.h>
+
+#include <cstdlib>
+#include <deque>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <thread>
+
+#include "durable/testing/link_relay.hpp"
+#include "durable/testing/node_process.hpp"
+#include "troupe/client.hpp"
+
+namespace troupe::testing {
+namespace {
+
+constexpr std::chrono::minutes node_timeout{1};
+
+class temporary_directory {
+ public:
+  temporary_directory() : path_(std::filesystem::temp_directory_path() / "troupe-test.XXXXXX") {
+    if (mkdtemp(path_.data()) == nullptr) {
+      throw std::system_error(errno, std::generic_category(), "cannot create " + path_);
+    }
+  }
+  ~temporary_directory() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+  }
+  temporary_directory(const temporary_directory&) = delete;
+  temporary_directory& operator=(const temporary_directory&) = delete;
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+ private:
+  std::string path_;
+};
+
+struct server_node {
+  server_node(std::string executable, const std::string& path)
+      : program(std::move(executable)), data(path), process(path + ".log") {}
+
+  [[nodiscard]] std::string last_output() const {
+    constexpr std::size_t bytes_shown = 2000;
+    const auto all = process.output();
+    return "; its output ends with:\n" + all.substr(all.size() - std::min(all.size(), bytes_shown));
+  }
+
+  std::string program;
+  std::string data;
+  durable::loopback_socket peer_port = durable::loopback_socket::reserve();
+  durable::loopback_socket http_port = durable::loopback_socket::reserve();
+  durable::node_process process;
+  bool is_stopping = false;
+};
+
+}  // namespace
+
+/// Destroyed from the bottom up: the client first, the directory last.
+struct processes::parts {
+  server_node& node(int id) { return nodes[id - 1]; }
+
+  std::string group;
+  std::vector<std::string> flags;
+  temporary_directory directory;
+  std::deque<server_node> nodes;
+  std::optional<durable::link_relay> relay;
+  std::unique_ptr<client> connection;
+  std::shared_ptr<durable::app_client> app;
+};
+
+processes::processes(const std::string& program, std::string group,
+                     const processes_options& options)
+    : test_cluster(options.nodes, options.seed), parts_(std::make_unique<parts>()) {
+  check_program(program);
+  parts_->group = std::move(group);
+  std::vector<std::uint16_t> ports;
+  for (int id = 1; id <= nodes(); ++id) {
+    const auto path = parts_->directory.path() + "/node-" + std::to_string(id);
+    ports.push_back(parts_->nodes.emplace_back(program, path).peer_port.port());
+  }
+  const auto& relay = parts_->relay.emplace(std::move(ports));
+
+  client_options connecting;
+  std::string members;
+  for (int id = 1; id <= nodes(); ++id) {
+    connecting.endpoints.push_back(relay.address(id));
+    members += (id > 1 ? "," : "") + std::to_string(id) + '=' + relay.address(id);
+  }
+  parts_->flags = options.flags;
+  parts_->flags.insert(parts_->flags.end(), {"--members", members});
+  heal();
+  for (int id = 1; id <= nodes(); ++id) wait_until_ready(id);
+  const auto path = "/admin/v1/groups/" + parts_->group;
+  if (durable::loopback_get(parts_->node(1).http_port.port(), path).empty()) {
+    fail(program + " has no app or processor named " + parts_->group);
+  }
+
+  auto connected = client::connect(std::move(connecting));
+  if (!connected) fail(connected.error().message);
+  parts_->connection = *std::move(connected);
+}
+
+processes::~processes() = default;
+
+void processes::check_program(const std::string& program) const {
+  if (access(program.c_str(), X_OK) != 0) fail(program + " is not an executable file");
+}
+
+troupe::group processes::group() {
+  return parts_->connection->group(parts_->group);
+}
+
+std::shared_ptr<durable::app_client> processes::app_client() {
+  if (!parts_->app) parts_->app = durable::connect(*parts_->connection, parts_->group);
+  return parts_->app;
+}
+
+bool processes::run_until(const std::function<bool()>& is_done, duration timeout) {
+  using clock = std::chrono::steady_clock;
+  const auto start = clock::now();
+  for (;;) {
+    for (int id = 1; id <= nodes(); ++id) {
+      auto& node = parts_->node(id);
+      const auto code = node.process.take_exit_code();
+      if (code && (*code != 0 || !node.is_stopping)) {
+        fail("node " + std::to_string(id) + " exited with code " + std::to_string(*code) +
+             node.last_output());
+      }
+    }
+    if (is_done()) return true;
+    const auto waited = std::chrono::duration_cast<duration>(clock::now() - start);
+    if (waited >= timeout) return false;
+    // `is_done` may send requests, so a long wait calls it less often.
+    std::this_thread::sleep_for(std::clamp(waited / 8, duration{1}, duration{20}));
+  }
+}
+
+void processes::wait_until_ready(int node) {
+  const auto& waited_for = parts_->node(node);
+  const auto is_ready = [&] {
+    return !durable::loopback_get(waited_for.http_port.port(), "/health/ready").empty();
+  };
+  if (!run_until(is_ready, node_timeout)) {
+    fail("node " + std::to_string(node) + " is not ready after a minute" +
+         waited_for.last_output());
+  }
+}
+
+void processes::upgrade(int node, const std::string& program) {
+  check_node(node);
+  check_program(program);
+  auto& upgraded = parts_->node(node);
+  upgraded.is_stopping = true;
+  upgraded.process.terminate();
+  if (!run_until([&] { return !upgraded.process.is_running(); }, node_timeout)) {
+    fail("node " + std::to_string(node) + " did not stop in a minute" + upgraded.last_output());
+  }
+  upgraded.program = program;
+  start_node(node);
+  wait_until_ready(node);
+}
+
+void processes::rolling_upgrade(const std::string& program) {
+  for (int node = 1; node <= nodes(); ++node) upgrade(node, program);
+}
+
+std::string processes::http_address(int node) const {
+  check_node(node);
+  return parts_->node(node).http_port.address();
+}
+
+std::string processes::output(int node) const {
+  check_node(node);
+  return parts_->node(node).process.output();
+}
+
+int processes::current_leader() {
+  int found = 0;
+  std::uint64_t highest = 0;
+  for (int id = 1; id <= nodes(); ++id) {
+    const auto body = durable::loopback_get(parts_->node(id).http_port.port(),
+                                            "/admin/v1/groups/" + parts_->group);
+    const auto status = nlohmann::json::parse(body, nullptr, false);
+    if (!status.is_object() || status.value("role", "") != "leader") continue;
+    if (const auto term = status.value("term", std::uint64_t{0}); term > highest) {
+      found = id;
+      highest = term;
+    }
+  }
+  return found;
+}
+
+bool processes::is_running(int node) {
+  return parts_->node(node).process.is_running();
+}
+
+void processes::start_node(int node) {
+  auto& started = parts_->node(node);
+  std::vector<std::string> command{started.program};
+  command.insert(command.end(), {"--node-id", std::to_string(node), "--data-dir", started.data});
+  command.insert(command.end(), {"--listen", started.peer_port.address()});
+  command.insert(command.end(), {"--http", started.http_port.address()});
+  command.insert(command.end(), parts_->flags.begin(), parts_->flags.end());
+  started.is_stopping = false;
+  started.process.start(std::move(command));
+}
+
+void processes::kill_node(int node) {
+  parts_->node(node).process.kill();
+}
+
+void processes::set_link(int node, int peer, bool is_cut) {
+  parts_->relay->set_link(node, peer, is_cut);
+}
+
+}  // namespace troupe::testing

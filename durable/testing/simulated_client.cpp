@@ -1,0 +1,123 @@
+#include "durable/testing/simulated_client.hpp"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "codec/frame.hpp"
+#include "durable/testing/simulated_cluster.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// Owned by the cluster's events and nodes, so it does not outlive the cluster.
+class client_request : public std::enable_shared_from_this<client_request> {
+ public:
+  /// A command has no `level`.
+  client_request(simulated_cluster& cluster, raft::bytes data, std::optional<consistency> level,
+                 std::optional<raft::term> expected_term, completion done)
+      : cluster_(cluster),
+        data_(std::move(data)),
+        level_(level),
+        expected_term_(expected_term),
+        done_(std::move(done)) {}
+
+  void start(std::chrono::milliseconds timeout) {
+    if (data_.size() > codec::payload_bytes_max) {
+      return later({},
+                   [](client_request& r) { r.end(error_code::too_large, "it exceeds 16 MiB"); });
+    }
+    later(timeout, [](client_request& r) { r.time_out(); });
+    send();
+  }
+
+ private:
+  template <class Step>
+  void later(std::chrono::milliseconds delay, Step step) {
+    cluster_.events().after(delay, [self = shared_from_this(), step = std::move(step)] {
+      if (self->done_) step(*self);
+    });
+  }
+
+  /// A command goes to any node that believes that it leads, so deposed leaders get some.
+  void send() {
+    std::vector<int> candidates;
+    for (int id = 1; id <= cluster_.size(); ++id) {
+      const auto& node = cluster_.node(id);
+      if (level_ ? node.is_running() : !node.led_term().is_none()) candidates.push_back(id);
+    }
+    if (candidates.empty()) return retry();
+    const int id = candidates[cluster_.events().random() % candidates.size()];
+    is_in_flight_ = true;
+    later(cluster_.latency(), [id](client_request& r) { r.arrive(r.cluster_.node(id)); });
+  }
+
+  void arrive(simulated_node& node) {
+    auto respond = [self = shared_from_this()](result r) {
+      self->later(self->cluster_.latency(),
+                  [r = std::move(r)](client_request& same) { same.receive(r); });
+    };
+    if (level_) {
+      node.query(data_, *level_, std::move(respond));
+    } else {
+      node.propose(data_, expected_term_, std::move(respond));
+    }
+  }
+
+  void receive(const result& r) {
+    is_in_flight_ = false;
+    if (!r && is_retriable(r.error().code) && !is_full(r.error().code)) return retry();
+    if (!cluster_.loses_response()) return end(r);
+    if (level_) return retry();
+    end(error_code::outcome_unknown, "the connection broke");
+  }
+
+  void retry() {
+    later(cluster_.events().random_delay(200), [](client_request& r) { r.send(); });
+  }
+
+  void time_out() {
+    if (!is_in_flight_) return end(error_code::no_leader, "the group has no leader");
+    end(level_ ? error_code::read_timed_out : error_code::outcome_unknown, "the request timed out");
+  }
+
+  void end(error_code code, const char* why) { end(raft::unexpected(error{code, why, {}})); }
+  void end(const result& r) {
+    data_ = {};
+    std::exchange(done_, nullptr)(r);
+  }
+
+  simulated_cluster& cluster_;
+  raft::bytes data_;
+  std::optional<consistency> level_;
+  std::optional<raft::term> expected_term_;
+  completion done_;  ///< empty once it was called
+  bool is_in_flight_ = false;
+};
+
+result simulation_ended() {
+  return raft::unexpected(error{error_code::shutting_down, "the simulation has ended", {}});
+}
+
+}  // namespace
+
+void simulated_client::propose(const std::string& /*group*/, raft::bytes command,
+                               const propose_options& options, completion done) {
+  const auto cluster = cluster_.lock();
+  if (!cluster) return done(simulation_ended());
+  if (options.in_session) cluster->fail("a simulation does not support sessions");
+  std::make_shared<client_request>(*cluster, std::move(command), std::nullopt,
+                                   options.expected_term, std::move(done))
+      ->start(options.timeout);
+}
+
+void simulated_client::query(const std::string& /*group*/, raft::bytes request,
+                             const query_options& options, completion done) {
+  const auto cluster = cluster_.lock();
+  if (!cluster) return done(simulation_ended());
+  std::make_shared<client_request>(*cluster, std::move(request), options.consistency, std::nullopt,
+                                   std::move(done))
+      ->start(options.timeout);
+}
+
+}  // namespace troupe::durable

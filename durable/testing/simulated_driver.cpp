@@ -1,0 +1,74 @@
+#include "durable/testing/simulated_driver.hpp"
+
+#include <utility>
+
+#include "durable/testing/simulated_cluster.hpp"
+
+namespace troupe::durable {
+
+simulated_driver::simulated_driver(simulated_cluster& cluster, simulated_node& node,
+                                   std::shared_ptr<const app_definition> app)
+    : cluster_(cluster),
+      node_(node),
+      app_(std::move(app)),
+      driver_(app_, {.origin = cluster.origin()}) {}
+
+std::uint64_t simulated_driver::step(const shard_status& status, std::uint64_t now_ms) {
+  driver_.set_active_version(cluster_.active_version());
+  driver_.observe(status);
+  auto out = driver_.take_output(now_ms);
+  for (auto& request : out.requests) submit(std::move(request));
+  for (auto& effect : out.attempts) start(std::move(effect));
+  return out.wake_ms;
+}
+
+void simulated_driver::later(std::chrono::milliseconds delay,
+                             std::function<void(simulated_driver&)> input) {
+  cluster_.events().after(delay, [weak = weak_from_this(), input = std::move(input)] {
+    const auto self = weak.lock();
+    if (!self) return;
+    input(*self);
+    self->node_.wake();
+  });
+}
+
+void simulated_driver::submit(driver_request request) {
+  auto& events = cluster_.events();
+  const raft::bytes bytes(std::move(request.bytes));
+  if (!request.is_query && cluster_.repeats() && events.one_in(16)) {
+    // Like a deposed leader whose proposal is forwarded to its successor.
+    events.after(events.random_delay(3000), [&cluster = cluster_, bytes] {
+      cluster.group().propose(bytes, {}, [](const result&) {});
+    });
+  }
+  const completion done = [weak = weak_from_this(), id = request.id](result r) {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->later({}, [id, r = std::move(r)](simulated_driver& d) { d.driver_.completed(id, r); });
+  };
+  // The delay also keeps a driver that is always busy from stopping virtual time.
+  later(std::chrono::milliseconds{1}, [bytes, done, is_query = request.is_query](auto& d) {
+    if (is_query) {
+      d.node_.query(bytes, consistency::local, done);
+    } else {
+      d.node_.propose(bytes, std::nullopt, done);
+    }
+  });
+}
+
+void simulated_driver::start(effect_attempt effect) {
+  later(cluster_.events().random_delay(20), [effect = std::move(effect)](simulated_driver& d) {
+    auto& cluster = d.cluster_;
+    auto ran = cluster.effects().run(*d.app_, effect, cluster.now());
+    if (cluster.repeats() && cluster.events().one_in(8)) {
+      ran = cluster.effects().run(*d.app_, effect, cluster.now());
+    }
+    if (!ran) cluster.fail(ran.error().message);
+    d.later(cluster.events().random_delay(20),
+            [id = effect.id, finished = *std::move(ran)](simulated_driver& same) {
+              same.driver_.attempt_finished(id, finished);
+            });
+  });
+}
+
+}  // namespace troupe::durable

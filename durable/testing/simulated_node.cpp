@@ -1,0 +1,240 @@
+#include "durable/testing/simulated_node.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "durable/testing/simulated_cluster.hpp"
+
+namespace troupe::durable {
+namespace {
+
+// With the options in start(), these are the defaults of a real node.
+constexpr std::chrono::milliseconds tick_length{10};
+constexpr std::chrono::milliseconds clock_interval{1000};
+/// Few enough that short tests see snapshots, and enough that restarts replay entries.
+constexpr std::size_t checkpoint_entries_min = 32;
+
+raft::unexpected<error> failed_with(error_code code, const char* why) {
+  return raft::unexpected(error{code, why, {}});
+}
+
+raft::unexpected<error> failed_with(const raft::refusal& refused) {
+  switch (refused.code) {
+    case raft::refusal_code::term_mismatch:
+      return failed_with(error_code::term_mismatch, "the leader is in another term");
+    case raft::refusal_code::overloaded:
+      return failed_with(error_code::overloaded, "too many requests are in flight");
+    default:
+      return failed_with(error_code::no_leader, "the group has no leader");
+  }
+}
+
+}  // namespace
+
+simulated_node::simulated_node(simulated_cluster& cluster, int id, simulated_program program,
+                               checkpoint_ptr initial)
+    : cluster_(cluster), id_(id), program_(std::move(program)), disk_(std::move(initial)) {}
+
+void simulated_node::start() {
+  raft::core_options options;
+  options.self = raft::node_id(id_);
+  options.election_timeout_ticks = 100;
+  options.heartbeat_ticks = 10;
+  options.quiesce_after_ticks = 50;
+  options.seed = cluster_.events().random();
+  replica_ = std::make_shared<simulated_replica>(cluster_, id_, program_);
+  replica_->load(*disk_.state());
+  core_.emplace(options, disk_.restore());
+  clock_ = {};
+  ticked_ = cluster_.events().now();
+  clock_read_at_ = ticked_ - clock_interval;
+  wake();
+}
+
+void simulated_node::kill() {
+  driver_.reset();
+  fail_proposals("the node failed");
+  const auto lost = failed_with(error_code::unreachable, "the node failed");
+  for (const auto& [id, waiting] : std::exchange(unconfirmed_reads_, {})) waiting.done(lost);
+  for (const auto& [index, waiting] : std::exchange(confirmed_reads_, {})) waiting.done(lost);
+  replica_->fail_polls(lost.error());
+  replica_.reset();
+  core_.reset();
+}
+
+raft::term simulated_node::led_term() const {
+  return core_ && core_->soft().role == raft::role::leader ? core_->soft().term : raft::term{};
+}
+
+bool simulated_node::is_ready_leader() const {
+  return !led_term().is_none() && replica_->applied().term == led_term();
+}
+
+void simulated_node::propose(const raft::bytes& data, std::optional<raft::term> expected_term,
+                             completion done) {
+  if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
+  std::string stamped(data.view());
+  if (program_.app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
+  const auto entry = versioned_command(cluster_.active_version(), stamped);
+  if (const auto placed = core_->propose({&entry, 1}, expected_term)) {
+    proposals_.emplace(placed->first, proposal{placed->term, std::move(done)});
+  } else {
+    done(failed_with(placed.error()));
+  }
+  wake_after({});  // requests of the same millisecond share a batch
+}
+
+void simulated_node::query(raft::bytes request, consistency level, completion done) {
+  if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
+  if (level == consistency::local) {
+    replica_->serve(std::move(request), std::move(done));
+  } else if (const auto asked = core_->read(raft::read_id(++last_read_id_))) {
+    unconfirmed_reads_.emplace(raft::read_id(last_read_id_),
+                               read{std::move(request), std::move(done)});
+  } else {
+    done(failed_with(asked.error()));
+  }
+  wake_after({});
+}
+
+void simulated_node::receive(raft::message m, checkpoint_ptr snapshot) {
+  if (!advance()) return;
+  received_ = std::move(snapshot);
+  core_->step(std::move(m));
+  wake();
+}
+
+void simulated_node::snapshot_sent(raft::node_id to, bool has_arrived) {
+  if (!advance()) return;
+  core_->snapshot_finished(to, has_arrived);
+  wake();
+}
+
+void simulated_node::link_changed(int peer) {
+  if (!advance()) return;
+  core_->unreachable(raft::node_id(peer));
+  wake();
+}
+
+bool simulated_node::advance() {
+  if (!core_) return false;
+  const auto ticks = (cluster_.events().now() - ticked_) / tick_length;
+  if (ticks > 0) core_->tick(static_cast<std::uint32_t>(ticks));
+  ticked_ += ticks * tick_length;
+  return true;
+}
+
+void simulated_node::wake() {
+  if (!advance()) return;
+  while (core_->has_output()) handle(core_->take_output());
+  const auto until_tick =
+      ticked_ + core_->ticks_until_due() * tick_length - cluster_.events().now();
+  wake_after(std::min(until_tick, step_driver()));
+}
+
+void simulated_node::wake_after(duration delay) {
+  const auto due = cluster_.events().now() + delay;
+  if (due >= wake_at_) return;
+  wake_at_ = due;
+  cluster_.events().after(delay, [this, due] {
+    if (wake_at_ != due) return;
+    wake_at_ = duration::max();
+    wake();
+  });
+}
+
+void simulated_node::handle(raft::output out) {
+  if (out.differs_at) cluster_.fail("the logs differ at entry " + to_string(*out.differs_at));
+  for (auto& m : out.messages) cluster_.send(std::move(m), disk_.state());
+  if (out.write) {
+    disk_.write(*out.write, received_);
+    if (out.write->snapshot) {
+      fail_proposals("a snapshot replaced the log");
+      replica_->load(*disk_.state());
+    }
+    for (auto& m : out.write->replies) cluster_.send(std::move(m), disk_.state());
+    core_->log_stable(out.write->sequence);
+  }
+  for (const auto& wanted : out.fetches) core_->fetched(wanted, disk_.read(wanted));
+  if (!out.committed.empty()) apply(out.committed);
+  for (const auto& wanted : out.snapshots) {
+    core_->snapshot_ready(wanted.to, {disk_.state()->point, {}});
+  }
+  for (const auto& ready : out.reads) {
+    if (auto found = unconfirmed_reads_.extract(ready.id)) {
+      confirmed_reads_.emplace(ready.index, std::move(found.mapped()));
+    }
+  }
+  for (const auto& id : out.reads_failed) {
+    if (const auto found = unconfirmed_reads_.extract(id)) {
+      found.mapped().done(failed_with(error_code::no_leader, "the leader changed"));
+    }
+  }
+  serve_reads();
+
+  const bool is_ready = is_ready_leader();
+  replica_->set_role(core_->soft(), is_ready);
+  if (!is_ready) {
+    driver_.reset();
+  } else if (program_.app && !driver_) {
+    driver_ = std::make_shared<simulated_driver>(cluster_, *this, program_.app);
+  }
+}
+
+void simulated_node::apply(const raft::entries& committed) {
+  const auto results = replica_->apply(committed);
+  core_->applied(committed.back()->index);
+  for (std::size_t i = 0; i < committed.size(); ++i) {
+    while (const auto found = proposals_.extract(committed[i]->index)) {
+      if (found.mapped().term == committed[i]->term) {
+        found.mapped().done(results[i]);
+      } else {
+        found.mapped().done(failed_with(error_code::no_leader, "the leader changed"));
+      }
+    }
+  }
+  // A checkpoint copies every row, so a larger state gets fewer.
+  const auto since = distance(disk_.state()->point.index, replica_->applied().index);
+  if (since >= std::max(checkpoint_entries_min, replica_->rows() / 16) && !core_->has_output()) {
+    core_->compacted(disk_.save(replica_->save()));
+  }
+}
+
+void simulated_node::fail_proposals(const char* why) {
+  for (const auto& [index, waiting] : std::exchange(proposals_, {})) {
+    waiting.done(failed_with(error_code::outcome_unknown, why));
+  }
+}
+
+void simulated_node::serve_reads() {
+  while (!confirmed_reads_.empty() &&
+         confirmed_reads_.begin()->first <= replica_->applied().index) {
+    auto ready = std::move(confirmed_reads_.extract(confirmed_reads_.begin()).mapped());
+    replica_->serve(std::move(ready.request), std::move(ready.done));
+  }
+}
+
+simulated_node::duration simulated_node::step_driver() {
+  if (!program_.app) return clock_interval;
+  const auto until_reading = clock_read_at_ + clock_interval - cluster_.events().now();
+  if (!driver_ && until_reading > duration{}) return until_reading;
+  const auto now_ms = cluster_time_ms();
+  if (!driver_ || now_ms == 0) return clock_interval;
+  const auto wake_ms = std::max(driver_->step(replica_->status(), now_ms), now_ms + 1);
+  return duration(std::min<std::uint64_t>(wake_ms - now_ms, clock_interval.count()));
+}
+
+std::uint64_t simulated_node::cluster_time_ms() {
+  clock_read_at_ = cluster_.events().now();
+  clock_inputs inputs{.voters = static_cast<std::size_t>(cluster_.size()),
+                      .monotonic_ms = static_cast<std::uint64_t>(clock_read_at_.count()),
+                      .shard_ms = replica_->status().now_ms};
+  for (int peer = 1; peer <= cluster_.size(); ++peer) {
+    if (peer != id_ && !cluster_.is_connected(id_, peer)) continue;
+    const auto wall = cluster_.now() + cluster_.node(peer).clock_offset_;
+    inputs.wall_ms.push_back(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+  }
+  return clock_.read(std::move(inputs)).time_ms;
+}
+
+}  // namespace troupe::durable

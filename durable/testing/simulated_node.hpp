@@ -1,0 +1,94 @@
+// simulated_node: one node of a simulation over all its restarts. Hosts the Raft core and connects
+// it to a disk, a replica and, on the leader of an app, a driver.
+//
+// A completion may be called inside any method, and must only add an event.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "durable/shard/cluster_clock.hpp"
+#include "durable/testing/simulated_disk.hpp"
+#include "durable/testing/simulated_driver.hpp"
+#include "durable/testing/simulated_replica.hpp"
+#include "raft/core.hpp"
+
+namespace troupe::durable {
+
+class simulated_node {
+ public:
+  using duration = std::chrono::milliseconds;
+
+  simulated_node(simulated_cluster& cluster, int id, simulated_program program,
+                 checkpoint_ptr initial);
+
+  void start();
+  void kill();
+  /// These two need a node that is down.
+  void set_program(simulated_program program) { program_ = std::move(program); }
+  void replace_disk(checkpoint_ptr initial) { disk_ = simulated_disk(std::move(initial)); }
+  void set_clock_offset(duration offset) { clock_offset_ = offset; }
+
+  [[nodiscard]] bool is_running() const { return core_.has_value(); }
+  /// The term in which the node believes that it leads, or none.
+  [[nodiscard]] raft::term led_term() const;
+  /// Whether it leads and has applied an entry of its term.
+  [[nodiscard]] bool is_ready_leader() const;
+  [[nodiscard]] const simulated_program& program() const { return program_; }
+  [[nodiscard]] checkpoint_ptr save() const { return replica_->save(); }
+
+  // Inputs. A node that is down ignores them, or fails the request with unreachable.
+  void propose(const raft::bytes& data, std::optional<raft::term> expected_term, completion done);
+  void query(raft::bytes request, consistency level, completion done);
+  void receive(raft::message m, checkpoint_ptr snapshot);
+  void snapshot_sent(raft::node_id to, bool has_arrived);
+  void link_changed(int peer);
+  /// Does whatever is due.
+  void wake();
+
+ private:
+  struct proposal {
+    raft::term term;
+    completion done;
+  };
+  struct read {
+    raft::bytes request;
+    completion done;
+  };
+
+  /// Gives the core the ticks that have passed. False if the node is down.
+  bool advance();
+  void handle(raft::output out);
+  void apply(const raft::entries& committed);
+  void fail_proposals(const char* why);
+  void serve_reads();
+  /// Returns how long the node may sleep.
+  duration step_driver();
+  std::uint64_t cluster_time_ms();
+  void wake_after(duration delay);
+
+  simulated_cluster& cluster_;
+  int id_;
+  simulated_program program_;
+  simulated_disk disk_;
+  duration clock_offset_{};
+  std::uint64_t last_read_id_ = 0;
+
+  // Lost in a crash.
+  std::optional<raft::core> core_;
+  std::shared_ptr<simulated_replica> replica_;
+  std::shared_ptr<simulated_driver> driver_;
+  cluster_clock clock_;
+  checkpoint_ptr received_;  ///< the state of the snapshot message that is being handled
+  duration ticked_{};
+  duration wake_at_ = duration::max();
+  duration clock_read_at_{};
+  std::multimap<raft::log_index, proposal> proposals_;
+  std::map<raft::read_id, read> unconfirmed_reads_;
+  std::multimap<raft::log_index, read> confirmed_reads_;  ///< by the index that they wait for
+};
+
+}  // namespace troupe::durable

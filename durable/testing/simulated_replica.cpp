@@ -1,0 +1,196 @@
+#include "durable/testing/simulated_replica.hpp"
+
+#include <cstring>
+#include <utility>
+
+#include "actors/apply_command.hpp"
+#include "durable/testing/simulated_cluster.hpp"
+
+namespace troupe::durable {
+namespace {
+
+command command_in(const raft::entry& e) {
+  std::uint32_t version = 0;
+  std::memcpy(&version, e.data.view().data(), sizeof version);
+  return {e.index, e.term, raft::bytes(std::string(e.data.view().substr(sizeof version))), false,
+          version};
+}
+
+result to_result(reply replied, raft::log_index index = {}, raft::term term = {}) {
+  if (!replied.success) return raft::unexpected(error{replied.code, std::move(replied.error), {}});
+  return response{raft::bytes(std::move(replied.data)), index, term};
+}
+
+std::string handler_text(const actor_address& actor, const std::string& name) {
+  return name + " on " + actor.type + '/' + actor.key;
+}
+
+}  // namespace
+
+raft::bytes versioned_command(std::uint32_t version, std::string_view data) {
+  std::string bytes(sizeof version, '\0');
+  std::memcpy(bytes.data(), &version, sizeof version);
+  bytes += data;
+  return raft::bytes(std::move(bytes));
+}
+
+simulated_replica::simulated_replica(simulated_cluster& cluster, int node,
+                                     const simulated_program& program)
+    : cluster_(cluster),
+      node_(node),
+      is_app_(program.app != nullptr),
+      processor_(program.make([this](const commit_summary& s) { summary_ = s; })) {}
+
+void simulated_replica::load(const checkpoint& from) {
+  state_ = std::make_unique<persistence::memory_state>();
+  applied_ = from.point;
+  version_ = from.version;
+  if (!from.point.index.is_none()) {
+    const auto write = state_->begin();
+    for (const auto& [key, value] : from.keys) write->put(key, value);
+    const auto stored = write->commit({from.point.index, from.point.term, {}});
+    if (!stored.ok()) cluster_.fail(stored.message());
+  }
+  processor_->loaded(*state_->view());
+  wake_polls();
+}
+
+checkpoint_ptr simulated_replica::save() const {
+  return std::make_shared<const checkpoint>(checkpoint{applied_, version_, state_->keys()});
+}
+
+std::vector<result> simulated_replica::apply(const raft::entries& committed) {
+  std::vector<result> results;
+  const auto write = state_->begin();
+  for (const auto& e : committed) {
+    if (e->type != raft::entry_type::data) {
+      results.emplace_back(response{});
+      continue;
+    }
+    const auto entry = command_in(*e);
+    version_ = entry.version;
+    recording_batch recorded(*write);
+    auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch&) {
+      return processor_->apply(c, recorded);
+    });
+    if (const auto held = write->read_status(); !held.ok()) {
+      cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());
+    }
+    const auto difference = cluster_.comparison().compare(node_, entry, replied, recorded.hash());
+    if (!difference.empty()) {
+      commit(*write, *e);  // for the summary, which names the handlers
+      cluster_.fail(difference + ": " + describe(entry) + " is not deterministic");
+    }
+    results.push_back(to_result(std::move(replied), e->index, e->term));
+  }
+  commit(*write, *committed.back());
+  wake_polls();
+  return results;
+}
+
+void simulated_replica::commit(persistence::state_write& write, const raft::entry& last) {
+  const auto stored = write.commit({last.index, last.term, {}});
+  if (!stored.ok()) cluster_.fail(stored.message());
+  applied_.index = last.index;
+  applied_.term = last.term;
+  processor_->committed();
+}
+
+std::string simulated_replica::describe(const command& entry) const {
+  constexpr std::size_t bytes_shown = 80;
+  constexpr std::size_t handlers_shown = 8;
+  if (!is_app_) {
+    std::string text(entry.data.view().substr(0, bytes_shown));
+    for (char& c : text) c = c < ' ' || c > '~' ? '?' : c;
+    return "the command \"" + text + '"';
+  }
+  // The summary covers the batch up to this entry, whose handlers therefore come last.
+  const auto& handlers = summary_.handlers;
+  const auto decoded = decode_command(entry.data.view());
+  const bool is_call = decoded && std::holds_alternative<call_command>(decoded->command);
+  std::string names;
+  for (std::size_t i = 1; i <= std::min(handlers.size(), handlers_shown); ++i) {
+    const auto& ran = handlers[handlers.size() - i];
+    if (!ran.kind && !is_call) break;
+    names.insert(0, handler_text(ran.actor, ran.name) + (names.empty() ? "" : " or "));
+    if (!ran.kind) return names;
+  }
+  if (is_call) {
+    const auto& call = std::get<call_command>(decoded->command);
+    return handler_text(call.actor, call.name) + (names.empty() ? "" : " or ... or " + names);
+  }
+  return names.empty() ? "the shard" : names;
+}
+
+result simulated_replica::query(std::string_view request) const {
+  try {
+    return to_result(processor_->query(request, *state_->view()));
+  } catch (const std::exception& e) {
+    return to_result(reply::refused(std::string("the processor failed: ") + e.what()));
+  }
+}
+
+void simulated_replica::serve(raft::bytes request, completion done) {
+  if (!is_app_ || operation_of(request.view()) != operation::poll) {
+    return done(query(request.view()));
+  }
+  const auto decoded = decode_query(request.view());
+  if (!decoded) return done(raft::unexpected(decoded.error()));
+  waiting_poll poll{std::get<poll_query>(*decoded), std::move(request), std::move(done)};
+  // A poll without a cursor starts now, so it cannot be repeated later.
+  if (try_poll(poll, poll.asked.after.has_value())) return;
+
+  const auto id = ++last_poll_id_;
+  auto end = [weak = weak_from_this(), actor = poll.asked.actor, id] {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (const auto due = self->polls_[actor].extract(id)) self->try_poll(due.mapped(), false);
+  };
+  cluster_.events().after(std::chrono::milliseconds(poll.asked.wait_ms), std::move(end));
+  auto& waiting = polls_[poll.asked.actor];
+  waiting.emplace(id, std::move(poll));
+}
+
+bool simulated_replica::try_poll(const waiting_poll& poll, bool may_wait) const {
+  auto replied = query(poll.request.view());
+  if (replied && may_wait) {
+    const auto decoded = decode_reply<poll_reply>(replied->data.view());
+    if (decoded && !has_update(poll.asked, *decoded)) return false;
+  }
+  poll.done(std::move(replied));
+  return true;
+}
+
+void simulated_replica::wake_polls() {
+  const auto wake = [&](polls& waiting) {
+    std::erase_if(waiting, [&](const auto& poll) { return try_poll(poll.second, true); });
+  };
+  if (std::exchange(summary_.is_reloaded, false)) {
+    for (auto& [actor, waiting] : polls_) wake(waiting);
+  }
+  for (const auto& ran : std::exchange(summary_.handlers, {})) {
+    const auto found = polls_.find(ran.actor);
+    if (ran.has_changed && found != polls_.end()) wake(found->second);
+  }
+}
+
+void simulated_replica::fail_polls(const error& why) {
+  for (const auto& [actor, waiting] : std::exchange(polls_, {})) {
+    for (const auto& [id, poll] : waiting) poll.done(raft::unexpected(why));
+  }
+}
+
+void simulated_replica::set_role(const raft::soft_state& role, bool is_ready) {
+  if (std::exchange(role_, role) != role) {
+    processor_->member_changed(
+        {processor_->group(), raft::node_id(node_), role.term, role.role == raft::role::leader});
+  }
+  if (std::exchange(is_leading_, is_ready) == is_ready) return;
+  if (is_ready) {
+    processor_->leader_started(role.term);
+  } else {
+    processor_->leader_stopped();
+  }
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,134 @@
+#include "troupe/test_cluster.hpp"
+
+#include <algorithm>
+
+#include "durable/protocol.hpp"
+
+namespace troupe::testing {
+
+test_cluster::test_cluster(int nodes, random_seed seed)
+    : nodes_(nodes), seed_(seed.value), random_(seed.value, raft::node_id{100}) {
+  if (nodes < 1 || nodes > 9) fail("nodes is " + std::to_string(nodes) + "; use 1 to 9");
+}
+
+void test_cluster::fail(const std::string& what) const {
+  throw failure("seed " + std::to_string(seed_) + ": " + what);
+}
+
+void test_cluster::check_node(int node) const {
+  if (node < 1 || node > nodes_) {
+    fail("there is no node " + std::to_string(node) + "; use 1 to " + std::to_string(nodes_));
+  }
+}
+
+result test_cluster::propose(std::string command, const propose_options& options) {
+  return await(group().propose(std::move(command), options), options.timeout + grace);
+}
+
+result test_cluster::query(std::string request, const query_options& options) {
+  return await(group().query(std::move(request), options), options.timeout + grace);
+}
+
+pending_work test_cluster::pending() {
+  const auto replied = query(durable::encode(durable::status_query{}), {.timeout = grace});
+  if (!replied) fail("cannot read the app's status: " + replied.error().message);
+  const auto status = durable::decode_reply<durable::shard_status>(replied->data.view());
+  if (!status) fail("the group " + group().name() + " is not an app");
+  return {status->messages.count, status->timers, status->effects.count,
+          status->dead_letters.count};
+}
+
+bool test_cluster::drain(duration timeout) {
+  for (duration step{10};; step = std::min(step * 2, duration{1000})) {
+    const auto left = pending();
+    if (left.messages == 0 && left.effects == 0) return true;
+    if (timeout <= duration{}) return false;
+    run_for(std::min(step, timeout));
+    timeout -= step;
+  }
+}
+
+void test_cluster::run_for(duration time) {
+  run_until([] { return false; }, time);
+}
+
+int test_cluster::leader() {
+  int found = 0;
+  if (!run_until([&] { return (found = current_leader()) != 0; }, grace)) {
+    fail("no leader was elected in a minute; a majority must be running and connected");
+  }
+  return found;
+}
+
+void test_cluster::kill(int node) {
+  check_node(node);
+  if (is_running(node)) kill_node(node);
+}
+
+void test_cluster::restart(int node) {
+  kill(node);
+  start_node(node);
+}
+
+void test_cluster::partition(const std::vector<int>& side, const std::vector<int>& other_side) {
+  for (const int node : other_side) check_node(node);
+  for (const int node : side) {
+    check_node(node);
+    if (std::ranges::count(other_side, node) != 0) {
+      fail("node " + std::to_string(node) + " is on both sides of the partition");
+    }
+  }
+  for (const int node : side) {
+    for (const int peer : other_side) set_link(node, peer, true);
+  }
+}
+
+void test_cluster::isolate(int node) {
+  check_node(node);
+  for (int peer = 1; peer <= nodes_; ++peer) {
+    if (peer != node) set_link(node, peer, true);
+  }
+}
+
+void test_cluster::heal() {
+  for (int node = 1; node <= nodes_; ++node) {
+    for (int peer = 1; peer < node; ++peer) set_link(node, peer, false);
+    if (!is_running(node)) start_node(node);
+  }
+}
+
+void test_cluster::random_faults(duration time) {
+  set_unreliable(true);
+  while (time > duration{}) {
+    inject_fault();
+    const auto pause = std::min(time, duration{1 + random_.below(4000)});
+    run_for(pause);
+    time -= pause;
+  }
+  set_unreliable(false);
+}
+
+void test_cluster::inject_fault() {
+  const auto any_node = [&] {
+    return 1 + static_cast<int>(random_.below(static_cast<std::uint32_t>(nodes_)));
+  };
+  const int leading = current_leader();
+  const int other = any_node();
+  const int target = random_.below(2) == 0 && leading != 0 ? leading : any_node();
+  // Faults may pile up, but mostly they do not, so that the cluster makes progress between them.
+  if (random_.below(4) != 0) heal();
+  const auto kind = random_.below(16);
+  if (kind < 4) {
+    kill(target);
+  } else if (kind < 8) {
+    isolate(target);
+  } else if (kind < 10) {
+    restart(target);
+  } else if (kind < 12 && other != target) {
+    partition({target}, {other});
+  } else if (kind == 12) {
+    for (int node = 1; node <= nodes_; ++node) restart(node);
+  }
+}
+
+}  // namespace troupe::testing

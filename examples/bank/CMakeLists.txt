@@ -1,0 +1,10 @@
+cmake_minimum_required(VERSION 3.25)
+project(bank LANGUAGES CXX)
+find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
+add_executable(bank main.cpp)
+target_link_libraries(bank PRIVATE troupe::server_core)
+
+enable_testing()
+add_executable(failover_test failover_test.cpp)
+target_link_libraries(failover_test PRIVATE troupe::testing)
+add_test(NAME failover COMMAND failover_test)

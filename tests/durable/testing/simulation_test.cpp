@@ -1,0 +1,170 @@
+// The simulation itself, as a user's test sees it.
+#include <catch2/catch.hpp>
+
+#include "examples/shop/shop.hpp"
+#include "tests/durable/testing/ring_app.hpp"
+#include "troupe/testing.hpp"
+
+namespace troupe::durable::scenarios {
+namespace {
+
+using troupe::testing::simulation;
+
+/// Appends each command to one row, or with `Bug` to a member that a restart loses.
+template <bool Bug>
+class journal : public processor {
+ public:
+  [[nodiscard]] std::string group() const override { return "journal"; }
+  reply apply(const command& entry, state_batch& batch) override {
+    if (!Bug) text_ = batch.get("text").value_or("");
+    text_ += entry.data.view();
+    batch.put("text", text_);
+    return entry.data.view() == "!" ? reply::refused("no") : reply::ok(text_);
+  }
+  [[nodiscard]] reply query(std::string_view /*request*/, const state_view& view) const override {
+    return reply::ok(view.get("text").value_or(""));
+  }
+  void leader_started(raft::term /*term*/) override { is_leading = true; }
+  void leader_stopped() override { is_leading = false; }
+
+  bool is_leading = false;
+
+ private:
+  std::string text_;
+};
+
+struct roll {
+  TROUPE_FIELDS(roll)
+};
+
+struct dice {
+  int last = 0;
+  TROUPE_FIELDS(dice, last)
+  using api = list<roll>;
+
+  void on(context& /*c*/, roll /*m*/) {
+    static int not_replicated = 0;
+    last = ++not_replicated;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("an unpaid order returns its stock after kills and partitions") {
+  const int seed = GENERATE(1, 2, 3);
+  troupe::testing::simulation sim(shop(), {.nodes = 3, .seed = seed});
+  auto nuts = sim.ref<stock>("nut");
+  CHECK(sim.call(nuts, restock{10}));
+  CHECK(sim.call(sim.ref<order>("o-1"), place{"nut", 2}));
+  sim.kill(sim.leader_of(nuts));
+  sim.partition({1}, {2, 3});
+  sim.random_faults(1min);
+  sim.heal();
+  sim.run_for(20min);
+  CHECK(*sim.call(nuts, show{}) == 10);
+  CHECK(sim.effects<receipt>().empty());
+}
+
+TEST_CASE("a simulation records effects, repeats some, and retries a stub that throws") {
+  simulation sim(shop());
+  int failures = 3;
+  sim.stub<receipt>([&](const receipt& r, const attempt&) {
+    if (r.order == "0" && failures-- > 0) throw std::runtime_error("the mail server is down");
+  });
+  REQUIRE(sim.call(sim.ref<stock>("nut"), restock{30}));
+  for (int i = 0; i < 30; ++i) {
+    REQUIRE(sim.call(sim.ref<order>(std::to_string(i)), place{"nut", 1}));
+    REQUIRE(sim.call(sim.ref<order>(std::to_string(i)), pay{}));
+    REQUIRE(sim.drain());
+  }
+  const auto sent = sim.effects<receipt>();
+  REQUIRE(sent.size() == 30);
+  CHECK(sent[0].attempts >= 4);
+  CHECK(sent[29].request.order == "29");
+  CHECK(std::any_of(sent.begin() + 1, sent.end(), [](const auto& e) { return e.attempts == 2; }));
+}
+
+TEST_CASE("a simulation names an effect that needs a stub, or whose stub has the wrong type") {
+  simulation sim(ring::ring_app());
+  if (GENERATE(false, true)) sim.stub<ring::job>([](ring::job, const attempt&) { return 1; });
+  sim.ref<ring::member>("a").call(ring::step{"b"}, {}, [](const auto&) {});
+  CHECK_THROWS_WITH(sim.run_for(1s), Catch::Contains("stub") && Catch::Contains("job"));
+}
+
+TEST_CASE("a simulation names the seed, actor and command that are not deterministic") {
+  simulation sim(app("casino").actors<dice>(), {.seed = 7});
+  sim.ref<dice>("red").call(roll{}, {}, [](const auto&) {});
+  CHECK_THROWS_WITH(sim.run_for(1s),
+                    Catch::StartsWith("seed 7:") && Catch::Contains("roll on dice/red"));
+  CHECK_THROWS_AS(sim.run_for(1s), troupe::testing::failure);
+}
+
+TEST_CASE("a simulation runs a plain processor through a failover and a snapshot") {
+  std::vector<std::shared_ptr<journal<false>>> made;
+  simulation sim([&] { return made.emplace_back(std::make_shared<journal<false>>()); });
+  CHECK(sim.propose("a")->data.view() == "a");
+  CHECK(sim.propose("!").error().code == error_code::refused);
+  CHECK(std::ranges::count_if(made, [](const auto& p) { return p->is_leading; }) == 1);
+  const int first = sim.leader();
+  sim.kill(first);
+  for (int i = 0; i < 100; ++i) REQUIRE(sim.propose("b"));
+  sim.heal();
+  sim.run_for(5s);
+  for (const int node : {1, 2, 3}) {
+    if (node != first) sim.kill(node);
+  }
+  CHECK(sim.query("", {.consistency = consistency::local})->data.size() == 101);
+  CHECK(!sim.query(""));
+  CHECK(sim.propose("c").error().code == error_code::no_leader);
+  CHECK_THROWS_WITH(sim.leader(), Catch::Contains("no leader"));
+}
+
+TEST_CASE("a simulation finds a plain processor that keeps state in its object") {
+  simulation sim([] { return std::make_shared<journal<true>>(); }, {.nodes = 1});
+  for (int i = 0; i < 40; ++i) REQUIRE(sim.propose("a"));
+  const auto replay = [&] {
+    sim.restart(1);
+    sim.run_for(5s);
+  };
+  CHECK_THROWS_WITH(replay(), Catch::Contains("its replay") && Catch::Contains("\"a\""));
+}
+
+TEST_CASE("a simulated partition deposes the leader, and healing it lets the node follow") {
+  simulation sim(shop());
+  const int first = sim.leader();
+  sim.run_for(1min);
+  sim.isolate(first);
+  sim.run_for(10s);
+  const int second = sim.leader();
+  CHECK(second != first);
+  sim.heal();
+  sim.kill(second);
+  CHECK(sim.call(sim.ref<stock>("nut"), restock{1}));
+}
+
+TEST_CASE("a simulation rejects bad arguments and names them") {
+  using Catch::Contains;
+  CHECK_THROWS_WITH(simulation(shop(), {.nodes = 0}), Contains("nodes is 0"));
+  CHECK_THROWS_WITH(simulation(app("no spaces").actors<stock>()), Contains("no spaces"));
+  const auto shared = std::make_shared<journal<false>>();
+  CHECK_THROWS_WITH(simulation([&] { return std::shared_ptr(shared); }), Contains("new processor"));
+  simulation sim(shop());
+  CHECK_THROWS_WITH(sim.kill(4), Contains("no node 4"));
+  CHECK_THROWS_WITH(sim.partition({1, 2}, {2, 3}), Contains("node 2 is on both sides"));
+  CHECK_THROWS_WITH(sim.upgrade(1, ring::ring_app()), Contains("ring cannot replace shop"));
+  CHECK(sim.call(sim.ref<stock>("nut"), restock{1}));
+}
+
+TEST_CASE("a ref that outlives its simulation fails and does not crash") {
+  auto sim = std::make_unique<simulation>(shop());
+  const auto placed = sim->ref<order>("o-1");
+  const auto watching = placed.watch({}, [](const auto&, const cursor&) {});
+  sim->run_for(1s);
+  auto abandoned = placed.call(pay{});
+  sim.reset();
+  CHECK_THROWS_AS(abandoned.get(), std::future_error);
+  auto late = placed.call(pay{}, {.timeout = 0ms});
+  CHECK(late.get().error().code == error_code::shutting_down);
+}
+
+}  // namespace troupe::durable::scenarios

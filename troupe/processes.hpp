@@ -1,0 +1,63 @@
+// processes: a cluster of real server processes on the loopback interface, in real time. It owns
+// their ports, directories and lifetimes. Independent of test frameworks.
+//
+// Nodes reach each other through a relay in the test process, so a partition needs no privileges.
+// The relay reads each connection's handshake, so the nodes cannot use TLS. Nor can they require
+// authentication.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "troupe/test_cluster.hpp"
+
+namespace troupe::testing {
+
+struct processes_options {
+  int nodes = 3;  ///< 1 to 9
+  /// Chooses the faults of random_faults(). Real timing differs between runs all the same.
+  random_seed seed{};
+  std::vector<std::string> flags{};  ///< for every node, such as {"--log-level", "debug"}
+};
+
+class processes final : public test_cluster {
+ public:
+  /// `program` is the path of an executable that calls server::run(), and `group` the name of its
+  /// app or processor. Returns when all nodes are ready.
+  processes(const std::string& program, std::string group, const processes_options& options = {});
+  /// Kills the nodes and deletes their directories. They are also killed if this thread ends.
+  ~processes() override;
+
+  [[nodiscard]] troupe::group group() override;
+  /// Throws failure, with the end of its log, if a node has exited by itself. That node is then
+  /// down.
+  bool run_until(const std::function<bool()>& is_done, duration timeout) override;
+
+  /// Stops one node with SIGTERM, starts another program on its data and waits until it is ready.
+  void upgrade(int node, const std::string& program);
+  /// Upgrades the nodes one after the other.
+  void rolling_upgrade(const std::string& program);
+
+  /// As host:port.
+  [[nodiscard]] std::string http_address(int node) const;
+  /// Everything that the node has written to stdout and stderr, over all its restarts.
+  [[nodiscard]] std::string output(int node) const;
+
+ private:
+  [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
+  [[nodiscard]] int current_leader() override;
+  [[nodiscard]] bool is_running(int node) override;
+  void start_node(int node) override;
+  void kill_node(int node) override;
+  void set_link(int node, int peer, bool is_cut) override;
+
+  void check_program(const std::string& program) const;
+  void wait_until_ready(int node);
+
+  struct parts;
+  std::unique_ptr<parts> parts_;
+};
+
+}  // namespace troupe::testing

@@ -1,0 +1,125 @@
+// simulation: a cluster on the calling thread, in virtual time, with its state in memory. It runs
+// the real Raft core, shard, driver and client retries; the network, disks and clocks are models.
+// Independent of test frameworks.
+//
+// The same seed and the same calls give the same run. After each log entry it compares the writes
+// and responses of all replicas, also when a restarted node replays its log, and throws failure if
+// they differ. Callbacks of a ref run on the calling thread, while the simulation runs.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "troupe/app.hpp"
+#include "troupe/processor.hpp"
+#include "troupe/test_cluster.hpp"
+
+namespace troupe::durable {
+class shard;
+class simulated_cluster;
+struct checkpoint;
+struct commit_summary;
+}  // namespace troupe::durable
+
+namespace troupe::testing {
+
+struct simulation_options {
+  int nodes = 3;  ///< 1 to 9
+  random_seed seed{};
+  /// Sometimes runs an effect twice and proposes a driver's command twice, as overlapping leaders
+  /// would.
+  bool repeats = true;
+  /// Internal: replaces the shard, to change its limits or to plant a bug.
+  std::function<std::shared_ptr<durable::shard>(
+      std::shared_ptr<const durable::app_definition>,
+      std::function<void(const durable::commit_summary&)>)>
+      make_shard{};
+};
+
+/// An effect that was attempted at least once.
+template <class Request>
+struct recorded_effect {
+  Request request;
+  std::string key;  ///< attempt::key
+  int attempts = 0;
+};
+
+class simulation final : public test_cluster {
+ public:
+  /// Both return when a leader is elected.
+  explicit simulation(const app& tested, const simulation_options& options = {});
+  /// For a plain processor. `make` must return a new object whenever a node starts.
+  explicit simulation(std::function<std::shared_ptr<processor>()> make,
+                      const simulation_options& options = {});
+  ~simulation() override;
+
+  [[nodiscard]] troupe::group group() override;
+  bool run_until(const std::function<bool()>& is_done, duration timeout) override;
+
+  /// The true time. It starts at the same date in every simulation.
+  [[nodiscard]] time_point now() const;
+  /// Sets how far the node's wall clock is ahead of the true time; negative if it is behind.
+  void set_clock_offset(int node, duration offset);
+
+  /// The effects of this type in the order of their first attempts, one for each attempt::key.
+  template <class Request>
+  [[nodiscard]] std::vector<recorded_effect<Request>> effects() const {
+    std::vector<recorded_effect<Request>> all;
+    for (const auto& e : encoded_effects(std::string(Request::troupe_name()))) {
+      all.push_back({durable::decode_or_fail<Request>("the effect", e.request), e.key, e.attempts});
+    }
+    return all;
+  }
+  /// The app's own effect handlers never run. An effect without a result succeeds unless it has a
+  /// stub; one with a result needs a stub. `handler` is like that of app::effect().
+  template <class Request, class Handler>
+  void stub(Handler handler) {
+    using returned = std::invoke_result_t<Handler&, Request, const attempt&>;
+    using value = typename durable::without_outcome<std::remove_cvref_t<returned>>::type;
+    auto run = [handler = std::move(handler)](std::string_view bytes, const attempt& a) mutable {
+      return durable::encode_result_of(
+          [&] { return handler(durable::decode_or_fail<Request>("the effect", bytes), a); });
+    };
+    add_stub({.name = std::string(Request::troupe_name()),
+              .result = &durable::type_of<value>,
+              .run = std::move(run)});
+  }
+
+  /// Restarts one node with another version of the app, which must support the active version. The
+  /// highest version that all nodes support becomes active.
+  void upgrade(int node, const app& next);
+  /// Upgrades the nodes one after the other.
+  void rolling_upgrade(const app& next);
+
+  using backup_ptr = std::shared_ptr<const durable::checkpoint>;
+  /// A copy of the leader's state.
+  [[nodiscard]] backup_ptr backup();
+  /// Replaces all nodes by a new cluster with this state. An app is then stopped until start_app().
+  void restore(const backup_ptr& from);
+  void start_app();
+
+ private:
+  [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
+  [[nodiscard]] int current_leader() override;
+  [[nodiscard]] bool is_running(int node) override;
+  void start_node(int node) override;
+  void kill_node(int node) override;
+  void set_link(int node, int peer, bool is_cut) override;
+  void set_unreliable(bool is_unreliable) override;
+
+  [[nodiscard]] std::vector<recorded_effect<std::string>> encoded_effects(
+      const std::string& name) const;
+  void add_stub(durable::effect_definition added);
+
+  simulation_options options_;
+  std::shared_ptr<durable::simulated_cluster> cluster_;
+  std::shared_ptr<durable::app_client> client_;
+};
+
+}  // namespace troupe::testing
