@@ -102,8 +102,8 @@ class module_context {
 
   /// Serves `method` ("GET", "POST", …) at `pattern`: "/shop/orders" is that path,
   /// "/shop/orders/{id}" matches one segment and "/shop/files/{path...}" all that follows. A
-  /// pattern has at most one pair of braces. Its first segment is fixed, and is none of admin,
-  /// console, health, kv, metrics and nacos. A GET route also serves HEAD.
+  /// pattern has at most one pair of braces. Its first segment is fixed, and is none of actors,
+  /// admin, console, health, kv, metrics and nacos. A GET route also serves HEAD.
   void route(std::string method, std::string pattern, std::function<void(const http_call&)> handler,
              route_access access = route_access::administrators);
 
