@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+"""Each mistake in an actor gives one compile error, and that error says what to change.
+
+compile_errors_test.py COMPILER compiles all the mistakes at once, which takes about 3 s. It also
+checks that <troupe/actor.hpp> includes no large library.
+"""
+
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+PRELUDE = """
+#include <troupe/actor.hpp>
+#include <unordered_map>
+#define ACTOR(...) struct a { __VA_ARGS__ }; auto made = troupe::app("x").actors<a>();
+#define MESSAGE struct m { TROUPE_FIELDS(m) };
+#define HANDLER void on(troupe::context&, m) {}
+"""
+# The start of the expected error, and the mistake.
+MISTAKES = {
+    "add a public handler on(":
+        "MESSAGE ACTOR(TROUPE_FIELDS(a) using api = troupe::list<m>;)",
+    "add TROUPE_FIELDS(type, fields...) to this message":
+        "struct m {}; ACTOR(TROUPE_FIELDS(a) using api = troupe::list<m>; HANDLER)",
+    "add TROUPE_FIELDS(type, fields...) to this actor":
+        "ACTOR()",
+    "add TROUPE_FIELDS(type, fields...) to this struct, or change the type":
+        "ACTOR(float f; TROUPE_FIELDS(a, f))",
+    "replace the unordered container":
+        "ACTOR(std::unordered_map<std::string, int> f; TROUPE_FIELDS(a, f))",
+    "replace std::vector<bool>":
+        "ACTOR(std::vector<bool> f; TROUPE_FIELDS(a, f))",
+    "list each field and each field name only once":
+        'struct a { int f, g; TROUPE_NAMED_FIELDS(a, "a", "f", f, "f", g) };',
+    "replace m with the name of the enclosing struct":
+        "MESSAGE struct a { TROUPE_FIELDS(m) };",
+    "two structs of this app have the same name":
+        'struct m { TROUPE_NAMED_FIELDS(m, "a") };'
+        "ACTOR(TROUPE_FIELDS(a) using api = troupe::list<m>; HANDLER)",
+    "declare migrate as":
+        "ACTOR(TROUPE_FIELDS(a) void migrate(int) {})",
+    "give the effect handler the parameters":
+        'MESSAGE auto made = troupe::app("x").effect<m>([](m) {});',
+    "add this message to the receiver's":
+        'MESSAGE ACTOR(TROUPE_FIELDS(a)) void f(troupe::context& c) { c.send<a>("k", m{}); }',
+    "add this message to the actor's `api` list":
+        "MESSAGE ACTOR(TROUPE_FIELDS(a) using internal = troupe::list<m>; HANDLER)"
+        "auto f(troupe::ref<a> r) { return r.call(m{}); }",
+}
+# Each of the two structs with the same name is reported.
+REPORTED_TWICE = {"two structs of this app have the same name"}
+
+
+def run(compiler, source, *flags):
+    command = [compiler, "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never", *flags]
+    return subprocess.run([*command, "-x", "c++", "-"], input=source, text=True,
+                          capture_output=True, check=False)
+
+
+def main() -> int:
+    compiler = sys.argv[1]
+    source = PRELUDE + "".join(f"namespace mistake_{i} {{ {code} }}\n"
+                               for i, code in enumerate(MISTAKES.values()))
+    no_limit = ["-ferror-limit=0"] if "clang" in compiler else []
+    output = run(compiler, source, "-fsyntax-only", *no_limit).stderr
+    errors = re.findall(r"error: (.*)", output.replace("\\'", "'"))
+    problems = [f"an error does not say what to change: {error}" for error in errors
+                if not any(f"troupe: {start}" in error for start in MISTAKES)]
+    for start in MISTAKES:
+        count = sum(f"troupe: {start}" in error for error in errors)
+        if count != (2 if start in REPORTED_TWICE else 1):
+            problems.append(f"{count} errors start with: {start}")
+
+    headers = run(compiler, PRELUDE, "-M").stdout.split()
+    if not any(header.endswith("troupe/actor.hpp") for header in headers):
+        problems.append("the compiler did not list the included headers")
+    problems += [f"<troupe/actor.hpp> includes {header}" for header in headers
+                 if re.search(r"/(caf|msgpack|nlohmann|boost|rocksdb|spdlog)[/.]", header)]
+    print("\n".join(problems))
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
