@@ -97,8 +97,9 @@ std::optional<reply> call_record::find_by_key() {
     return failed_reply(error_code::invalid_argument,
                         "idempotency key: was already used for a different command to this actor");
   }
-  if (w_.record.status.idempotency_keys.bytes < w_.limits.idempotency_bytes_max)
+  if (w_.record.status.idempotency_keys.bytes < w_.limits.idempotency_bytes_max) {
     return std::nullopt;
+  }
   return failed_reply(error_code::overloaded, "the app's idempotency keys take their limit of " +
                                                   std::to_string(w_.limits.idempotency_bytes_max) +
                                                   " bytes; retry when some have expired");

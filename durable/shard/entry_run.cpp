@@ -252,8 +252,9 @@ reply entry_run::operator()(const effect_done_command& done) {
             .payload = done.value,
             .failure = failure});
   }
-  if (failure.code != error_code::ok)
+  if (failure.code != error_code::ok) {
     add_dead_letter(w_, *std::move(effect), failure, !is_answered);
+  }
   deliver_own_messages();
   return finish_with_status();
 }

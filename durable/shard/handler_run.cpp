@@ -180,8 +180,9 @@ std::uint64_t handler_run::request(const actor_definition& to, std::string_view 
 void handler_run::change_timer(std::string_view name, std::optional<work_item> next) {
   auto at = timers_.find(name);
   timer_change first;
-  if (at == timers_.end() && record_.timers > 0)
+  if (at == timers_.end() && record_.timers > 0) {
     first.stored = find_timer(scope_.view, actor_, name);
+  }
   const auto& before = at == timers_.end() ? first.stored : at->second.next;
   if (!before && !next) return;
   const auto count = timer_count_ + (next ? 1 : 0) - (before ? 1 : 0);
@@ -315,7 +316,8 @@ void delete_garbage(shard_write& w, std::uint64_t rows_max) {
     }
     w.batch.erase(garbage_key);
     --w.record.garbage;
-    return rows_max > 0 && --rows_max > 0;
+    if (rows_max > 0) --rows_max;
+    return rows_max > 0;
   });
 }
 

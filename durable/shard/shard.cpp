@@ -34,7 +34,11 @@ error check_running(const std::string& app, const shard_status& status,
             {}};
   }
   if (status.schema_version == 0 && !std::holds_alternative<declare_command>(sent.command)) {
-    return {error_code::no_leader, "app " + app + " is starting: its schema is not stored yet", {}};
+    return {error_code::no_leader,
+            "app " + app +
+                " is starting: it needs a leader whose program has the active version as its "
+                "own; if this lasts, give all nodes the same program and unpin the version",
+            {}};
   }
   return {};
 }

@@ -95,6 +95,16 @@ TEST_CASE("a driver proposes a tick only when a timer is due") {
   CHECK(d.wake_ms == never_ms);
 }
 
+TEST_CASE("a driver ignores a status that is older than one it has seen") {
+  test_shard s;
+  const auto older = s.status();
+  s.call("a", {{verb::set_timer, "t", 5}});
+  driver logic(probe_app(), {.origin = 7});
+  logic.observe(s.status());
+  logic.observe(older);
+  CHECK(logic.take_output(start_ms).wake_ms == start_ms + 5);
+}
+
 TEST_CASE("a driver drains the outbox and pauses after each lost result") {
   test_shard s({.entry_handlers_max = 1});
   driven d(s);

@@ -72,7 +72,7 @@ TEST_CASE("a cursor expires only when an event of its own actor was dropped") {
 
 TEST_CASE("no poll has a silent gap while actors are destroyed and events are dropped") {
   test_shard s({.event_bytes_max = 400});
-  std::mt19937 random(1);
+  std::mt19937 random(GENERATE(1U, 2U));
   std::string published;  // by the actor "0"
   std::vector<std::pair<event_cursor, std::size_t>> cursors{{{}, 0}};
   std::size_t expired = 0;

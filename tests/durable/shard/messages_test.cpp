@@ -81,8 +81,9 @@ TEST_CASE("a failed message or timer blocks nothing and can be retried once") {
 
 TEST_CASE("the oldest dead letters are dropped and counted above their limit") {
   test_shard s({.dead_letter_bytes_max = 250});
-  for (const auto* why : {"1", "2", "3", "4"})
+  for (const auto* why : {"1", "2", "3", "4"}) {
     s.call("a", {{verb::send, "b", 0, {{verb::reject, why}}}});
+  }
   CHECK(s.summary.dead_letters_dropped == 1);
   CHECK(s.status().dead_letters_dropped == 2);
   const auto first = s.read<work_reply>(dead_letters_query{0, 1});

@@ -132,10 +132,10 @@ TEST_CASE("a full lane table rejects only new lanes") {
 
 TEST_CASE("an hour of short-lived clients leaves only the lanes of the last 15 minutes") {
   test_shard s;
-  std::mt19937_64 random(1);
+  std::uint64_t counter = 0;
   std::uint64_t lanes_most = 0;
   for (int client = 0; client < 2000; ++client) {
-    call_lanes lanes([&] { return random(); });
+    call_lanes lanes([&] { return ++counter; });
     auto call = test_shard::call_of("a", {});
     call.id = lanes.begin(0);
     call.id.position = s.summary.status.position;
