@@ -37,7 +37,7 @@ class processes final : public test_cluster {
 
   /// Stops one node with SIGTERM, starts another program on its data and waits until it is ready.
   void upgrade(int node, const std::string& program);
-  /// Upgrades the nodes one after the other.
+  /// Waits until the running nodes are ready, then upgrades all nodes one after the other.
   void rolling_upgrade(const std::string& program);
 
   /// As host:port.
@@ -54,7 +54,8 @@ class processes final : public test_cluster {
   void set_link(int node, int peer, bool is_cut) override;
 
   void check_program(const std::string& program) const;
-  void wait_until_ready(int node);
+  /// `health` is "live" or "ready".
+  void wait_until_node_is(int node, const std::string& health);
 
   struct parts;
   std::unique_ptr<parts> parts_;

@@ -92,7 +92,7 @@ processes::processes(const std::string& program, std::string group,
   parts_->flags = options.flags;
   parts_->flags.insert(parts_->flags.end(), {"--members", members});
   heal();
-  for (int id = 1; id <= nodes(); ++id) wait_until_ready(id);
+  for (int id = 1; id <= nodes(); ++id) wait_until_node_is(id, "ready");
   const auto path = "/admin/v1/groups/" + parts_->group;
   if (durable::loopback_get(parts_->node(1).http_port.port(), path).empty()) {
     fail(program + " has no app or processor named " + parts_->group);
@@ -138,13 +138,13 @@ bool processes::run_until(const std::function<bool()>& is_done, duration timeout
   }
 }
 
-void processes::wait_until_ready(int node) {
+void processes::wait_until_node_is(int node, const std::string& health) {
   const auto& waited_for = parts_->node(node);
-  const auto is_ready = [&] {
-    return !durable::loopback_get(waited_for.http_port.port(), "/health/ready").empty();
+  const auto has_health = [&] {
+    return !durable::loopback_get(waited_for.http_port.port(), "/health/" + health).empty();
   };
-  if (!run_until(is_ready, node_timeout)) {
-    fail("node " + std::to_string(node) + " is not ready after a minute" +
+  if (!run_until(has_health, node_timeout)) {
+    fail("node " + std::to_string(node) + " is not " + health + " after a minute" +
          waited_for.last_output());
   }
 }
@@ -153,6 +153,8 @@ void processes::upgrade(int node, const std::string& program) {
   check_node(node);
   check_program(program);
   auto& upgraded = parts_->node(node);
+  // A process that has just started does not handle SIGTERM yet.
+  if (is_running(node)) wait_until_node_is(node, "live");
   upgraded.is_stopping = true;
   upgraded.process.terminate();
   if (!run_until([&] { return !upgraded.process.is_running(); }, node_timeout)) {
@@ -160,10 +162,13 @@ void processes::upgrade(int node, const std::string& program) {
   }
   upgraded.program = program;
   start_node(node);
-  wait_until_ready(node);
+  wait_until_node_is(node, "ready");
 }
 
 void processes::rolling_upgrade(const std::string& program) {
+  for (int node = 1; node <= nodes(); ++node) {
+    if (is_running(node)) wait_until_node_is(node, "ready");
+  }
   for (int node = 1; node <= nodes(); ++node) upgrade(node, program);
 }
 

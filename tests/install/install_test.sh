@@ -168,5 +168,7 @@ for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
 done
 check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_cluster ReleasedTest
 check "an embedding project gets the same headers and libraries" embed
-[ -e .git ] && check "the shop can fetch Troupe from a git URL" embed_from_git
+if [ -e .git ] && git rev-parse HEAD >/dev/null 2>&1; then
+  check "the shop can fetch Troupe from a git URL" embed_from_git
+fi
 [ "$FAILED" -eq 0 ]

@@ -183,6 +183,7 @@ TEST_CASE("version 1 stays active if an upgrade stops halfway and is rolled back
 
 TEST_CASE("the simulation finds a new rule that does not wait for its version") {
   simulation sim(meters<first_meter>(1));
+  REQUIRE(sim.call(sim.ref<first_meter>("m"), charge{10}));
   sim.upgrade(1, meters<second_meter<1>>(2));
   const auto charge_everywhere = [&] {
     static_cast<void>(sim.call(sim.ref<first_meter>("m"), charge{10}));

@@ -133,16 +133,23 @@ struct returns_only_the_last_event : shard {
   }
 };
 
-}  // namespace
-
-TEST_CASE("actors keep all their guarantees under random faults") {
-  const int seed = GENERATE(range(1, 9));
+void check_seed(int seed) {
   CAPTURE(seed);
   auto options = with_limits(seed, seed % 4 == 0 ? shard_limits{} : small_limits());
   options.nodes = std::array{3, 5, 3, 1, 3, 2, 3, 3}[seed % 8];
   const auto checked = check_ring(options);
   CHECK(checked.violations == std::set<std::string>{});
   CHECK(checked.steps == 48);
+}
+
+}  // namespace
+
+TEST_CASE("actors keep all their guarantees under random faults") {
+  check_seed(GENERATE(range(1, 9)));
+}
+
+TEST_CASE("actors keep all their guarantees with 1,000 more seeds", "[.long]") {
+  check_seed(GENERATE(range(9, 1009)));
 }
 
 TEST_CASE("the same seed gives the same simulation, and another seed another") {
