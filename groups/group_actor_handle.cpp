@@ -9,11 +9,6 @@ caf::atom_value category() {
   return caf::atom("troupe");
 }
 
-caf::error to_caf(error e) {
-  return {static_cast<std::uint8_t>(e.code), category(),
-          caf::make_message(std::move(e.message), std::move(e.leader))};
-}
-
 /// Brings the answer, which comes on any thread, back to the handle's own.
 completion answer_to(group_actor_handle::pointer self) {
   auto asked = std::make_shared<caf::typed_response_promise<response>>(
@@ -37,7 +32,7 @@ group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, 
         if (*a.answer) {
           a.asked->deliver(std::move(**a.answer));
         } else {
-          a.asked->deliver(to_caf(std::move(*a.answer).error()));
+          a.asked->deliver(to_caf_error(std::move(*a.answer).error()));
         }
       },
   };
@@ -47,6 +42,11 @@ group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, 
 
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to) {
   return system.spawn(make_handle, std::move(to));
+}
+
+caf::error to_caf_error(error e) {
+  return {static_cast<std::uint8_t>(e.code), category(),
+          caf::make_message(std::move(e.message), std::move(e.leader))};
 }
 
 error failure_of(const caf::error& e) {

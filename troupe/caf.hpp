@@ -1,12 +1,21 @@
 // caf: for programs built from CAF 0.17 actors: a typed actor as a group's processor, and a group
-// as a typed actor. This is the only public header that includes CAF. See examples/actor_processor.
+// or a durable actor as a typed actor. This is the only public header that includes CAF. See
+// examples/actor_processor.
 #pragma once
 
+#include <chrono>
+#include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
 
 #include "actors/apply_command.hpp"
 #include "groups/messages.hpp"
+#include "groups/processing/actor_replica.hpp"
 #include "troupe/group.hpp"
 #include "troupe/node.hpp"
 
@@ -34,6 +43,61 @@ using groups::processor_maker;
 
 /// Like node::add(), with the same errors, for a group whose processor is an actor.
 error add_actor_processor(node& on, std::string name, processor_maker maker);
+
+/// The type of an actor for add_actor(), which also accepts the given messages of its own.
+template <class... Signatures>
+using processor_actor =
+    actors::processor_actor::extend<caf::reacts_to<groups::commit_again>, Signatures...>;
+
+/// The local replica of the group that an add_actor() function serves.
+class replica {
+ public:
+  /// Internal.
+  explicit replica(std::shared_ptr<persistence::group_state> data) : data_(std::move(data)) {}
+
+  /// Returns the actor's behavior: `handlers` for its own messages, and handlers that pass
+  /// commands, queries and hooks to `served`. All of them run in this actor, so they may share data
+  /// without a lock, and must not block. The processor's group(), may_block(), query_may_scan() and
+  /// followers_may_lag() are ignored. Call it once.
+  template <class... Signatures, class... Handlers>
+  typename caf::typed_actor<Signatures...>::behavior_type behavior(
+      caf::typed_event_based_actor<Signatures...>* self, std::shared_ptr<processor> served,
+      Handlers... handlers) const {
+    const auto own = std::make_shared<groups::actor_replica>(
+        std::move(served), *data_, [self](std::chrono::milliseconds pause) {
+          self->delayed_send(caf::typed_actor<Signatures...>(self), pause, groups::commit_again{});
+        });
+    return {
+        [self, own](const actors::apply_batch& batch) -> caf::result<actors::apply_done> {
+          auto promise = self->template make_response_promise<actors::apply_done>();
+          own->apply(batch, promise);
+          return promise;
+        },
+        [own](actors::query_job& job) { own->query(job); },
+        [own](const actors::leadership& now) { own->role_changed(now.state); },
+        [own](groups::commit_again) { own->commit(); },
+        std::move(handlers)...,
+    };
+  }
+
+ private:
+  std::shared_ptr<persistence::group_state> data_;
+};
+
+/// Like add_actor_processor(), but Troupe handles batches, commits and queries. `Actor` is a
+/// processor_actor<...>, and `make(Actor::pointer, replica)` returns replica::behavior(). It is
+/// called again in a new actor each time the replica restarts, possibly while the old actor still
+/// runs, so create the processor inside it.
+template <class Actor, class Make>
+error add_actor(node& on, std::string name, Make make) {
+  return add_actor_processor(
+      on, std::move(name),
+      [make](caf::actor_system& system, const std::shared_ptr<persistence::group_state>& data) {
+        return actors::processor_actor(
+            system.spawn([make, data](typename Actor::pointer self) ->
+                         typename Actor::behavior_type { return make(self, replica(data)); }));
+      });
+}
 
 /// Like group::propose().
 struct group_command {
@@ -68,6 +132,79 @@ group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to)
 
 /// Converts the handle's caf::error. Any other error, such as a CAF timeout, is outcome_unknown.
 error failure_of(const caf::error& e);
+/// The inverse, for a code other than `ok`.
+caf::error to_caf_error(error e);
+
+// From actor.hpp, which a program includes to use what follows.
+template <class Actor>
+class ref;
+template <class... Messages>
+struct list;
+
+/// Internal: sent by a durable actor's handle to itself when a call completes.
+struct call_finished {
+  std::function<void()> respond;
+};
+
+/// Internal.
+template <class Actor, class Api = typename Actor::api>
+struct caf_handle_of;
+template <class Actor, class... Messages>
+struct caf_handle_of<Actor, list<Messages...>> {
+  template <class Message>
+  using result_of = typename ref<Actor>::template result_of<Message>;
+  using type =
+      caf::typed_actor<typename caf::replies_to<Messages>::template with<result_of<Messages>>...,
+                       caf::reacts_to<call_finished>>;
+
+  template <class Message>
+  static void call(typename type::pointer self, const ref<Actor>& to, const Message& message,
+                   std::chrono::milliseconds timeout) {
+    // The promise belongs to the actor's thread, and the result arrives on any other.
+    auto promise = std::make_shared<caf::response_promise>(
+        self->template make_response_promise<caf::response_promise>());
+    to.call(message, {.timeout = timeout}, [me = type(self), promise](auto r) {
+      caf::anon_send(me, call_finished{[promise, r = std::move(r)]() mutable {
+                       if (!r) {
+                         promise->deliver(to_caf_error(std::move(r).error()));
+                       } else if constexpr (std::is_void_v<result_of<Message>>) {
+                         promise->deliver(caf::make_message());
+                       } else {
+                         promise->deliver(*std::move(r));
+                       }
+                     }});
+    });
+  }
+
+  static typename type::behavior_type make(typename type::pointer self, const ref<Actor>& to,
+                                           std::chrono::milliseconds timeout) {
+    return {
+        [self, to, timeout](const Messages& message) {
+          call(self, to, message, timeout);
+          return caf::delegated<result_of<Messages>>{};
+        }...,
+        [](const call_finished& finished) { finished.respond(); },
+    };
+  }
+};
+
+/// A durable actor as a typed actor in this process.
+///   accepts  the messages of Actor::api, and replies with the handler's result or a caf::error;
+///            see failure_of(). Calls that are in flight together may take effect in any order
+///   blocks   no
+///   limit    the app's group's own; further requests fail at once with overloaded
+template <class Actor>
+using caf_handle_type = typename caf_handle_of<Actor>::type;
+
+/// Spawns the handle, which lives like that of spawn_group_actor_handle(). Each message becomes a
+/// ref::call() with `timeout`; give CAF's request() a longer one.
+template <class Actor>
+caf_handle_type<Actor> caf_handle(caf::actor_system& system, const ref<Actor>& to,
+                                  std::chrono::milliseconds timeout = std::chrono::seconds{10}) {
+  return system.spawn([to, timeout](typename caf_handle_type<Actor>::pointer self) {
+    return caf_handle_of<Actor>::make(self, to, timeout);
+  });
+}
 
 }  // namespace troupe
 
@@ -82,3 +219,28 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::response)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_command)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_query)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::group_answer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::call_finished)
+
+// A struct with TROUPE_FIELDS, or a container of them, may be sent between the actors of one
+// process. For another result type that CAF rejects, such as std::optional<int>, use
+// CAF_ALLOW_UNSAFE_MESSAGE_TYPE.
+template <class T>
+requires requires {
+  typename T::troupe_self;
+}
+struct caf::allowed_unsafe_message_type<T> : std::true_type {};
+template <class T>
+requires requires {
+  typename T::troupe_self;
+}
+struct caf::allowed_unsafe_message_type<std::optional<T>> : std::true_type {};
+template <class T>
+requires requires {
+  typename T::troupe_self;
+}
+struct caf::allowed_unsafe_message_type<std::vector<T>> : std::true_type {};
+template <class T>
+requires requires {
+  typename T::troupe_self;
+}
+struct caf::allowed_unsafe_message_type<std::map<std::string, T>> : std::true_type {};

@@ -1,0 +1,45 @@
+// actor_replica: runs a processor inside a user's own actor, for troupe::add_actor(). It is the
+// state of that actor's standard handlers. Independent of the actor's type and other messages.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+
+#include "actors/messages.hpp"
+#include "persistence/group_state.hpp"
+#include "troupe/processor.hpp"
+
+namespace troupe::groups {
+
+/// Sent by the actor to itself while the store is stalled.
+struct commit_again {};
+
+class actor_replica {
+ public:
+  /// Calls processor::loaded(). `commit_later` must call commit() after the pause.
+  actor_replica(std::shared_ptr<processor> served, const persistence::group_state& data,
+                std::function<void(std::chrono::milliseconds pause)> commit_later);
+
+  /// Only one batch is in flight at a time.
+  void apply(const actors::apply_batch& batch,
+             caf::typed_response_promise<actors::apply_done> promise);
+  void commit();
+  void query(actors::query_job& job) const;
+  void role_changed(const member_state& now);
+
+ private:
+  std::shared_ptr<processor> served_;
+  std::function<void(std::chrono::milliseconds)> commit_later_;
+  bool is_leader_ = false;
+
+  // The batch in flight, if `write_` is set.
+  std::unique_ptr<persistence::state_write> write_;
+  persistence::applied_change change_;
+  actors::apply_done done_;
+  caf::typed_response_promise<actors::apply_done> promise_;
+};
+
+}  // namespace troupe::groups
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::groups::commit_again)

@@ -1,0 +1,133 @@
+// What troupe/caf.hpp adds for durable actors and processors, on real nodes in one process.
+#include "troupe/caf.hpp"
+
+#include <mutex>
+
+#include "tests/groups/cluster_fixture.hpp"
+#include "troupe/actor.hpp"
+
+namespace caf_test {
+
+using namespace troupe;
+using namespace std::chrono_literals;
+using testing::patience;
+
+// clang-format off
+struct append { std::string line; TROUPE_FIELDS(append, line) };
+struct lines  {                   TROUPE_FIELDS(lines) };
+// clang-format on
+
+struct notebook {
+  std::vector<append> content;
+  TROUPE_FIELDS(notebook, content)
+  using api = list<append, lines>;
+
+  outcome<void> on(context&, const append& m) {
+    if (m.line.empty()) return reject("empty line");
+    content.push_back(m);
+    return {};
+  }
+  const std::vector<append>& on(const context&, lines) const { return content; }
+};
+
+TEST_CASE("a durable actor's CAF handle replies with results and rejections") {
+  testing::cluster nodes(1, {});
+  REQUIRE(nodes.at(1).add(app("notes").actors<notebook>()).code == error_code::ok);
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const caf::scoped_actor self{system};
+  const auto handle = caf_handle(system, ref<notebook>(nodes.at(1), "notes", "n-1"), patience);
+
+  std::vector<std::string> seen;
+  const auto failed = [&](const caf::error& e) {
+    seen.push_back(std::string(name_of(failure_of(e).code)) + ": " + failure_of(e).message);
+  };
+  for (const auto* line : {"first", ""}) {
+    self->request(handle, caf::infinite, append{line})
+        .receive([&] { seen.emplace_back("appended"); }, failed);
+  }
+  self->request(handle, caf::infinite, lines{})
+      .receive(
+          [&](const std::vector<append>& all) {
+            for (const auto& one : all) seen.push_back(one.line);
+          },
+          failed);
+  CHECK(seen == std::vector<std::string>{"appended", "refused: empty line", "first"});
+}
+
+/// Appends each command to one key, and keeps a log of its hooks.
+class journal : public processor {
+ public:
+  std::string hooks;
+
+  std::string group() const override { return "journal"; }
+  reply apply(const command& entry, state_batch& batch) override {
+    batch.put("text", batch.get("text").value_or("") + std::string(entry.data.view()));
+    if (entry.data.view() == "!") throw std::runtime_error("bad command");
+    return reply::ok();
+  }
+  reply query(std::string_view, const state_view& view) const override {
+    return reply::ok(view.get("text").value_or(""));
+  }
+  void loaded(const state_view&) override { hooks += "loaded"; }
+  void committed() override { hooks += hooks.ends_with('+') ? "" : "+"; }
+  void leader_started(raft::term) override { hooks += " leading"; }
+};
+
+TEST_CASE(
+    "an actor from add_actor() applies commands, and shares its processor with own handlers") {
+  using journal_actor = processor_actor<caf::replies_to<caf::get_atom>::with<std::string>>;
+  testing::cluster nodes(1, {});
+  std::mutex guard;
+  caf::actor_addr newest;
+  const auto start_journal = [&] {
+    const auto added = add_actor<journal_actor>(
+        nodes.at(1), "journal", [&](journal_actor::pointer me, const replica& r) {
+          const auto served = std::make_shared<journal>();
+          const std::lock_guard lock(guard);
+          newest = me->address();
+          return r.behavior(me, served, [served](caf::get_atom) { return served->hooks; });
+        });
+    REQUIRE(added.code == error_code::ok);
+  };
+  const auto hooks = [&]() -> std::string {
+    std::unique_lock lock(guard);
+    const auto actor = caf::actor_cast<journal_actor>(newest);
+    lock.unlock();
+    if (!actor) return "no actor";
+    const auto logged = caf::make_function_view(actor)(caf::get_atom::value);
+    return logged ? *logged : "no response";
+  };
+  const auto leads = [&] { return hooks().find("leading") != std::string::npos; };
+  const auto text = [&] {
+    const auto r = nodes.at(1).group("journal").query("", {.timeout = patience}).get();
+    return r ? std::string(r->data.view()) : r.error().message;
+  };
+
+  start_journal();
+  REQUIRE(testing::eventually(leads));
+  const auto log = nodes.at(1).group("journal");
+  const propose_options patiently{.timeout = patience, .expected_term = {}};
+  CHECK(log.propose("a", patiently).get());
+  CHECK(log.propose("!", patiently).get().error().code == error_code::refused);
+  CHECK(log.propose("b", patiently).get());
+  CHECK(text() == "ab");
+  CHECK(hooks().starts_with("loaded"));
+  CHECK(hooks().ends_with("leading+"));
+
+  // An address must not outlive its actor system.
+  const auto stop = [&] {
+    std::unique_lock lock(guard);
+    newest = nullptr;
+    lock.unlock();
+    nodes.stop(raft::node_id(1));
+  };
+  stop();
+  nodes.start(raft::node_id(1));
+  start_journal();
+  CHECK(testing::eventually(leads));
+  CHECK(text() == "ab");
+  stop();
+}
+
+}  // namespace caf_test
