@@ -39,8 +39,9 @@ class retries {
 
   /// Schedules `attempt` after a pause. Returns false instead if the deadline would pass first.
   bool schedule(std::function<void()> attempt) {
-    if (now() - attempt_start_ >= attempt_timeout_)
+    if (now() - attempt_start_ >= attempt_timeout_) {
       attempt_timeout_ = bounded(2 * attempt_timeout_);
+    }
     const auto pause = pauses_.next();
     if (left() <= pause) return false;
     timing_->after(pause, std::move(attempt));

@@ -39,8 +39,9 @@ void value_path::fail_range(bool is_signed, unsigned bits) const {
 }
 
 void value_path::check_depth(int depth_max) const {
-  if (depth_ >= depth_max)
+  if (depth_ >= depth_max) {
     fail("is nested more than " + std::to_string(depth_max) + " levels deep");
+  }
 }
 
 bool wide_integer::fits(bool is_signed, unsigned width_bits) const {
