@@ -29,6 +29,8 @@ class memory_budget;
 
 namespace troupe {
 
+class app;
+
 /// `id`, `members` and `data_directory` are required. Most fields match a flag of trouped; see
 /// docs/reference/settings.md. Programs may initialize them by position: add new ones at the end.
 struct node_options {
@@ -113,6 +115,9 @@ class node : public cluster_view {
   /// begins to serve. Readiness ignores a group that is not `needed`, which suits one that nodes of
   /// the previous release lack. Errors: duplicate_group, invalid_argument.
   error add(std::shared_ptr<processor> p, bool needed = true);
+  /// Starts an app of durable actors (actor.hpp) as a group with the app's name and versions. Link
+  /// troupe::durable. Errors: duplicate_group, invalid_argument.
+  error add(const app& added);
   /// Declares that all processors are added, so stored groups without one are reported as
   /// unregistered. Without this call, that happens 10 s after the last add(). Groups may still be
   /// added later. Blocks on the disk.

@@ -15,6 +15,8 @@
 
 namespace troupe {
 
+class app;
+
 /// What --help, --version and start-up errors say about the program.
 struct program_info {
   std::string name{};         ///< default: the file name of the executable
@@ -42,6 +44,8 @@ class server {
   /// Adds the processor's group. With a `form`, administrators can call the group from troupectl
   /// and the console.
   server& add(std::shared_ptr<processor> p, std::optional<text_form> form = {});
+  /// Adds an app of durable actors; see actor.hpp.
+  server& add(const app& added);
   /// Adds a group that is created in another way, such as by add_actor_processor().
   server& add(std::string name, group_maker make, std::optional<text_form> form = {});
   /// Adds settings, HTTP routes, metrics or hooks. Modules start in the order in which they were

@@ -1,0 +1,19 @@
+// clock_exchange: how nodes ask each other for their wall clocks (docs/internals/actor-host.md).
+// Independent of what is derived from them.
+#pragma once
+
+#include <memory>
+
+#include "durable/host/voter_clocks.hpp"
+#include "groups/requests/neighbours.hpp"
+
+namespace troupe::durable {
+
+local_time read_local_time();
+
+/// Idempotent.
+void serve_clock(groups::neighbours& nodes);
+/// Asks each of the other voters once. The responses are added to `clocks`.
+void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
+
+}  // namespace troupe::durable

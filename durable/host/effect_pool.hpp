@@ -1,0 +1,43 @@
+// effect_pool: the threads on which one app's effect handlers run and may block. Independent of
+// what they do. Thread-safe.
+//
+//   bound   threads_max threads, started on demand; the driver limits the queue to as many jobs
+#pragma once
+
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+namespace troupe::durable {
+
+class effect_pool {
+ public:
+  explicit effect_pool(std::size_t threads_max) : threads_max_(threads_max) {}
+  effect_pool(const effect_pool&) = delete;
+  effect_pool& operator=(const effect_pool&) = delete;
+  ~effect_pool() { stop(); }
+
+  /// Does nothing after stop(). Throws std::system_error if a thread cannot be started.
+  void run(std::function<void()> job);
+  /// Drops the jobs that have not started.
+  void clear();
+  /// The same, and waits for the others.
+  void stop();
+
+ private:
+  void work();
+
+  const std::size_t threads_max_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<std::function<void()>> jobs_;
+  std::vector<std::thread> threads_;
+  std::size_t busy_ = 0;
+  bool is_stopped_ = false;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,89 @@
+// hosted_app: an app as the rest of its node uses it: its definition, requests to its shard, and
+// this node's counters. Independent of HTTP and of CAF.
+//
+// Thread-safe and non-blocking. Requests are trusted: check permissions and set `caller` first.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "durable/app_definition.hpp"
+#include "durable/protocol.hpp"
+#include "durable/shard/cluster_clock.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::durable {
+
+/// Runs of one handler or effect. For an effect, `failed` counts the attempts that threw.
+struct run_counts {
+  std::uint64_t returned = 0;
+  std::uint64_t rejected = 0;
+  std::uint64_t failed = 0;
+};
+
+struct delay_sum {
+  std::uint64_t count = 0;
+  std::uint64_t total_ms = 0;
+};
+
+/// What this replica has applied since the process started, including entries that it replayed.
+struct app_counters {
+  /// By actor type and handler name; commands only.
+  std::map<std::pair<std::string, std::string>, run_counts> handlers{};
+  std::map<std::string, run_counts> effects{};  ///< the attempts made on this node
+  delay_sum timer_delay{};
+  delay_sum message_delay{};
+  std::uint64_t dead_letters = 0;
+};
+
+/// This node's view of an app. It needs no leader, and may be stale.
+struct app_report {
+  shard_status status{};
+  bool is_stopped = false;  ///< restored from another cluster; needs a start_command
+  std::string problem{};    ///< why the app cannot accept calls, apart from that; empty if it can
+  clock_reading clock{};
+  std::uint64_t waiting_polls = 0;
+  app_counters counters{};
+};
+
+class hosted_app {
+ public:
+  hosted_app() = default;
+  hosted_app(const hosted_app&) = delete;
+  hosted_app& operator=(const hosted_app&) = delete;
+  virtual ~hosted_app() = default;
+
+  [[nodiscard]] virtual const app_definition& definition() const = 0;
+  /// See shard::active_schema().
+  [[nodiscard]] virtual std::shared_ptr<const schema> active_schema() const = 0;
+
+  /// One attempt, forwarded to the leader. Decode the response with decode_reply(). Below feature
+  /// level 2 it fails with refused.
+  virtual void propose(const shard_command& command, const propose_options& options,
+                       completion done) = 0;
+  /// A poll_query with a `wait_ms` is held until has_update(), at most for poll_wait_ms_max, and
+  /// ends a second before the timeout. It fails with overloaded beyond waiting_polls_max.
+  virtual void query(const shard_query& query, const query_options& options, completion done) = 0;
+
+  [[nodiscard]] virtual app_report report() const = 0;
+  /// For a graceful shutdown: completes the waiting polls, and lets no more wait.
+  virtual void release_polls() = 0;
+};
+
+inline constexpr std::uint32_t poll_wait_ms_max = 60'000;
+inline constexpr std::size_t waiting_polls_max = 32'768;  ///< per app and node
+
+/// Null if the node has no such app. Takes no lock, so it suits every request.
+std::shared_ptr<hosted_app> find_app(node& on, const std::string& name);
+/// Sorted by name.
+std::vector<std::shared_ptr<hosted_app>> apps_of(node& on);
+
+}  // namespace troupe::durable

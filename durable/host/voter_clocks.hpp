@@ -1,0 +1,48 @@
+// voter_clocks: keeps a recent sample of each voter's wall clock and derives cluster time from
+// them. Reads no clock itself, and is independent of how samples are requested. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <vector>
+
+#include "durable/shard/cluster_clock.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::durable {
+
+/// One node's two clocks at one moment.
+struct local_time {
+  std::uint64_t wall_ms = 0;
+  std::uint64_t monotonic_ms = 0;
+};
+
+class voter_clocks {
+ public:
+  static constexpr std::uint64_t sample_interval_ms = 1'000;
+  /// A sample is wrong by at most half of its round trip. Slower ones are ignored.
+  static constexpr std::uint64_t round_trip_ms_max = 1'000;
+  static constexpr std::uint64_t sample_age_ms_max = 3'000;
+
+  explicit voter_clocks(raft::node_id self) : self_(self) {}
+
+  void set_voters(std::vector<raft::node_id> voters);
+  /// The voters other than this node.
+  [[nodiscard]] std::vector<raft::node_id> peers() const;
+  /// `sent_ms` and `received_ms` are this node's monotonic time.
+  void add_sample(raft::node_id peer, std::uint64_t wall_ms, std::uint64_t sent_ms,
+                  std::uint64_t received_ms);
+  /// `shard_ms` is shard_status::now_ms.
+  clock_reading read(local_time now, std::uint64_t shard_ms);
+
+ private:
+  const raft::node_id self_;
+  mutable std::mutex mutex_;
+  std::vector<raft::node_id> voters_;
+  std::map<raft::node_id, local_time> samples_;  ///< the peer's wall time at our monotonic time
+  std::uint64_t monotonic_ms_ = 0;               ///< the highest so far; callers race
+  cluster_clock clock_;
+};
+
+}  // namespace troupe::durable

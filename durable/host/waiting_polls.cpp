@@ -1,0 +1,148 @@
+#include "durable/host/waiting_polls.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "actors/callback.hpp"
+#include "durable/host/hosted_app.hpp"
+
+namespace troupe::durable {
+
+struct waiting_polls::poll {
+  poll_query query;  ///< with a wait_ms of 0
+  completion done;
+  std::uint64_t wait_end_ms = 0;
+  std::uint64_t deadline_ms = 0;
+  response last_reply{};
+  bool is_last_query = false;
+  bool has_changed = false;                 ///< since the query in flight was sent
+  std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
+};
+
+void waiting_polls::add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms,
+                        completion done) {
+  constexpr std::uint64_t last_query_ms = 1'000;
+  const auto wait_ms =
+      std::min<std::uint64_t>({std::exchange(query.wait_ms, 0), poll_wait_ms_max,
+                               timeout_ms - std::min(timeout_ms / 2, last_query_ms)});
+  const auto p = std::make_shared<poll>(
+      poll{std::move(query), std::move(done), now_ms + wait_ms, now_ms + timeout_ms});
+  std::unique_lock lock(mutex_);
+  if (size_ >= polls_max_) {
+    lock.unlock();
+    return actors::call_back(
+        p->done, raft::unexpected(error{
+                     error_code::overloaded,
+                     "this node already holds " + std::to_string(polls_max_) + " polls of the app",
+                     {}}));
+  }
+  // Before the query, so that no commit falls between the reply and the wait.
+  by_actor_[p->query.actor].insert(p);
+  ++size_;
+  lock.unlock();
+  send_query(p, now_ms);
+}
+
+// Always linearizable: a replica that restarts may be behind the cursor for a moment.
+void waiting_polls::send_query(const poll_ptr& p, std::uint64_t now_ms) {
+  p->is_last_query = now_ms >= p->wait_end_ms;
+  query_options options;
+  const auto left_ms = p->deadline_ms > now_ms ? p->deadline_ms - now_ms : 1;
+  options.timeout = std::min(options.timeout, std::chrono::milliseconds(left_ms));
+  send_(raft::bytes(encode(shard_query{p->query})), options,
+        [self = shared_from_this(), p](result outcome) { self->replied(p, std::move(outcome)); });
+}
+
+void waiting_polls::replied(const poll_ptr& p, result outcome) {
+  std::optional<event_cursor> wait_after;
+  if (outcome && !p->is_last_query) {
+    const auto reply = decode_reply<poll_reply>(outcome->data.view());
+    if (reply && !has_update(p->query, *reply)) wait_after = reply->cursor;
+  }
+  std::unique_lock lock(mutex_);
+  if (!wait_after || is_released_) {
+    remove(p);
+    lock.unlock();
+    // After an empty reply the client would poll this node again, without a pause.
+    if (wait_after) {
+      outcome = raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}});
+    }
+    return actors::call_back(p->done, std::move(outcome));
+  }
+  p->query.after = wait_after;
+  p->last_reply = *std::move(outcome);
+  set_due(p, std::exchange(p->has_changed, false) ? 0 : p->wait_end_ms);
+  const bool is_next = due_.begin()->second == p;
+  lock.unlock();
+  if (is_next) wake_();
+}
+
+void waiting_polls::committed(const commit_summary& summary) {
+  std::unique_lock lock(mutex_);
+  if (size_ == 0) return;
+  if (summary.is_reloaded) {
+    for (const auto& [actor, polls] : by_actor_) {
+      for (const auto& p : polls) mark_changed(p);
+    }
+  }
+  for (const auto& handled : summary.handlers) {
+    const auto found = handled.has_changed ? by_actor_.find(handled.actor) : by_actor_.end();
+    if (found == by_actor_.end()) continue;
+    for (const auto& p : found->second) mark_changed(p);
+  }
+  const bool is_due = !due_.empty() && due_.begin()->first == 0;
+  lock.unlock();
+  if (is_due) wake_();
+}
+
+std::uint64_t waiting_polls::run(std::uint64_t now_ms) {
+  constexpr std::size_t turn_polls_max = 1024;
+  std::vector<poll_ptr> due;
+  std::unique_lock lock(mutex_);
+  while (!due_.empty() && due_.begin()->first <= now_ms && due.size() < turn_polls_max) {
+    due.push_back(due_.begin()->second);
+    due.back()->due.reset();
+    due_.erase(due_.begin());
+  }
+  const auto next_ms = due_.empty() ? never_ms : due_.begin()->first;
+  lock.unlock();
+  for (const auto& p : due) send_query(p, now_ms);
+  return next_ms;
+}
+
+void waiting_polls::release() {
+  std::unique_lock lock(mutex_);
+  is_released_ = true;
+  const auto waiting = std::exchange(due_, {});
+  for (const auto& [due_ms, p] : waiting) remove(p);
+  lock.unlock();
+  for (const auto& [due_ms, p] : waiting) actors::call_back(p->done, p->last_reply);
+}
+
+std::size_t waiting_polls::size() const {
+  const std::lock_guard lock(mutex_);
+  return size_;
+}
+
+void waiting_polls::mark_changed(const poll_ptr& p) {
+  if (!p->due) {
+    p->has_changed = true;
+  } else if ((*p->due)->first != 0) {
+    set_due(p, 0);
+  }
+}
+
+void waiting_polls::set_due(const poll_ptr& p, std::uint64_t due_ms) {
+  if (p->due) due_.erase(*p->due);
+  p->due = due_.emplace(due_ms, p);
+}
+
+void waiting_polls::remove(const poll_ptr& p) {
+  const auto found = by_actor_.find(p->query.actor);
+  found->second.erase(p);
+  if (found->second.empty()) by_actor_.erase(found);
+  --size_;
+}
+
+}  // namespace troupe::durable

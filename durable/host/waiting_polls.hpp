@@ -1,0 +1,63 @@
+// waiting_polls: holds long polls until their actor changes or their time is over. A poll keeps no
+// events: it repeats its query. Reads no clock itself, and is independent of who sent the polls.
+// Thread-safe.
+//
+//   bound   polls_max; more fail with overloaded
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+
+#include "durable/protocol.hpp"
+#include "durable/shard/commit_summary.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe::durable {
+
+/// Times are milliseconds of one monotonic clock. Create it with std::make_shared.
+class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
+ public:
+  /// Sends a linearizable query to the shard.
+  using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
+
+  /// `wake` asks for a call of run(), which must not happen inside it.
+  waiting_polls(std::size_t polls_max, query_sender send, std::function<void()> wake)
+      : polls_max_(polls_max), send_(std::move(send)), wake_(std::move(wake)) {}
+
+  void add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms, completion done);
+  /// Call it once queries see the commit.
+  void committed(const commit_summary& summary);
+  /// Repeats the queries that are due, and returns when the next one is; never_ms if none waits.
+  std::uint64_t run(std::uint64_t now_ms);
+  /// Completes each waiting poll with its last reply. Later ones get shutting_down instead of a
+  /// wait.
+  void release();
+  [[nodiscard]] std::size_t size() const;
+
+ private:
+  struct poll;
+  using poll_ptr = std::shared_ptr<poll>;
+  using schedule = std::multimap<std::uint64_t, poll_ptr>;
+
+  void send_query(const poll_ptr& p, std::uint64_t now_ms);
+  void replied(const poll_ptr& p, result outcome);
+  // With the mutex held.
+  void mark_changed(const poll_ptr& p);
+  void set_due(const poll_ptr& p, std::uint64_t due_ms);
+  void remove(const poll_ptr& p);
+
+  const std::size_t polls_max_;
+  const query_sender send_;
+  const std::function<void()> wake_;
+  mutable std::mutex mutex_;
+  std::map<actor_address, std::set<poll_ptr>> by_actor_;
+  schedule due_;  ///< those without a query in flight
+  std::size_t size_ = 0;
+  bool is_released_ = false;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,109 @@
+#include "durable/host/waiting_polls.hpp"
+
+#include <catch2/catch.hpp>
+#include <deque>
+#include <vector>
+
+namespace waiting_polls_test {
+
+using namespace troupe;
+using namespace troupe::durable;
+
+/// Polls of actors of the type "t", against a shard whose replies the test gives.
+struct rig {
+  void add(const std::string& key, std::uint32_t wait_ms = 5'000,
+           std::uint64_t timeout_ms = 100'000) {
+    polls->add({.actor = {"t", key}, .wait_ms = wait_ms}, timeout_ms, 1,
+               [this](result r) { completed.push_back(std::move(r)); });
+  }
+  /// Returns the query that it has replied to.
+  poll_query reply(const poll_reply& with = {.cursor = {1, 2, 3}}) {
+    REQUIRE_FALSE(queries.empty());
+    auto [query, done] = std::move(queries.front());
+    queries.pop_front();
+    done(response{raft::bytes(encode_reply(with)), {}, {}});
+    return query;
+  }
+  void change(const std::string& key) const {
+    polls->committed({.handlers = {{.actor = {"t", key}, .has_changed = true}}});
+  }
+
+  std::deque<std::pair<poll_query, completion>> queries;
+  std::vector<result> completed;
+  int wakes = 0;
+  std::shared_ptr<waiting_polls> polls = std::make_shared<waiting_polls>(
+      2,
+      [this](const raft::bytes& request, const query_options&, completion done) {
+        queries.emplace_back(std::get<poll_query>(*decode_query(request.view())), std::move(done));
+      },
+      [this] { ++wakes; });
+};
+
+TEST_CASE("a poll repeats its query from the last cursor when its own actor changes") {
+  rig r;
+  r.add("a");
+  CHECK(r.reply().wait_ms == 0);
+  r.change("b");
+  CHECK(r.polls->run(2) == 5'001);
+  CHECK(r.queries.empty());
+
+  r.wakes = 0;
+  r.change("a");
+  CHECK(r.wakes == 1);
+  r.polls->run(3);
+  CHECK(r.completed.empty());
+  CHECK(r.reply({.events = {{"e", {}}}}).after == event_cursor{1, 2, 3});
+  CHECK(r.completed.size() == 1);
+  CHECK(r.polls->size() == 0);
+}
+
+TEST_CASE("a poll does not miss a change while its query is in flight") {
+  rig r;
+  r.add("a");
+  r.change("a");
+  r.reply();
+  CHECK(r.wakes == 1);
+  r.polls->run(2);
+  CHECK(r.queries.size() == 1);
+}
+
+TEST_CASE("every poll repeats its query after the state was reloaded") {
+  rig r;
+  r.add("a");
+  r.add("b");
+  r.reply();
+  r.reply();
+  r.polls->committed({.is_reloaded = true});
+  r.polls->run(2);
+  CHECK(r.queries.size() == 2);
+}
+
+TEST_CASE("a poll ends with a last query, before its timeout and within the longest wait") {
+  const auto [wait_ms, timeout_ms, end_ms] =
+      GENERATE(Catch::Generators::table<std::uint32_t, std::uint64_t, std::uint64_t>(
+          {{5'000, 100'000, 5'001}, {5'000, 3'000, 2'001}, {900'000, 900'000, 60'001}}));
+  rig r;
+  r.add("a", wait_ms, timeout_ms);
+  r.reply();
+  CHECK(r.polls->run(end_ms - 1) == end_ms);
+  CHECK(r.polls->run(end_ms) == never_ms);
+  r.reply();
+  CHECK(r.completed.size() == 1);
+}
+
+TEST_CASE("polls beyond the limit are overloaded, and a release completes the others") {
+  rig r;
+  for (const auto* key : {"waits", "in flight", "too many"}) r.add(key);
+  REQUIRE(r.completed.size() == 1);
+  CHECK(r.completed[0].error().code == error_code::overloaded);
+  r.reply();
+  r.polls->release();
+  REQUIRE(r.completed.size() == 2);
+  CHECK(decode_reply<poll_reply>(r.completed[1]->data.view())->cursor == event_cursor{1, 2, 3});
+  r.reply();
+  REQUIRE(r.completed.size() == 3);
+  CHECK(r.completed[2].error().code == error_code::shutting_down);
+  CHECK(r.polls->size() == 0);
+}
+
+}  // namespace waiting_polls_test
