@@ -15,6 +15,10 @@ if(TROUPE_APPS)
   add_executable(troupe-bench-node programs/troupe_bench_node.cpp)
   target_link_libraries(troupe-bench-node PRIVATE troupe_bench CLI11::CLI11
                         nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
-  set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node PROPERTIES
-                        RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
+  # Built on request: it links a whole server.
+  add_executable(troupe-bench-actors EXCLUDE_FROM_ALL programs/troupe_bench_actors.cpp)
+  target_link_libraries(troupe-bench-actors PRIVATE troupe_bench troupe::server_core CLI11::CLI11
+                        troupe_allocator)
+  set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
+                        PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
 endif()
