@@ -89,8 +89,9 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
 
   for (const auto& row : app_table) {
     metrics::MetricFamily family{row.name, row.help, row.type, {}};
-    for (const auto& [app, report] : reports)
+    for (const auto& [app, report] : reports) {
       metrics::add(family, {{"app", app}}, row.read(report));
+    }
     all.push_back(std::move(family));
   }
   all.push_back(queue_family(reports, "troupe_app_queue_items", "Items in an app's queue.",

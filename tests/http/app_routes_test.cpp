@@ -1,4 +1,4 @@
-// The routes for dead letters, in front of an app whose replies the test chooses.
+// Permissions for actors, and the routes for dead letters in front of a scripted app.
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
@@ -69,6 +69,24 @@ http::response send_to(const std::shared_ptr<scripted_app>& app, std::string_vie
 }
 
 }  // namespace
+
+TEST_CASE("a permission covers either actors or Nacos data, never both") {
+  const auto covers = [](std::string_view granted, const http::resource& touched) {
+    return http::resource_pattern::parse(granted).value().covers(touched);
+  };
+  const http::resource actor{"@actor", "shop", "order/a:config/b", true};
+  const http::resource configuration{"@actor", "shop", "config/b"};
+  CHECK(covers("@actor:*:*", actor));
+  CHECK(covers("@actor:shop:order/a:config/b", actor));
+  CHECK_FALSE(covers("@actor:bank:*", actor));
+  CHECK_FALSE(covers("*:*:*", actor));
+  CHECK_FALSE(covers("@*:*:*", actor));
+  CHECK_FALSE(covers("@actor:*:*", configuration));
+  CHECK(covers("*:*:*", configuration));
+  for (const auto* malformed : {"@actor", "@actor:shop", "shop"}) {
+    CHECK_FALSE(http::resource_pattern::parse(malformed));
+  }
+}
 
 TEST_CASE("dead letters are listed with their reason, even if the payload cannot be decoded") {
   const auto app = std::make_shared<scripted_app>();

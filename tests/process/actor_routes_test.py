@@ -34,9 +34,10 @@ def next_event(stream):
 
 def next_data(stream):
     """The next event that has data; empty at the end of the stream."""
-    while (event := next_event(stream)) and "data" not in event:
-        pass
-    return event
+    for _ in range(4):  # An idle stream never times out, because it sends its cursor.
+        if not (event := next_event(stream)) or "data" in event:
+            return event
+    raise AssertionError("the stream is idle")
 
 
 class ActorRoutesTest(unittest.TestCase):
@@ -192,7 +193,6 @@ class ActorRoutesTest(unittest.TestCase):
         self.ctl("actor", "watch", "shop", "order", "o-1", "--cursor", "0-0-0", "--limit", "2")
         self.call("order/o-1/pay")
         self.call("order/o-1/pay", status=422)
-        self.node.get_json(f"{SHOP}/order")
         for line in ('handler_runs_total{app="shop",type="order",handler="pay",outcome="rejected"}',
                      'effect_attempts_total{app="shop",effect="receipt",outcome="returned"}'):
             wait_until(lambda line=line: f"troupe_app_{line} 1\n" in self.metrics(), line)
@@ -242,7 +242,7 @@ class ActorRoutesTest(unittest.TestCase):
         permission("revoke", "@actor:shop:order/a:*", "r")
         permission("grant", "@actor:shop:order/a:*", "w")
         self.assertEqual(statuses(), [403, 403, 200])
-        stream.read()  # Returns only if the server ends the stream.
+        self.assertIn({}, [next_data(stream) for _ in range(3)])
 
         permission("grant", "@actor:shop:order/a:*", "rw")
         self.call("order/b:1/show", None, ann, 403)
