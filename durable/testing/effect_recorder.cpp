@@ -22,8 +22,9 @@ outcome<attempt_result> effect_recorder::run(const app_definition& app,
   if (real == nullptr) return run_attempt(app, effect, current);
   const auto* stub = stubs_.find_effect(effect.name);
   if (stub == nullptr) {
-    if (real->result == &type_of<void>)
+    if (real->result == &type_of<void>) {
       return attempt_result{.value = std::string(encoded_nothing)};
+    }
     return reject("the effect " + effect.name + " has a result; call stub<" + effect.name + ">()");
   }
   if (stub->result != real->result) {

@@ -25,8 +25,9 @@ void recording_batch::erase(std::string_view key) {
 
 std::size_t recording_batch::hash() const {
   std::size_t all = 0;
-  for (const auto& [key, value] : value_hashes_)
+  for (const auto& [key, value] : value_hashes_) {
     all = combined(combined(all, text_hash(key)), value);
+  }
   return all;
 }
 

@@ -110,7 +110,8 @@ TEST_CASE("actors that message each other without end starve no others and fill 
     REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}, {.timeout = 50ms}));
     const int before = std::exchange(hits, *sim.call(sim.ref<player>("b"), ring::count{}));
     CHECK(hits > before);
-    CHECK(sim.backup()->keys.size() < 2 * 8'000 / row_overhead_bytes);
+    CHECK(sim.backup()->keys.size() <
+          (limits.message_bytes_hard + limits.dead_letter_bytes_max) / row_overhead_bytes);
   }
   CHECK(hits > 250);
   CHECK((sim.pending().dead_letters > 0) == (copies > 1));
@@ -221,13 +222,13 @@ TEST_CASE("a backup that is taken during transfers restores the exact total") {
   sim.restore(copy);
   sim.run_for(1min);
   CHECK(sim.pending().messages > 0);
-  CHECK(total() < 1000 * accounts);
+  CHECK(total() < bank::cents{1000} * accounts);
   const auto while_stopped = sim.call(account(0), bank::deposit{1});
   REQUIRE(!while_stopped);
   CHECK(while_stopped.error().code == error_code::refused);
   sim.start_app();
   REQUIRE(sim.drain());
-  CHECK(total() == 1000 * accounts);
+  CHECK(total() == bank::cents{1000} * accounts);
 }
 
 TEST_CASE("a watch reports a cursor from the history that a restore has lost") {

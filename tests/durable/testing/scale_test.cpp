@@ -114,7 +114,7 @@ TEST_CASE("a bank with 1,000 accounts keeps every balance exact in ten minutes o
     total += balance;
     wrong += balance == expected[i] ? 0 : 1;
   }
-  CHECK(total == 100 * accounts);
+  CHECK(total == bank::cents{100} * accounts);
   CHECK(wrong == 0);
   CHECK(transfers > 1000);
 }
