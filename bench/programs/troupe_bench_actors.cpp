@@ -174,7 +174,7 @@ int measure(const arguments& given) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
     return troupe::server{troupe::without_nacos}
         .add(troupe::app("counters").actors<counter>())
@@ -191,4 +191,7 @@ int main(int argc, char** argv) {
   app.add_option("--directory", given.directory, "parent directory for data");
   CLI11_PARSE(app, argc, argv);
   return measure(given);
+} catch (const std::exception& e) {
+  std::fprintf(stderr, "troupe-bench-actors: %s\n", e.what());
+  return 3;
 }

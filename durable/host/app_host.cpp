@@ -21,8 +21,9 @@ constexpr std::uint64_t recheck_ms = 50;
 std::shared_ptr<groups::local_backend> backend_for(const host_services& node,
                                                    const completion& done) {
   auto backend = node.backend.lock();
-  if (!backend)
+  if (!backend) {
     done(raft::unexpected(error{error_code::shutting_down, "the node has stopped", {}}));
+  }
   return backend;
 }
 

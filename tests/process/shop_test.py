@@ -4,20 +4,22 @@ import concurrent.futures
 import json
 import pathlib
 import unittest
+from typing import Any
 
-from cluster import Cluster
+from cluster import Cluster, Node
 from ctl import ctl, ctl_json
+from http_client import Answer
 from programs import program
 from waiting import wait_until
 
 
-def start_shop(cluster):
+def start_shop(cluster: Cluster) -> None:
     for node in cluster.nodes:
         node.program = program("shop")
     cluster.start()
 
 
-def post(node, path, fields=None):
+def post(node: Node, path: str, fields: dict[str, Any] | None) -> Answer:
     """One attempt. The path is also the idempotency key, so a repeat changes nothing."""
     client = node.client()
     try:
@@ -28,9 +30,9 @@ def post(node, path, fields=None):
         client.close()
 
 
-def call(node, path, fields=None):
+def call(node: Node, path: str, fields: dict[str, Any] | None = None) -> Any:
     """The result, after as many attempts as a failover needs."""
-    def final_answer():
+    def final_answer() -> Answer | None:
         answer = post(node, path, fields)
         return answer if 0 < answer.status < 500 else None
     answer = wait_until(final_answer, f"a response to {path}")
@@ -38,23 +40,23 @@ def call(node, path, fields=None):
     return answer.json()
 
 
-def reserve(node, order):
+def reserve(node: Node, order: str) -> str:
     """Returns "reserved" or "rejected"."""
     call(node, f"order/{order}/place", {"item": "nut", "count": 2})
 
-    def decided():
+    def decided() -> str | None:
         phase = call(node, f"order/{order}/show")["phase"]
         return phase if phase != "pending" else None
     return wait_until(decided, f"a decision on order {order}")
 
 
-def buy(node, order):
-    return reserve(node, order) == "reserved" and call(node, f"order/{order}/pay")
+def buy(node: Node, order: str) -> bool:
+    return reserve(node, order) == "reserved" and bool(call(node, f"order/{order}/pay"))
 
 
-def receipts(cluster):
+def receipts(cluster: Cluster) -> dict[str, set[str]]:
     """The keys of the receipts that any node has sent, by order."""
-    keys = {}
+    keys: dict[str, set[str]] = {}
     for node in cluster.nodes:
         for line in pathlib.Path(node.log).read_text(encoding="utf-8").split("\n")[:-1]:
             if line.startswith("receipt "):
@@ -64,7 +66,7 @@ def receipts(cluster):
 
 
 class ShopTest(unittest.TestCase):
-    def test_stock_and_receipts_add_up_after_the_leader_is_killed(self):
+    def test_stock_and_receipts_add_up_after_the_leader_is_killed(self) -> None:
         cluster = self.enterContext(Cluster(3))
         start_shop(cluster)
         leader = cluster.leader_of("shop")
@@ -85,7 +87,7 @@ class ShopTest(unittest.TestCase):
         self.assertEqual({order: len(keys) for order, keys in receipts(cluster).items()},
                          dict.fromkeys(paid, 1))
 
-    def test_a_shop_that_is_restored_into_a_new_cluster_waits_to_be_started(self):
+    def test_a_shop_that_is_restored_into_a_new_cluster_waits_to_be_started(self) -> None:
         old = self.enterContext(Cluster(1))
         start_shop(old)
         call(old.nodes[0], "stock/nut/restock", {"count": 5})
