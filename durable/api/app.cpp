@@ -32,6 +32,7 @@ durable::schema schema_of_app(const durable::app_definition& app) {
   durable::schema described;
   described.app = app.name;
   described.version = app.version;
+  described.idempotency_key_ttl_ms = static_cast<std::uint64_t>(app.idempotency_key_ttl.count());
   durable::schema_builder types(described);
   for (const auto& [name, actor] : app.actors) {
     auto& entry = described.actors[name];

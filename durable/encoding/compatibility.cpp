@@ -110,6 +110,14 @@ error check_compatible(const schema& stored, const schema& own) {
                                               std::to_string(stored.version));
     }
   }
+  if (own.version == stored.version &&
+      own.idempotency_key_ttl_ms != stored.idempotency_key_ttl_ms) {
+    return failure(
+        "idempotency_key_ttl is " + std::to_string(stored.idempotency_key_ttl_ms) + " ms in " +
+            stored_name + " but " + std::to_string(own.idempotency_key_ttl_ms) + " ms in " +
+            own_name,
+        "undo this change, or give the app a version above " + std::to_string(stored.version));
+  }
   return {};
 }
 

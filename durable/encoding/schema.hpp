@@ -62,7 +62,9 @@ struct schema {
   by_name<schema_actor> actors;
   by_name<schema_effect> effects;
   by_name<by_name<schema_field>> structs;
-  TROUPE_FIELDS(schema, app, version, actors, effects, structs)
+  /// Stored, because it decides what a call writes. The default is part of the format.
+  std::uint64_t idempotency_key_ttl_ms = 86'400'000;
+  TROUPE_FIELDS(schema, app, version, actors, effects, structs, idempotency_key_ttl_ms)
 };
 
 /// Equal schemas give equal bytes.
@@ -90,8 +92,9 @@ inline constexpr std::size_t value_structs_max = 65'536;
                                 std::string_view bytes);
 
 /// Whether a program with the schema `own` may run on state written under `stored`. Under the same
-/// version they must be equal. Otherwise the higher version may only add to the lower one and
-/// retire fields. Error: invalid_argument, naming the first difference and the fix.
+/// version they must be equal. Otherwise the higher version may only add to the lower one,
+/// retire fields and change idempotency_key_ttl_ms. Error: invalid_argument, naming the first
+/// difference and the fix.
 [[nodiscard]] error check_compatible(const schema& stored, const schema& own);
 
 }  // namespace troupe::durable

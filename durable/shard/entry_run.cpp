@@ -129,7 +129,7 @@ reply entry_run::operator()(const call_command& call) {
                                           .cursor = w_.record.cursor,
                                           .revision = run.revision(),
                                           .position = w_.record.status.position});
-  record.store(response, static_cast<std::uint64_t>(scope_.app.idempotency_key_ttl.count()));
+  record.store(response, active_.idempotency_key_ttl_ms);
   deliver_own_messages();
   finish_writing();
   return reply::ok(std::move(response));

@@ -89,6 +89,32 @@ TEST_CASE("until activation an upgraded replica writes and rejects what an old o
   CHECK_FALSE(upgraded.apply(declare_command{encode_schema(purses<purse_v2>(2)->schema)}).success);
 }
 
+TEST_CASE("another idempotency_key_ttl needs a new version and waits for its activation") {
+  const auto brief = [](std::uint32_t version) {
+    return app("purses", {.version = version, .idempotency_key_ttl = std::chrono::minutes{1}})
+        .actors<purse_v1>()
+        .definition()
+        .value();
+  };
+  test_shard old({}, purses<purse_v1>(1));
+  test_shard upgraded({}, purses<purse_v1>(1));
+  upgraded.restart(brief(1));
+  CHECK_THAT(upgraded.processor->incompatibility().message, Catch::Contains("idempotency_key_ttl"));
+
+  upgraded.restart(brief(2));
+  auto call = add_money(1, 0);
+  call.idempotency_key = "before";
+  for (auto* s : {&old, &upgraded}) s->call(call);
+  CHECK(upgraded.state.keys() == old.state.keys());
+
+  upgraded.version = 2;
+  REQUIRE(upgraded.apply(declare_command{encode_schema(brief(2)->schema)}).success);
+  call.idempotency_key = "after";
+  upgraded.call(call);
+  upgraded.tick(60'000);
+  CHECK(upgraded.rows('i') == 1);
+}
+
 TEST_CASE("migrate runs before each query until a command has stored its result") {
   test_shard s({}, purses<purse_v1>(1));
   s.call(add_money(3, 0));
