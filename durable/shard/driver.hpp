@@ -25,8 +25,10 @@ struct driver_options {
   std::uint64_t attempt_timeout_ms = 60'000;
   std::uint64_t backoff_ms_min = 1'000;
   std::uint64_t backoff_ms_max = 600'000;
-  std::uint64_t give_up_ms = 86'400'000;  ///< after an effect was created
-  std::uint64_t pause_ms = 100;           ///< after a failed request; doubles up to 8 times this
+  /// After an effect was created. Half the default idempotency_key_ttl, so that an app that
+  /// receives the effect still has its key at the last retry.
+  std::uint64_t give_up_ms = 43'200'000;
+  std::uint64_t pause_ms = 100;  ///< after a failed request; doubles up to 8 times this
 };
 
 /// Send it to the shard's group, and report its result with completed(), exactly once.

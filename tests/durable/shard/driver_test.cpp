@@ -5,6 +5,7 @@
 #include <set>
 
 #include "tests/durable/shard/test_shard.hpp"
+#include "troupe/app.hpp"
 
 namespace troupe::durable::shard_test {
 namespace {
@@ -173,7 +174,7 @@ TEST_CASE("a driver runs at most 16 effects at once") {
   CHECK(s.dead_letters().empty());
 }
 
-TEST_CASE("an effect that throws is retried with backoff for 24 hours") {
+TEST_CASE("an effect that throws is retried with backoff for 12 hours") {
   test_shard s;
   driven d(s);
   s.call("a", {{verb::effect, "throw"}});
@@ -186,7 +187,8 @@ TEST_CASE("an effect that throws is retried with backoff for 24 hours") {
   CHECK(delays.at(0) == 1000);
   CHECK(delays.at(1) == 2000);
   CHECK(delays.back() == 600'000);
-  CHECK((s.stamp.time_ms - start_ms) / 600'000 == 144);
+  CHECK((s.stamp.time_ms - start_ms) / 600'000 == 72);
+  CHECK(std::chrono::milliseconds(s.stamp.time_ms - start_ms) < app_options{}.idempotency_key_ttl);
   CHECK_THAT(s.notes("a"), Catch::StartsWith("1!") && Catch::EndsWith("down"));
   CHECK_FALSE(s.dead_letters().at(0).can_retry);
 }
