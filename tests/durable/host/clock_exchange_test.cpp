@@ -1,0 +1,52 @@
+// The #clock request between nodes: its name and its bytes must not change between releases.
+#include "durable/host/clock_exchange.hpp"
+
+#include <atomic>
+
+#include "actors/system_clock.hpp"
+#include "tests/groups/cluster_fixture.hpp"
+
+namespace clock_exchange_test {
+
+using namespace troupe;
+using raft::node_id;
+
+TEST_CASE("a node responds to an empty #clock request with its milliseconds in decimal") {
+  testing::cluster c(1, {});
+  auto& nodes = *c.at(1).inside().others;
+  durable::serve_clock(nodes);
+  std::string text;
+  nodes.answer("#clock", {}, [&text](const result& r) {
+    if (r) text = r->data.view();
+  });
+  REQUIRE_THAT(text, Catch::Matches("[0-9]{13}"));
+  constexpr std::uint64_t day_ms = 86'400'000;
+  CHECK(std::stoull(text) / day_ms + 1 >= system_now_ms() / day_ms);
+  CHECK(std::stoull(text) / day_ms <= system_now_ms() / day_ms + 1);
+}
+
+TEST_CASE("a node samples a voter with an empty #clock request, and reads decimal milliseconds") {
+  std::atomic<bool> had_payload = false;
+  testing::cluster c(2, {});
+  c.at(2).inside().others->serve("#clock", [&](const raft::bytes& request, const completion& done) {
+    if (request.size() != 0) had_payload = true;
+    done(response{raft::bytes(std::string("1700000000000")), {}, {}});
+  });
+  // Node 2 is the only voter, so the reading is its sample.
+  const auto clocks = std::make_shared<durable::voter_clocks>(node_id{1});
+  clocks->set_voters({node_id{2}});
+  std::uint64_t time_ms = 0;
+  // As in a running node, a request without a link or with a slow response gives no sample.
+  REQUIRE(testing::eventually([&] {
+    durable::sample_clocks(*c.at(1).inside().others, clocks);
+    time_ms = clocks->read(durable::read_local_time(), 0).time_ms;
+    return time_ms != 0;
+  }));
+  CHECK_FALSE(had_payload);
+  constexpr std::uint64_t sent_ms = 1'700'000'000'000;
+  CHECK(time_ms >= sent_ms);
+  CHECK(time_ms <= sent_ms + durable::voter_clocks::round_trip_ms_max / 2 +
+                       durable::voter_clocks::sample_age_ms_max);
+}
+
+}  // namespace clock_exchange_test
