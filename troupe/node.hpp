@@ -76,7 +76,8 @@ struct node_options {
   std::size_t clients_max = 4096;
   /// Authenticates a native client; empty: all are accepted. The credentials have a `user` and a
   /// `secret`, which is an access token if `user` is empty. Must not block. Call `done` once, from
-  /// any thread, with error_code::ok to accept the client.
+  /// any thread, with error_code::ok to accept the client. Its `message` may then name the user,
+  /// which actors see as context::caller() in place of the credentials' `user`.
   std::function<void(const codec::credentials& given, const std::string& address,
                      std::function<void(error)> done)>
       check_client;

@@ -183,11 +183,15 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (!by) return connection_->close("bad hello: " + by.error().what);
     user_ = by->user;  // used only if the check succeeds
     const auto address = connection_->remote();
-    options_.check_client(
-        *by, address.substr(0, address.rfind(':')),
-        [self = shared_from_this(), said = *said](const error& refused) {
-          self->connection_->post([self, said, refused] { self->greet(said, refused); });
-        });
+    options_.check_client(*by, address.substr(0, address.rfind(':')),
+                          [self = shared_from_this(), said = *said](const error& refused) {
+                            self->connection_->post([self, said, refused] {
+                              const bool names_user =
+                                  refused.code == error_code::ok && !refused.message.empty();
+                              if (names_user) self->user_ = refused.message;
+                              self->greet(said, names_user ? error{} : refused);
+                            });
+                          });
   }
 
   /// Answers a hello: with `refused`, unless that has code ok and nobody else objects.

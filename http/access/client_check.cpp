@@ -19,7 +19,7 @@ actors::client_check administrators_only(std::shared_ptr<authenticator> who) {
                                 std::function<void(error)> done) {
     auto judge = [who, done = std::move(done)](const authenticator::user_or_denial& user) {
       if (!user) return done(told(user.error()));
-      if (who->accounts().is_administrator(*user)) return done({});
+      if (who->accounts().is_administrator(*user)) return done({error_code::ok, *user, {}});
       done({error_code::refused, "authorization failed!", {}});
     };
     if (said.secret.empty()) {

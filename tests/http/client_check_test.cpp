@@ -21,10 +21,10 @@ TEST_CASE_METHOD(secured_server, "only administrators may connect as native clie
     check({user, secret}, "127.0.2.7", [&](error e) { answer.set_value(std::move(e)); });
     const auto e = answer.get_future().get();
     CHECK((e.code == error_code::ok || e.code == error_code::refused));
-    return e.code == error_code::ok ? "welcome" : e.message;
+    return e.code == error_code::ok ? "welcome " + e.message : e.message;
   };
-  CHECK(told("nacos", "secret") == "welcome");
-  CHECK(told("", admin_token()) == "welcome");
+  CHECK(told("nacos", "secret") == "welcome nacos");
+  CHECK(told("", admin_token()) == "welcome nacos");
   CHECK(told("nacos", "wrong") == "user not found!");
   CHECK(told("ann", "secret") == "authorization failed!");
   CHECK(told("", token_of("ann")) == "authorization failed!");

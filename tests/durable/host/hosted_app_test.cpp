@@ -169,9 +169,11 @@ TEST_CASE("an effect that throws is retried with the same key, and the actor get
 
 TEST_CASE("a native client cannot forge its caller, a stamp or a driver operation") {
   app_cluster c(1, tallies(), [](node_options& o) {
-    o.check_client = [](const auto&, const auto&, const auto& done) { done(error{}); };
+    o.check_client = [](const auto&, const auto&, const auto& done) {
+      done({error_code::ok, "ann", {}});
+    };
   });
-  const auto remote = c.connect("ann");
+  const auto remote = c.connect("a name that the check replaces");
   const auto shard = remote->group("tallies");
   const durable::actor_address actor{"tally", "a"};
   const propose_options proposal{.timeout = patience, .expected_term = {}};
