@@ -59,7 +59,7 @@ class ref {
   template <class Message>
   [[nodiscard]] std::future<outcome<result_of<Message>>> call(
       const Message& message, const call_options& options = {}) const {
-    return future_of<result_of<Message>>([&](auto done) { call(message, options, done); });
+    return future_of<result_of<Message>>([&](const auto& done) { call(message, options, done); });
   }
 
   /// Like call() for a query, but also returns the cursor from which to watch for later events.
@@ -77,7 +77,8 @@ class ref {
   template <class Query>
   [[nodiscard]] std::future<outcome<reading<result_of<Query>>>> read(
       const Query& query, const call_options& options = {}) const {
-    return future_of<reading<result_of<Query>>>([&](auto done) { read(query, options, done); });
+    return future_of<reading<result_of<Query>>>(
+        [&](const auto& done) { read(query, options, done); });
   }
 
   /// Runs the query now and after each change of the actor, until `is_done(result)`, and returns
@@ -103,7 +104,7 @@ class ref {
   [[nodiscard]] std::future<outcome<result_of<Query>>> wait_until(
       const Query& query, Predicate is_done, std::chrono::milliseconds timeout) const {
     return future_of<result_of<Query>>(
-        [&](auto done) { wait_until(query, std::move(is_done), timeout, done); });
+        [&](const auto& done) { wait_until(query, std::move(is_done), timeout, done); });
   }
 
   /// Calls `each(outcome<Actor::event>, cursor)` for every event after `from`, in order and one at
@@ -114,14 +115,15 @@ class ref {
   [[nodiscard]] subscription watch(const cursor& from, Callback each) const {
     using event = durable::event_t<Actor>;
     static_assert(!std::is_void_v<event>, "troupe: add `using event = ...;` to the actor");
-    return app_->watch(address_, from,
-                       [each = std::move(each)](outcome<std::string> bytes, cursor at) mutable {
-                         auto decoded = bytes ? durable::decode_value<event>(*bytes)
-                                              : outcome<event>(raft::unexpected(bytes.error()));
-                         const bool continues = decoded.has_value();
-                         each(std::move(decoded), std::move(at));
-                         return continues;
-                       });
+    return app_->watch(
+        address_, from,
+        [each = std::move(each)](outcome<std::string> bytes, const cursor& at) mutable {
+          auto decoded = bytes ? durable::decode_value<event>(*bytes)
+                               : outcome<event>(raft::unexpected(bytes.error()));
+          const bool continues = decoded.has_value();
+          each(std::move(decoded), at);
+          return continues;
+        });
   }
 
  private:

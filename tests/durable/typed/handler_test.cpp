@@ -84,7 +84,9 @@ struct scripted {
   void on(context&, const troupe::response_of<int>& r) {
     text = std::to_string(r.id) + ": " + (r ? std::to_string(*r) : r.error().message);
   }
-  void migrate(context&, int from) { text = std::string(from * std::exchange(old, 0), 'x'); }
+  void migrate(context&, int from) {
+    text = std::string(std::exchange(old, 0) * static_cast<std::size_t>(from), 'x');
+  }
 };
 
 struct fixture {

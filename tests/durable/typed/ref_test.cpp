@@ -33,8 +33,9 @@ class scripted_shard final : public troupe::group_backend, public scheduler {
 
   void advance(milliseconds by) {
     now_ += by;
-    while (!tasks_.empty() && tasks_.begin()->first <= now_)
+    while (!tasks_.empty() && tasks_.begin()->first <= now_) {
       tasks_.extract(tasks_.begin()).mapped()();
+    }
   }
   void drop_everything() {
     requests.clear();
