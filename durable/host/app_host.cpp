@@ -35,6 +35,12 @@ waiting_polls::query_sender query_sender_for(const host_services& node, const st
   };
 }
 
+bool may_wait(const poll_query& query) {
+  // The shard rejects the actor at once, and the poll table must not keep names of any length.
+  return query.wait_ms != 0 &&
+         query.actor.type.size() + query.actor.key.size() <= 2 * key_bytes_max;
+}
+
 }  // namespace
 
 app_host::hosted_shard::hosted_shard(app_host& host)
@@ -88,6 +94,16 @@ void app_host::query(const shard_query& query, const query_options& options, com
   }
 }
 
+std::function<void()> app_host::poll(const poll_query& query, const query_options& options,
+                                     completion done) {
+  if (!may_wait(query)) {
+    this->query(query, options, std::move(done));
+    return {};
+  }
+  return polls_->add(query, static_cast<std::uint64_t>(bounded(options.timeout).count()),
+                     read_local_time().monotonic_ms, std::move(done));
+}
+
 app_host::screened app_host::screen_command(raft::bytes command, const std::string& user) {
   return screen_client_command(std::move(command), user);
 }
@@ -100,12 +116,9 @@ bool app_host::hold_query(const raft::bytes& request, const query_options& optio
                           completion& done) {
   if (operation_of(request.view()) != operation::poll) return false;
   auto decoded = decode_query(request.view());
-  auto* const poll = decoded ? std::get_if<poll_query>(&*decoded) : nullptr;
-  if (poll == nullptr || poll->wait_ms == 0) return false;
-  // The shard rejects the actor at once, and the poll table must not keep names of any length.
-  if (poll->actor.type.size() + poll->actor.key.size() > 2 * key_bytes_max) return false;
-  polls_->add(std::move(*poll), static_cast<std::uint64_t>(bounded(options.timeout).count()),
-              read_local_time().monotonic_ms, std::move(done));
+  const auto* const held = decoded ? std::get_if<poll_query>(&*decoded) : nullptr;
+  if (held == nullptr || !may_wait(*held)) return false;
+  poll(*held, options, std::move(done));
   return true;
 }
 

@@ -46,6 +46,8 @@ class app_host final : public hosted_app,
   void propose(const shard_command& command, const propose_options& options,
                completion done) override;
   void query(const shard_query& query, const query_options& options, completion done) override;
+  std::function<void()> poll(const poll_query& query, const query_options& options,
+                             completion done) override;
   [[nodiscard]] app_report report() const override;
   void release_polls() override { polls_->release(); }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -72,6 +73,10 @@ class hosted_app {
   /// A poll_query with a `wait_ms` is held until has_update(), at most for poll_wait_ms_max, and
   /// ends a second before the timeout. It fails with overloaded beyond waiting_polls_max.
   virtual void query(const shard_query& query, const query_options& options, completion done) = 0;
+  /// Like query(). Returns a function that ends the wait early, and does nothing once the poll is
+  /// complete. It is empty if the poll does not wait.
+  virtual std::function<void()> poll(const poll_query& query, const query_options& options,
+                                     completion done) = 0;
 
   [[nodiscard]] virtual app_report report() const = 0;
   /// For a graceful shutdown: completes the waiting polls, and lets no more wait.

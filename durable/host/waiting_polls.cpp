@@ -16,12 +16,13 @@ struct waiting_polls::poll {
   std::uint64_t deadline_ms = 0;
   response last_reply{};
   bool is_last_query = false;
+  bool is_cancelled = false;
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
 };
 
-void waiting_polls::add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms,
-                        completion done) {
+std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout_ms,
+                                         std::uint64_t now_ms, completion done) {
   constexpr std::uint64_t last_query_ms = 1'000;
   const auto wait_ms =
       std::min<std::uint64_t>({std::exchange(query.wait_ms, 0), poll_wait_ms_max,
@@ -31,17 +32,35 @@ void waiting_polls::add(poll_query query, std::uint64_t timeout_ms, std::uint64_
   std::unique_lock lock(mutex_);
   if (size_ >= polls_max_) {
     lock.unlock();
-    return actors::call_back(
+    actors::call_back(
         p->done, raft::unexpected(error{
                      error_code::overloaded,
                      "this node already holds " + std::to_string(polls_max_) + " polls of the app",
                      {}}));
+    return {};
   }
   // Before the query, so that no commit falls between the reply and the wait.
   by_actor_[p->query.actor].insert(p);
   ++size_;
   lock.unlock();
   send_query(p, now_ms);
+  return [weak_self = weak_from_this(), weak_poll = std::weak_ptr(p)] {
+    const auto self = weak_self.lock();
+    const auto held = weak_poll.lock();
+    if (self && held) self->cancel(held);
+  };
+}
+
+void waiting_polls::cancel(const poll_ptr& p) {
+  std::unique_lock lock(mutex_);
+  p->is_cancelled = true;
+  // After a release, the poll is complete and `due` is invalid.
+  if (is_released_ || !p->due) return;
+  due_.erase(*p->due);
+  p->due.reset();
+  remove(p);
+  lock.unlock();
+  actors::call_back(p->done, p->last_reply);
 }
 
 // Always linearizable: a replica that restarts may be behind the cursor for a moment.
@@ -61,6 +80,7 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
     if (reply && !has_update(p->query, *reply)) wait_after = reply->cursor;
   }
   std::unique_lock lock(mutex_);
+  if (p->is_cancelled) wait_after.reset();
   if (!wait_after || is_released_) {
     remove(p);
     lock.unlock();

@@ -28,7 +28,10 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   waiting_polls(std::size_t polls_max, query_sender send, std::function<void()> wake)
       : polls_max_(polls_max), send_(std::move(send)), wake_(std::move(wake)) {}
 
-  void add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms, completion done);
+  /// Returns a function that cancels the poll: it completes with its last reply, or with the reply
+  /// to its query in flight. Empty if the poll was rejected.
+  std::function<void()> add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms,
+                            completion done);
   /// Call it once queries see the commit.
   void committed(const commit_summary& summary);
   /// Repeats the queries that are due, and returns when the next one is; never_ms if none waits.
@@ -45,6 +48,7 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
 
   void send_query(const poll_ptr& p, std::uint64_t now_ms);
   void replied(const poll_ptr& p, result outcome);
+  void cancel(const poll_ptr& p);
   // With the mutex held.
   void mark_changed(const poll_ptr& p);
   void set_due(const poll_ptr& p, std::uint64_t due_ms);

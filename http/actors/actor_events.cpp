@@ -16,14 +16,33 @@ constexpr std::uint32_t stream_wait_ms = 15'000;
 constexpr std::chrono::seconds poll_margin{1};
 constexpr std::string_view event_stream_type = "text/event-stream";
 
+/// Whether a watch's client has disconnected. Used on the connection's strand.
+struct watcher {
+  bool is_gone = false;
+  std::function<void()> cancel_poll{};
+};
+
+/// Call it before anything can respond. A cancelled poll completes as usual, which ends the
+/// exchange.
+std::shared_ptr<watcher> watcher_of(exchange& call) {
+  auto client = std::make_shared<watcher>();
+  call.on_disconnect([client] {
+    client->is_gone = true;
+    if (client->cancel_poll) client->cancel_poll();
+  });
+  return client;
+}
+
 struct event_poll {
   app_ptr app;
   durable::poll_query query;
   std::chrono::milliseconds timeout;  ///< in addition to the wait
 
-  void send(completion done) const {
-    app->query(query, {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
-               std::move(done));
+  void send(watcher& client, completion done) const {
+    client.cancel_poll = app->poll(
+        query, {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
+        std::move(done));
+    if (client.is_gone && client.cancel_poll) client.cancel_poll();
   }
   [[nodiscard]] std::string json_of(const durable::published_event& event) const {
     const auto active = app->active_schema();
@@ -95,7 +114,7 @@ class event_stream : public std::enable_shared_from_this<event_stream> {
   }
 
   void poll() {
-    poll_.send([self = shared_from_this()](const result& r) {
+    poll_.send(*client_, [self = shared_from_this()](const result& r) {
       if (!r) return self->fail(r.error());
       const auto work = [self, r] { self->write(reply_in<durable::poll_reply>(*r)); };
       const auto& call = self->call_;
@@ -123,12 +142,14 @@ class event_stream : public std::enable_shared_from_this<event_stream> {
     poll_.query.after = reply.cursor;
     poll_.query.wait_ms = stream_wait_ms;
     out_.write_part(stream_part(std::move(text)), [self = shared_from_this()] {
+      if (self->client_->is_gone) return self->call_->respond(stream_part({}));
       self->door_.admit(self->call_, self->need_, [self] { self->poll(); });
     });
   }
 
   const exchange_ptr call_;
   streamed_response& out_;  ///< the same object as `call_`
+  const std::shared_ptr<watcher> client_ = watcher_of(*call_);
   event_poll poll_;
   const guard& door_;
   const access_need need_;
@@ -151,8 +172,10 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
     const auto need = actor_need_of(r, path, &app->definition());
     return std::make_shared<event_stream>(call, *out, *poll, door, need)->poll();
   }
-  poll->send(respond_to_read<durable::poll_reply>(
-      call, [sent = *poll](const auto& reply) { return poll_response(sent, reply); }));
+  const auto client = watcher_of(*call);
+  poll->send(*client, respond_to_read<durable::poll_reply>(call, [sent = *poll](const auto& reply) {
+    return poll_response(sent, reply);
+  }));
 }
 
 }  // namespace troupe::http

@@ -37,10 +37,16 @@ class scripted_app final : public durable::hosted_app {
     queries.push_back(query);
     done(troupe::response{raft::bytes(encode_reply(dead_letters)), {}, {}});
   }
+  std::function<void()> poll(const durable::poll_query&, const query_options&,
+                             completion done) override {
+    done(troupe::response{raft::bytes(encode_reply(polled)), {}, {}});
+    return {};
+  }
   [[nodiscard]] durable::app_report report() const override { return {}; }
   void release_polls() override {}
 
   durable::work_reply dead_letters;
+  durable::poll_reply polled;
   std::vector<durable::shard_command> commands;
   std::vector<durable::shard_query> queries;
 

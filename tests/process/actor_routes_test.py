@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import socket
 import unittest
 
 from cluster import Cluster
@@ -160,6 +161,20 @@ class ActorRoutesTest(unittest.TestCase):
         # 503 if the poll was between two queries.
         self.assertIn(poll.getresponse().status, (200, 503))
         self.assertEqual((next_data(stream), next_data(resumed)), ({}, {}))
+
+    def test_a_poll_and_a_stream_free_their_places_when_the_client_disconnects(self):
+        self.start()
+        cursor = self.call("order/o-1/show").headers["Troupe-Cursor"]
+        poll = self.send_get(f"order/o-1/events?cursor={cursor}&wait_ms=60000")
+        stream = self.send_get("order/o-1/events", {"Accept": "text/event-stream"})
+        self.wait_for_polls(2)
+        # Half-closed, so that only the disconnect can end the stream, and not a failed write.
+        for connection in (poll, stream):
+            connection.sock.shutdown(socket.SHUT_WR)
+        with stream.getresponse() as events:
+            self.assertEqual(next_data(events), {})
+        self.assertEqual(json.load(poll.getresponse())["events"], [])
+        self.wait_for_polls(0)
 
     def test_troupectl_lists_and_inspects_actors_and_operates_the_app(self):
         self.start()

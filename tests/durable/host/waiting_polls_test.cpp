@@ -11,10 +11,10 @@ using namespace troupe::durable;
 
 /// Polls of actors of the type "t", against a shard whose replies the test gives.
 struct rig {
-  void add(const std::string& key, std::uint32_t wait_ms = 5'000,
-           std::uint64_t timeout_ms = 100'000) {
-    polls->add({.actor = {"t", key}, .wait_ms = wait_ms}, timeout_ms, 1,
-               [this](result r) { completed.push_back(std::move(r)); });
+  std::function<void()> add(const std::string& key, std::uint32_t wait_ms = 5'000,
+                            std::uint64_t timeout_ms = 100'000) {
+    return polls->add({.actor = {"t", key}, .wait_ms = wait_ms}, timeout_ms, 1,
+                      [this](result r) { completed.push_back(std::move(r)); });
   }
   /// Returns the query that it has replied to.
   poll_query reply(const poll_reply& with = {.cursor = {1, 2, 3}}) {
@@ -104,6 +104,24 @@ TEST_CASE("polls beyond the limit are overloaded, and a release completes the ot
   REQUIRE(r.completed.size() == 3);
   CHECK(r.completed[2].error().code == error_code::shutting_down);
   CHECK(r.polls->size() == 0);
+}
+
+TEST_CASE("a cancelled poll completes once and frees its place") {
+  rig r;
+  const auto cancel_waiting = r.add("a");
+  const auto cancel_in_flight = r.add("a");
+  r.reply();
+  cancel_waiting();
+  cancel_waiting();
+  cancel_in_flight();
+  REQUIRE(r.completed.size() == 1);
+  CHECK(r.polls->size() == 1);
+  r.reply();
+  cancel_in_flight();
+  REQUIRE(r.completed.size() == 2);
+  for (const auto& outcome : r.completed) CHECK(outcome.has_value());
+  CHECK(r.polls->size() == 0);
+  CHECK(r.polls->run(2) == never_ms);
 }
 
 }  // namespace waiting_polls_test
