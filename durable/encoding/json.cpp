@@ -126,72 +126,114 @@ class json_importer {
   value_writer& out_;
 };
 
-nlohmann::json export_json(const schema& active, const schema_type& type, value_reader& in,
-                           const value_path& at);
+struct json_too_large {};
 
-nlohmann::json export_struct(const schema& active, const schema_type& type, value_reader& in,
-                             const value_path& at) {
-  const auto& fields = active.structs.at(type.name);
-  auto object = nlohmann::json::object();
-  for (auto left = in.map(at); left > 0; --left) {
-    const auto name = in.text(at.field("(name)"));
-    const auto field = fields.find(name);
-    if (field == fields.end() || field->second.is_retired) {
-      in.skip(at.field(name));
-    } else {
-      object[field->first] = export_json(active, field->second.type, in, at.field(name));
-    }
-  }
-  for (const auto& [name, field] : fields) {
-    if (field.is_retired || object.contains(name)) continue;
-    value_reader default_value(field.default_value.view());
-    object[name] = export_json(active, field.type, default_value, at.field(name));
-  }
-  return object;
-}
+/// Builds text instead of a tree, and counts each byte when it is first written.
+class json_exporter {
+ public:
+  json_exporter(const schema& active, std::size_t bytes_max)
+      : active_(active), bytes_left_(bytes_max) {}
 
-nlohmann::json export_json(const schema& active, const schema_type& type, value_reader& in,
-                           const value_path& at) {
-  // Defaults add levels below the stored ones.
-  at.check_depth(2 * value_depth_max);
-  switch (type.kind) {
-    case type_kind::nothing:
-      in.nil(at);
-      return nullptr;
-    case type_kind::boolean:
-      return in.boolean(at);
-    case type_kind::signed_integer:
-      return static_cast<std::int64_t>(in.integer(at, true, type.bits).bits);
-    case type_kind::unsigned_integer:
-      return in.integer(at, false, type.bits).bits;
-    case type_kind::real:
-      return in.real(at);
-    case type_kind::text:
-      return in.text(at);
-    case type_kind::bytes:
-      return codec::to_base64(in.binary(at));
-    case type_kind::optional:
-      return in.take_nil() ? nlohmann::json() : export_json(active, type.element.front(), in, at);
-    case type_kind::list: {
-      auto elements = nlohmann::json::array();
-      for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
-        elements.push_back(export_json(active, type.element.front(), in, at.element(i)));
+  std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
+    // Defaults add levels below the stored ones.
+    at.check_depth(2 * value_depth_max);
+    switch (type.kind) {
+      case type_kind::nothing:
+        in.nil(at);
+        return scalar(nullptr);
+      case type_kind::boolean:
+        return scalar(in.boolean(at));
+      case type_kind::signed_integer:
+        return scalar(static_cast<std::int64_t>(in.integer(at, true, type.bits).bits));
+      case type_kind::unsigned_integer:
+        return scalar(in.integer(at, false, type.bits).bits);
+      case type_kind::real:
+        return scalar(in.real(at));
+      case type_kind::text:
+        return scalar(in.text(at));
+      case type_kind::bytes:
+        return scalar(codec::to_base64(in.binary(at)));
+      case type_kind::optional:
+        return in.take_nil() ? scalar(nullptr) : text_of(type.element.front(), in, at);
+      case type_kind::list: {
+        spend(2);
+        std::string text = "[";
+        for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
+          separate(text);
+          text += text_of(type.element.front(), in, at.element(i));
+        }
+        text += ']';
+        return text;
       }
-      return elements;
-    }
-    case type_kind::map: {
-      auto members = nlohmann::json::object();
-      for (auto left = in.map(at); left > 0; --left) {
-        const std::string key(in.text(at.field("(key)")));
-        members[key] = export_json(active, type.element.front(), in, at.field(key));
+      case type_kind::map: {
+        member_texts members;
+        for (auto left = in.map(at); left > 0; --left) {
+          const auto key = in.text(at.field("(key)"));
+          members[key] = text_of(type.element.front(), in, at.field(key));
+        }
+        return object_of(members);
       }
-      return members;
+      case type_kind::structure:
+        break;
     }
-    case type_kind::structure:
-      break;
+    return object_of(fields_of(type, in, at));
   }
-  return export_struct(active, type, in, at);
-}
+
+ private:
+  using member_texts = std::map<std::string_view, std::string>;
+
+  member_texts fields_of(const schema_type& type, value_reader& in, const value_path& at) {
+    const auto& fields = active_.structs.at(type.name);
+    member_texts members;
+    for (auto left = in.map(at); left > 0; --left) {
+      const auto name = in.text(at.field("(name)"));
+      const auto field = fields.find(name);
+      if (field == fields.end() || field->second.is_retired) {
+        in.skip(at.field(name));
+      } else {
+        members[name] = text_of(field->second.type, in, at.field(name));
+      }
+    }
+    for (const auto& [name, field] : fields) {
+      if (field.is_retired || members.contains(name)) continue;
+      value_reader default_value(field.default_value.view());
+      members[name] = text_of(field.type, default_value, at.field(name));
+    }
+    return members;
+  }
+
+  std::string object_of(const member_texts& members) {
+    spend(2 + members.size());  // braces and colons
+    std::string text = "{";
+    for (const auto& [name, value] : members) {
+      separate(text);
+      text.append(scalar(name)).append(":").append(value);
+    }
+    text += '}';
+    return text;
+  }
+
+  std::string scalar(const nlohmann::json& value) {
+    auto text = value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    spend(text.size());
+    return text;
+  }
+
+  /// Adds a comma, unless `text` has only its opening bracket.
+  void separate(std::string& text) {
+    if (text.size() == 1) return;
+    spend(1);
+    text += ',';
+  }
+
+  void spend(std::size_t bytes) {
+    if (bytes > bytes_left_) throw json_too_large{};
+    bytes_left_ -= bytes;
+  }
+
+  const schema& active_;
+  std::size_t bytes_left_;
+};
 
 }  // namespace
 
@@ -216,12 +258,17 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
-                                                 std::string_view bytes) {
+                                                 std::string_view bytes, std::size_t bytes_max) {
   try {
     value_reader in(bytes);
-    const auto value = export_json(active, type, in, {});
+    auto text = json_exporter(active, bytes_max).text_of(type, in, {});
     in.finish();
-    return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return text;
+  } catch (const json_too_large&) {
+    return raft::unexpected(
+        error{error_code::too_large,
+              "the value exceeds the limit of " + std::to_string(bytes_max) + " bytes as JSON",
+              {}});
   } catch (const bad_value& bad) {
     return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
   }

@@ -2,6 +2,7 @@
 // types and of HTTP.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -14,9 +15,14 @@ namespace troupe::durable {
 raft::expected<std::string, error> value_from_json(const schema& active, const schema_type& type,
                                                    std::string_view text);
 
+/// A struct with default fields takes one byte when encoded, but any size as JSON.
+inline constexpr std::size_t json_output_bytes_max = std::size_t{8} << 20U;
+
 /// Writes all fields that are not retired. Bytes are Base64; void, NaN and infinity are null;
-/// invalid UTF-8 becomes U+FFFD. Error: invalid_argument, if the bytes do not have this type.
+/// invalid UTF-8 becomes U+FFFD. Errors: invalid_argument, if the bytes do not have this type;
+/// too_large, as soon as the text exceeds `bytes_max`.
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
-                                                 std::string_view bytes);
+                                                 std::string_view bytes,
+                                                 std::size_t bytes_max = json_output_bytes_max);
 
 }  // namespace troupe::durable

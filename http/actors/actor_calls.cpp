@@ -13,11 +13,20 @@ struct called_handler {
   const durable::schema_handler* described;
 
   response operator()(const durable::call_reply& reply) const {
-    auto out = reply.failure.code == error_code::ok
-                   ? json_text_response(json_of_value(*active, described->result, reply.value))
-                   : answer_of(reply.failure);
+    auto out = reply.failure.code == error_code::ok ? response_with(reply.value)
+                                                    : answer_of(reply.failure);
     out.headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
     return out;
+  }
+
+  [[nodiscard]] response response_with(std::string_view value) const {
+    auto text = json_of_value(*active, described->result, value);
+    if (text) return json_text_response(*std::move(text));
+    if (described->is_query) return answer_of(text.error());
+    // Status 413 would mean that the command was not applied.
+    return answer_of(
+        500, "too_large",
+        "the command was applied, but its response cannot be sent: " + text.error().message);
   }
 };
 

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "durable/encoding/json.hpp"
 #include "http/access/guard.hpp"
 #include "http/wire/streamed_response.hpp"
 
@@ -33,6 +34,11 @@ std::shared_ptr<watcher> watcher_of(exchange& call) {
   return client;
 }
 
+struct json_page {
+  std::vector<std::string> values;  ///< of the first events of a reply
+  durable::event_cursor cursor;
+};
+
 struct event_poll {
   app_ptr app;
   durable::poll_query query;
@@ -44,9 +50,28 @@ struct event_poll {
         std::move(done));
     if (client.is_gone && client.cancel_poll) client.cancel_poll();
   }
-  [[nodiscard]] std::string json_of(const durable::published_event& event) const {
+  /// Ends the page before an event that does not fit. Fails if that is the first event.
+  [[nodiscard]] or_refusal<json_page> page_of(const durable::poll_reply& reply) const {
     const auto active = app->active_schema();
-    return json_of_value(*active, active->actors.at(query.actor.type).event, event.value);
+    json_page page{{}, reply.cursor};
+    std::size_t bytes = 0;
+    for (const auto& event : reply.events) {
+      auto text = json_of_value(*active, active->actors.at(query.actor.type).event, event.value);
+      if (!text && page.values.empty()) {
+        return raft::unexpected(
+            answer_of({error_code::too_large,
+                       text.error().message + "; to skip this event, watch from cursor " +
+                           to_string(event.cursor),
+                       {}}));
+      }
+      if (!text || bytes + text->size() > durable::json_output_bytes_max) {
+        page.cursor = reply.events[page.values.size() - 1].cursor;
+        break;
+      }
+      bytes += text->size();
+      page.values.push_back(*std::move(text));
+    }
+    return page;
   }
 };
 
@@ -86,14 +111,16 @@ response cursor_expired() {
 
 response poll_response(const event_poll& poll, const durable::poll_reply& reply) {
   if (reply.is_expired) return cursor_expired();
+  const auto page = poll.page_of(reply);
+  if (!page) return page.error();
   std::vector<std::string> events;
-  events.reserve(reply.events.size());
-  for (const auto& event : reply.events) {
-    events.push_back(
-        with_json_member({{"cursor", to_string(event.cursor)}}, "value", poll.json_of(event)));
+  events.reserve(page->values.size());
+  for (std::size_t i = 0; i < page->values.size(); ++i) {
+    events.push_back(with_json_member({{"cursor", to_string(reply.events[i].cursor)}}, "value",
+                                      page->values[i]));
   }
   return json_text_response(
-      with_json_member({{"cursor", to_string(reply.cursor)}}, "events", json_array_of(events)));
+      with_json_member({{"cursor", to_string(page->cursor)}}, "events", json_array_of(events)));
 }
 
 response stream_part(std::string text) {
@@ -132,14 +159,16 @@ class event_stream : public std::enable_shared_from_this<event_stream> {
 
   void write(const durable::poll_reply& reply) {
     if (reply.is_expired) return call_->respond(cursor_expired());
+    const auto page = poll_.page_of(reply);
+    if (!page) return call_->respond(page.error());
     std::string text;
-    for (const auto& event : reply.events) {
-      text.append("id: ").append(to_string(event.cursor));
-      text.append("\ndata: ").append(poll_.json_of(event)).append("\n\n");
+    for (std::size_t i = 0; i < page->values.size(); ++i) {
+      text.append("id: ").append(to_string(reply.events[i].cursor));
+      text.append("\ndata: ").append(page->values[i]).append("\n\n");
     }
     // Without data, this only moves the client's Last-Event-ID.
     if (reply.events.empty()) text = "id: " + to_string(reply.cursor) + "\n\n";
-    poll_.query.after = reply.cursor;
+    poll_.query.after = page->cursor;
     poll_.query.wait_ms = stream_wait_ms;
     out_.write_part(stream_part(std::move(text)), [self = shared_from_this()] {
       if (self->client_->is_gone) return self->call_->respond(stream_part({}));

@@ -35,7 +35,8 @@ const durable::schema_type* payload_type(const durable::schema& active,
 }
 
 /// A payload that cannot be decoded is shown as null: it may be why the item is a dead letter.
-std::string describe_work(const durable::schema& active, const durable::work_item& item) {
+std::string describe_work(const durable::schema& active, const durable::work_item& item,
+                          std::size_t& json_bytes_left) {
   json out{{"kind", name_of(item.kind)},
            {"name", item.name},
            {"actor", describe_address(item.actor)},
@@ -52,7 +53,12 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
   }
   const auto* const type = payload_type(active, item);
   if (type == nullptr) return with_json_member(out, "value", "null");
-  const auto value = durable::value_to_json(active, *type, item.payload);
+  const auto value = durable::value_to_json(active, *type, item.payload, json_bytes_left);
+  if (value) {
+    json_bytes_left -= value->size();
+  } else if (value.error().code == error_code::too_large) {
+    json_bytes_left = 0;  // or each later item could take as long
+  }
   return with_json_member(out, "value", value ? *value : "null");
 }
 
@@ -60,7 +66,10 @@ std::string describe_work(const durable::schema& active,
                           const std::vector<durable::work_item>& items) {
   std::vector<std::string> described;
   described.reserve(items.size());
-  for (const auto& item : items) described.push_back(describe_work(active, item));
+  auto json_bytes_left = durable::json_output_bytes_max;
+  for (const auto& item : items) {
+    described.push_back(describe_work(active, item, json_bytes_left));
+  }
   return json_array_of(described);
 }
 
@@ -69,9 +78,12 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
   if (!reply.exists && reply.pending.empty()) {
     return answer_of(404, "not_found", "actor " + actor.type + '/' + actor.key + " does not exist");
   }
-  const auto state = reply.exists
-                         ? json_of_value(active, active.actors.at(actor.type).state, reply.state)
-                         : "null";
+  std::string state = "null";
+  if (reply.exists) {
+    auto converted = json_of_value(active, active.actors.at(actor.type).state, reply.state);
+    if (!converted) return answer_of(converted.error());
+    state = *std::move(converted);
+  }
   auto text = with_json_member({{"version", reply.version}, {"truncated", reply.is_truncated}},
                                "state", state);
   append_json_member(text, "pending", describe_work(active, reply.pending));

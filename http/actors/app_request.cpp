@@ -33,11 +33,14 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
   return read_parameters{*std::move(query), *options};
 }
 
-std::string json_of_value(const durable::schema& active, const durable::schema_type& type,
-                          std::string_view bytes) {
+raft::expected<std::string, error> json_of_value(const durable::schema& active,
+                                                 const durable::schema_type& type,
+                                                 std::string_view bytes) {
   auto text = durable::value_to_json(active, type, bytes);
-  if (!text) throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
-  return *std::move(text);
+  if (!text && text.error().code != error_code::too_large) {
+    throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
+  }
+  return text;
 }
 
 void append_json_member(std::string& object, std::string_view name, std::string_view value) {

@@ -42,8 +42,10 @@ struct read_parameters {
 or_refusal<read_parameters> parameters_of_read(const request& r);
 
 /// Throws if the shard's bytes do not have this type; the request then ends with status 500.
-std::string json_of_value(const durable::schema& active, const durable::schema_type& type,
-                          std::string_view bytes);
+/// Error: too_large.
+raft::expected<std::string, error> json_of_value(const durable::schema& active,
+                                                 const durable::schema_type& type,
+                                                 std::string_view bytes);
 
 /// Add a member whose value is JSON text already. `object` has at least one member.
 void append_json_member(std::string& object, std::string_view name, std::string_view value);

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "http/actors/actor_calls.hpp"
 #include "http/actors/app_administration.hpp"
 #include "troupe/actor.hpp"
 
@@ -16,10 +17,20 @@ struct ring {
   TROUPE_FIELDS(ring, times)
 };
 
+struct verse {
+  std::string text = std::string(10'000, 'x');
+  TROUPE_FIELDS(verse, text)
+};
+
+struct sing {
+  TROUPE_FIELDS(sing)
+};
+
 struct bell {
   TROUPE_FIELDS(bell)
-  using api = troupe::list<ring>;
+  using api = troupe::list<ring, sing>;
   void on(troupe::context&, ring) {}
+  std::vector<verse> on(troupe::context&, sing) { return std::vector<verse>(1'000); }
 };
 
 class scripted_app final : public durable::hosted_app {
@@ -31,6 +42,9 @@ class scripted_app final : public durable::hosted_app {
   void propose(const durable::shard_command& command, const propose_options&,
                completion done) override {
     commands.push_back(command);
+    if (std::holds_alternative<durable::call_command>(command)) {
+      return done(troupe::response{raft::bytes(encode_reply(called)), {}, {}});
+    }
     done(troupe::response{raft::bytes(encode_reply(durable::shard_status{})), {}, {}});
   }
   void query(const durable::shard_query& query, const query_options&, completion done) override {
@@ -47,6 +61,7 @@ class scripted_app final : public durable::hosted_app {
 
   durable::work_reply dead_letters;
   durable::poll_reply polled;
+  durable::call_reply called;
   std::vector<durable::shard_command> commands;
   std::vector<durable::shard_query> queries;
 
@@ -132,6 +147,22 @@ TEST_CASE("retry and drop resolve the dead letter that they name, and need a val
   const auto& dropped = std::get<durable::resolve_command>(app->commands[1]);
   CHECK((retried.id == 7 && retried.retry));
   CHECK((dropped.id == 8 && !dropped.retry));
+}
+
+TEST_CASE("a command whose response is too large as JSON is reported as applied") {
+  const auto app = std::make_shared<scripted_app>();
+  app->called.value = "\xdc\x03\xe8" + std::string(1'000, '\x80');  // 1,000 default verses
+  const auto call = std::make_shared<direct_exchange>();
+  call->sent = {"POST", "/actors/v1/tower/bell/north/sing", {}, {}, {}, {}};
+  http::actor_path path;
+  path.actor = {"bell", "north"};
+  path.name = "sing";
+  http::call_actor(call, app, path);
+  CHECK(call->received.status == 500);
+  const auto failure = nlohmann::json::parse(call->received.body);
+  CHECK(failure.at("code") == "too_large");
+  CHECK(failure.at("retriable") == false);
+  CHECK_THAT(call->received.body, Catch::Contains("was applied") && Catch::Contains("8388608"));
 }
 
 }  // namespace app_routes_test

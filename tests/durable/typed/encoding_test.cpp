@@ -160,6 +160,22 @@ TEST_CASE("JSON has all fields, and converts to the same bytes as the struct") {
   CHECK(*value_to_json(all, {}, encoded_nothing) == "null");
 }
 
+TEST_CASE("JSON output stops at its limit, also if only defaults make it long") {
+  const auto [all, type] = describe_type<everything>();
+  const auto bytes = encode_value(filled());
+  const auto size = std::string_view(filled_json).size();
+  CHECK(value_to_json(all, type, bytes, size));
+  CHECK(has(value_to_json(all, type, bytes, size - 1), error_code::too_large, "limit"));
+
+  schema wide;
+  wide.structs["page"]["text"] = {{type_kind::text},
+                                  troupe::raft::bytes(encode_value(std::string(10'000, 'x')))};
+  const schema_type page{.kind = type_kind::structure, .name = "page"};
+  const schema_type pages{.kind = type_kind::list, .element = {page}};
+  const auto default_pages = "\xdc\xff\xff" + std::string(65'535, '\x80');
+  CHECK(has(value_to_json(wide, pages, default_pages), error_code::too_large, "8388608"));
+}
+
 TEST_CASE("a string that is not UTF-8 and a NaN still give valid JSON") {
   const schema none;
   CHECK(*value_to_json(none, {type_kind::text}, encode_value(std::string("a\xff"))) ==
