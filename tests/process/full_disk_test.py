@@ -83,6 +83,10 @@ class FullDiskTest(unittest.TestCase):
         self.assertTrue(self.writes(self.cluster.nodes[0], "before"))
         for node in self.cluster.nodes:
             fill(node)
+        # A write before all have noticed could commit without one of them, which then cannot read.
+        for node in self.cluster.nodes:
+            wait_until(lambda full=node: "the disk is full" in full.log.read_text(),
+                       "each node notices its full disk")
         for node in self.cluster.nodes:
             wait_until(lambda asked=node: self.ask(asked, "PUT", "k", b"v").status == 507,
                        "each node reports a full disk")
