@@ -5,7 +5,7 @@
 
 using namespace std::chrono_literals;
 
-int main() {
+int main() {  // NOLINT(bugprone-exception-escape): an exception fails the test
   troupe::testing::simulation sim(bank::app());
   const auto key = [](int i) { return std::to_string(i % 3); };
   for (int i = 0; i < 3; ++i) {

@@ -5,7 +5,7 @@
 
 using namespace std::chrono_literals;
 
-int main() {
+int main() {  // NOLINT(bugprone-exception-escape): an exception fails the test
   troupe::testing::simulation sim(locks::app());
   auto printer = sim.ref<locks::lock>("printer");
   const auto first = sim.call(printer, locks::acquire{"ann", 30s});

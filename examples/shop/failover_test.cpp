@@ -3,7 +3,7 @@
 
 #include "shop.hpp"
 
-int main() {
+int main() {  // NOLINT(bugprone-exception-escape): an exception fails the test
   for (int seed = 1; seed <= 10; ++seed) {
     troupe::testing::simulation sim(shop(), {.nodes = 3, .seed = seed});
     auto nuts = sim.ref<stock>("nut");

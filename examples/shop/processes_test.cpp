@@ -4,7 +4,7 @@
 
 #include "shop.hpp"
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): it fails the test
   troupe::testing::processes real(argc > 1 ? argv[1] : "./shop", "shop", {.nodes = 3});
   const troupe::call_options patient{.timeout = 1min};
   auto nuts = real.ref<stock>("nut");
