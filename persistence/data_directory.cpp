@@ -124,8 +124,9 @@ status create_directories(const std::string& path) {
   if (auto made = create_directories(parent_of(path)); !made.ok()) {
     return made;
   }
-  return ::mkdir(path.c_str(), 0750) == 0 ? sync_directory(parent_of(path))
-                                          : system_failure("create data directory", path);
+  // Another node that starts below the same parent may have created it meanwhile.
+  const bool exists = ::mkdir(path.c_str(), 0750) == 0 || errno == EEXIST;
+  return exists ? sync_directory(parent_of(path)) : system_failure("create data directory", path);
 }
 
 raft::expected<open_file, status> lock(const std::string& directory) {

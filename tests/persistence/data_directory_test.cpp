@@ -4,8 +4,10 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <sstream>
 #include <string>
+#include <vector>
 
 #include "tests/persistence/scratch_directory.hpp"
 
@@ -46,6 +48,20 @@ TEST_CASE("directory: it is created with its parents, and each start raises the 
     REQUIRE(opened);
     CHECK((*opened)->incarnation() == start);
     CHECK((*opened)->log_path() == path + "/log");
+  }
+}
+
+TEST_CASE("directory: nodes that start together can share missing parents") {
+  const scratch_directory scratch;
+  for (int round = 0; round < 20; ++round) {
+    const auto parent = scratch.path() + "/" + std::to_string(round) + "/a/b/c/";
+    std::vector<std::future<bool>> nodes;
+    for (int node = 0; node < 4; ++node) {
+      nodes.push_back(std::async(std::launch::async, [path = parent + std::to_string(node)] {
+        return data_directory::open(path, wanted).has_value();
+      }));
+    }
+    for (auto& opened : nodes) CHECK(opened.get());
   }
 }
 
