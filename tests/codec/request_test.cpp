@@ -161,7 +161,7 @@ TEST_CASE("every error code has its name, and no other number has one") {
   for (int code = 0; code < 1'000; ++code) {
     named += name_of(static_cast<error_code>(code)).empty() ? 0 : 1;
   }
-  CHECK(named == 22);
+  CHECK(named == 23);
   CHECK(name_of(error_code::not_leader) == "not_leader");
   CHECK(name_of(error_code::outcome_unknown) == "outcome_unknown");
   CHECK(is_retriable(error_code::overloaded));
