@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 project(troupe VERSION 0.1.0 LANGUAGES CXX)
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)  # use Boost's own CMake package
+endif()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -43,8 +46,12 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Boost 1.74 REQUIRED)
-find_package(RocksDB 7.8 REQUIRED)
-find_package(msgpack REQUIRED NAMES msgpackc-cxx msgpack-cxx msgpack)
+# Given a version, RocksDB's package rejects every other major version.
+find_package(RocksDB REQUIRED)
+if(RocksDB_VERSION VERSION_LESS 7.8)
+  message(FATAL_ERROR "Troupe needs RocksDB 7.8 or later, found ${RocksDB_VERSION}")
+endif()
+include(Msgpack)
 find_package(spdlog 1.10 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core)

@@ -1,7 +1,7 @@
 # Builds only the parsers of external input and their fuzzers, so CAF and RocksDB are not needed.
 # Requires clang.
 find_package(PkgConfig REQUIRED)
-find_package(msgpack REQUIRED NAMES msgpackc-cxx msgpack-cxx msgpack)
+include(Msgpack)
 find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)

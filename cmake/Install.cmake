@@ -47,6 +47,7 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
 install(FILES ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
   cmake/FindCAF.cmake
+  cmake/Msgpack.cmake
   DESTINATION ${troupe_package_dir})
 
 # Relative to the .pc file, so that `cmake --install --prefix` and a relocated tree work.

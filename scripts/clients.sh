@@ -11,10 +11,10 @@ backported_go() {
   local apt=(apt-get -qq -o "Dir::Etc::SourceList=$where/sources.list" -o Dir::Etc::SourceParts=-
     -o "Dir::State::Lists=$where/lists" -o "Dir::Cache=$where" -o "APT::Sandbox::User=$(id -un)")
   if [ ! -d "$where/usr" ]; then
-    say "unpacking Go $version from Debian's backports"
     # shellcheck disable=SC2016  # a field of apt
     mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' |
       grep -m 1 -E '/debian(\.list)?/$') || return
+    say "unpacking Go $version from Debian's backports"
     rm -rf "$where" && mkdir -p "$where/lists/partial"
     echo "deb $mirror bookworm-backports main" >"$where/sources.list"
     (cd "$where" && "${apt[@]}" update && "${apt[@]}" download "golang-$version"-{go,src} &&
@@ -29,7 +29,7 @@ test_clients() {
   local counts=$TROUPE_ROOT/build/clients-counts
   install_packages packages-clients.txt python3-venv openssl
   install_packages_for npm packages-npm.txt
-  command -v javac >/dev/null || install_packages packages-clients.txt openjdk-17-jdk-headless
+  command -v javac >/dev/null || install_packages packages-clients.txt default-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
   try_build release trouped troupectl || return

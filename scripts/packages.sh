@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2086
 # packages.sh: installs what a list of packages names and this machine lacks. Sourced.
 
+OS_RELEASE=/etc/os-release
+
 # package_names LIST
 package_names() {
   sed -e 's/#.*//' -e '/^[[:space:]]*$/d' "$TROUPE_ROOT/scripts/$1" | tr -d ' \t'
@@ -29,12 +31,32 @@ as_root() {
   fi
 }
 
+# The lists hold the package names of these systems.
+is_supported_system() {
+  grep -qxE 'ID="?debian"?' "$OS_RELEASE" 2>/dev/null &&
+    grep -qxE 'VERSION_ID="?1[23]"?' "$OS_RELEASE"
+}
+
+# report_missing LIST NAME…: on another system. It may have the same software under other names, so
+# the build goes on, and stops at the first library that it cannot find.
+report_missing() {
+  local name
+  say "This is not Debian 12 or 13, so nothing is installed automatically. These Debian packages"
+  say "were not found; install them or their equivalents if the next step fails:"
+  for name in "${@:2}"; do
+    awk -v name="$name" '$1 == name { print "  " $0 }' "$TROUPE_ROOT/scripts/$1"
+  done
+}
+
 # install_packages [LIST [NAME…]]: of packages.txt when no list is named.
 install_packages() {
   local missing
   missing=$(missing_packages "${1:-packages.txt}" "${@:2}")
   [ -n "$missing" ] || return 0
-  command -v apt-get >/dev/null || die "apt-get not found; install these manually:" $missing
+  if ! is_supported_system; then
+    report_missing "${1:-packages.txt}" $missing >&2
+    return
+  fi
   say "installing" $missing
   as_root env DEBIAN_FRONTEND=noninteractive apt-get update -qq
   # A fresh machine may be installing its updates: wait for it.
@@ -47,12 +69,15 @@ install_packages_for() {
   command -v "$1" >/dev/null || install_packages "$2"
 }
 
-# unpack_package_for COMMAND PACKAGE: into build/tools, for a package that would start a service if
-# it were installed.
+# unpack_package_for COMMAND PACKAGE…: unpacks the first available package into build/tools, for a
+# package that would start a service if it were installed.
 unpack_package_for() {
-  local tools=$TROUPE_ROOT/build/tools
+  local tools=$TROUPE_ROOT/build/tools name
   command -v "$1" >/dev/null || [ -x "$tools/usr/bin/$1" ] && return
   mkdir -p "$tools"
   as_root apt-get update -qq
-  (cd "$tools" && apt-get download -qq "$2" && dpkg-deb -x "$2"_*.deb . && rm "$2"_*.deb)
+  for name in "${@:2}"; do
+    [ -n "$(apt-cache madison "$name")" ] && break
+  done
+  (cd "$tools" && apt-get download -qq "$name" && dpkg-deb -x "$name"_*.deb . && rm "$name"_*.deb)
 }

@@ -52,7 +52,7 @@ test_process() {
   install_packages packages-process.txt
   install_packages_for npm packages-npm.txt
   install_packages_for chromedriver packages-console.txt
-  unpack_package_for promtool prometheus
+  unpack_package_for promtool promtool prometheus
   try_build release || return
   rm -f "$counts"
   # Nodes mostly wait.
