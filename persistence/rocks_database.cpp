@@ -4,7 +4,9 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 
@@ -82,7 +84,16 @@ status create_database_directory(rocksdb::Env& env, const std::string& path) {
   return to_status(create_directory(env, path), "create", path);
 }
 
+rocksdb::BlockBasedTableOptions portable_table_options() {
+  rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;  // RocksDB 9 defaults to 6, which 7.8 cannot read
+  table.checksum = rocksdb::kXXH3;
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  return table;
+}
+
 void set_common_options(rocksdb::Options& options) {
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(portable_table_options()));
   options.create_if_missing = true;
   options.paranoid_checks = true;
   // A failed sync must stay failed: on Linux the pages that could not be written are dropped, so a

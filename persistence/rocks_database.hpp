@@ -11,12 +11,17 @@
 #include "raft/expected.hpp"
 
 namespace rocksdb {
+struct BlockBasedTableOptions;
 class DB;
 class Env;
 struct Options;
 }  // namespace rocksdb
 
 namespace troupe::persistence {
+
+/// For every table file. The format is fixed, not RocksDB's default, because nodes built with
+/// different versions of RocksDB exchange these files in snapshots.
+rocksdb::BlockBasedTableOptions portable_table_options();
 
 void set_common_options(rocksdb::Options& options);
 

@@ -3,7 +3,6 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
@@ -95,9 +94,8 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // The log is not synced, so after a power loss its end may be missing or torn anywhere. Any
   // prefix is a true state: its applied index says from where to replay.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-  rocksdb::BlockBasedTableOptions table;
+  auto table = portable_table_options();
   table.block_cache = rocksdb::NewLRUCache(wanted.block_cache_bytes);
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }

@@ -1,10 +1,8 @@
 #include "persistence/database/snapshot_tables.hpp"
 
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/sst_file_writer.h>
-#include <rocksdb/table.h>
 
 #include <filesystem>
 #include <utility>
@@ -26,9 +24,6 @@ constexpr std::uint64_t made_table_bytes = 64U << 20U;
 rocksdb::Options options_of_tables() {
   rocksdb::Options options;
   set_common_options(options);
-  rocksdb::BlockBasedTableOptions table;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
 
