@@ -1,8 +1,11 @@
-# shellcheck shell=bash disable=SC2153,SC2086
+# shellcheck shell=bash disable=SC2153,SC2086,SC2034
 # demo.sh: one walk through what a cluster is for. Sourced by run.
 
-DEMO_GROUP=naming_persistent_service_v2
-DEMO_SERVICE=orders
+DEMO_GROUP=shop
+DEMO_KILLS=3
+DEMO_ORDERS_PER_STEP=100
+DEMO_WAIT_SECONDS=60
+CUSTOMERS_PID=
 
 step() { printf '\n== %s\n' "$*"; }
 
@@ -23,46 +26,19 @@ ports_taken() {
 }
 
 leave_place() {
+  [ -z "$CUSTOMERS_PID" ] || { kill -9 "$CUSTOMERS_PID" && wait "$CUSTOMERS_PID"; } 2>/dev/null
   stop_nodes
   rm -rf "$NODE_DIR"
 }
 
-# naming_url NODE PATH PARAMETERS
-naming_url() { echo "$(url "$1")/nacos/v1/ns/$2?serviceName=$DEMO_SERVICE&$3"; }
-
-# The nodes connect to what is registered, to see whether it lives. So instance N is the HTTP port
-# of node N; nobody listens at the fourth.
-instance_address() { echo "127.0.0.1:$(http_port "$1")"; }
-
-# post_instance NODE INSTANCE. Registering it again changes nothing: repeated until it succeeds.
-post_instance() {
-  local where="ip=127.0.0.1&port=$(http_port "$2")"
-  get -X POST "$(naming_url "$1" instance "$where&ephemeral=false")"
-}
-
-register_instance() {
-  local answer
-  answer=$(post_instance "$1" "$2")
-  [ "$answer" = ok ] || die "registering $(instance_address "$2") through node $1 failed: $answer"
-  say "registered $(instance_address "$2") through node $1"
-}
-
-# The addresses that a node shows, sorted, on one line.
-instances_of() {
-  get "$(naming_url "$1" catalog/instances "clusterName=DEFAULT&pageNo=1&pageSize=100")" |
-    python3 -c 'import json,sys
-print(*sorted("{ip}:{port}".format(**h) for h in json.load(sys.stdin)["list"]))'
-}
-
-has_instances() { [ "$(instances_of "$1" | wc -w)" -eq "$2" ]; }
-
-show_instances() {
-  local id count=$1
-  shift
-  for id in "$@"; do
-    wait_until 10 has_instances "$id" "$count" || die "node $id does not list all $count instances"
-    say "node $id lists $(instances_of "$id")"
-  done
+# Only the demo needs the shop, so ./run build leaves it out. It is taken as it is if SHOP names it,
+# or if it exists and TROUPED turns building off.
+prepare_shop() {
+  [ -z "${SHOP:-}" ] || return 0
+  SHOP=$TROUPE_ROOT/build/release/tests/shop
+  [ "$TROUPED" != "$BIN/trouped" ] && [ -x "$SHOP" ] && return 0
+  install_packages
+  build release shop
 }
 
 says_leader() { grep -q '"role":"leader"'; }
@@ -76,9 +52,39 @@ leader() {
   done
 }
 
-has_leader() { [ -n "$(leader)" ]; }
+find_leader() { LEADER=$(leader) && [ -n "$LEADER" ]; }
 
-accepts_instance() { post_instance "$1" "$2" >/dev/null; }
+start_customers() {
+  : >"$NODE_DIR/ledger"
+  setsid setpriv --pdeathsig KILL python3 scripts/demo_shop.py buy "$(endpoints)" \
+    </dev/null >>"$NODE_DIR/ledger" &
+  CUSTOMERS_PID=$!
+}
+
+# The customers finish their current orders first, so that the ledger is complete.
+stop_customers() {
+  local pid=$CUSTOMERS_PID
+  kill "$pid" 2>/dev/null
+  wait "$pid" || die "the customers failed"
+  CUSTOMERS_PID=
+}
+
+order_count() { grep -cv ' delivered$' "$NODE_DIR/ledger"; }
+
+has_orders() {
+  ! pid_gone "$CUSTOMERS_PID" || die "the customers failed"
+  [ "$(order_count)" -ge "$1" ]
+}
+
+wait_for_orders() {
+  wait_until "$DEMO_WAIT_SECONDS" has_orders $(($(order_count) + DEMO_ORDERS_PER_STEP)) ||
+    die "fewer than $DEMO_ORDERS_PER_STEP orders completed within $DEMO_WAIT_SECONDS s"
+}
+
+# Adds nothing, so it is safe to repeat.
+accepts_command() {
+  get -o /dev/null -d '{"count":0}' "$(url "$1")/actors/v1/shop/stock/nut/restock"
+}
 
 kill_leader() {
   local old=$1 begin gap
@@ -87,26 +93,21 @@ kill_leader() {
   wait "${NODE_PID[$old]}" 2>/dev/null
   unset "NODE_PID[$old]"
   # The node holds the write until there is a leader, so no polling interval adds to the gap.
-  wait_until 10 accepts_instance "$2" 4 || die "no write succeeded within 10 s"
+  wait_until "$DEMO_WAIT_SECONDS" accepts_command $((old % 3 + 1)) ||
+    die "no write succeeded within $DEMO_WAIT_SECONDS s"
   gap=$(($(now_ms) - begin))
-  say "registered $(instance_address 4) through node $2, $gap ms after the kill"
-  wait_until 10 has_leader || die "no new leader within 10 s"
-  say "node $(leader) is the new leader"
-}
-
-survivors_of() {
-  case $1 in
-    1) echo 2 3 ;;
-    2) echo 1 3 ;;
-    3) echo 1 2 ;;
-  esac
+  wait_until "$DEMO_WAIT_SECONDS" find_leader || die "no new leader within $DEMO_WAIT_SECONDS s"
+  say "node $LEADER is the new leader; a write succeeded $gap ms after the kill"
 }
 
 demo() {
+  prepare_shop
+  TROUPED=$SHOP
+  READY_SECONDS=$DEMO_WAIT_SECONDS
   choose_place
   trap 'leave_place' EXIT
   trap 'exit 130' INT TERM HUP
-  step "three nodes on $(endpoints)"
+  step "the shop (examples/shop) on three nodes: $(endpoints)"
   start_nodes
   wait_all_ready
   demo_walk
@@ -114,22 +115,26 @@ demo() {
 }
 
 demo_walk() {
-  local old survivors
-  step "register an instance through each node, then list them on each"
-  local id
-  for id in $NODES; do register_instance "$id" "$id"; done
-  show_instances 3 $NODES
+  local old
+  start_customers
+  wait_for_orders
+  say "customers are placing and paying orders: $(order_count) so far"
 
-  old=$(leader)
-  survivors=$(survivors_of "$old")
-  step "kill -9 node $old, the leader of $DEMO_GROUP"
-  kill_leader "$old" ${survivors##* }
-  show_instances 4 $survivors
+  for _ in $(seq "$DEMO_KILLS"); do
+    wait_until "$DEMO_WAIT_SECONDS" find_leader || die "no leader within $DEMO_WAIT_SECONDS s"
+    old=$LEADER
+    step "kill -9 node $old, the leader of $DEMO_GROUP"
+    kill_leader "$old"
+    wait_for_orders
+    start_node "$old"
+    wait_all_ready
+    say "node $old has restarted and caught up; $(order_count) orders so far"
+  done
+  stop_customers
 
-  step "restart node $old and wait until it has caught up"
-  start_node "$old"
-  wait_all_ready
-  show_instances 4 "$old"
   step "troupectl status"
   "$TROUPECTL" --endpoints "$(endpoints)" status
+  step "compare the customers' ledger with the stock and the receipts"
+  python3 scripts/demo_shop.py audit "$(endpoints)" "$NODE_DIR/ledger" "$NODE_DIR"/node-*.log ||
+    die "the stock and the receipts do not add up"
 }
