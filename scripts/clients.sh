@@ -32,7 +32,7 @@ test_clients() {
   command -v javac >/dev/null || install_packages packages-clients.txt default-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
-  try_build release trouped troupectl || return
+  try_build release trouped troupectl shop || return
   rm -f "$counts"
   python3 tests/clients/run_clients.py --counts "$counts" "$@"
   if [ -s "$counts" ]; then

@@ -23,6 +23,7 @@ from typing import NamedTuple
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "process"))
 
+import generated_client  # noqa: E402
 import installed  # noqa: E402
 import manual  # noqa: E402
 from catalogue import switch_off_probes  # noqa: E402
@@ -207,7 +208,7 @@ def take_troubles(client, command, report):
 
 
 def run(clients, report):
-    there = install(clients, report)
+    there = clients and install(clients, report)
     if not there:
         return
     shutil.rmtree(LOGS, ignore_errors=True)
@@ -241,6 +242,13 @@ def run(clients, report):
         print(f"logs are in {LOGS}")
 
 
+def check_generated_client(report):
+    client = Client(generated_client.NAME, generated_client.install, None)
+    for _, python in install([client], report):
+        report.check(client.name, generated_client.CLAIM,
+                     lambda p=python: generated_client.check(p))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -250,6 +258,8 @@ def main():
     report = Report()
     run([client for client in CLIENTS
          if not given.names or client.name.startswith(tuple(given.names))], report)
+    if not given.names or generated_client.NAME.startswith(tuple(given.names)):
+        check_generated_client(report)
     if given.counts:
         given.counts.write_text(f"{report.passed} {report.failed}\n", encoding="utf-8")
     return 1 if report.failed else 0
