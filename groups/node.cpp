@@ -4,6 +4,7 @@
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
+#include "groups/gated_processor.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/registry/group_removal.hpp"
@@ -119,6 +120,9 @@ raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options opt
 error node::add(std::shared_ptr<processor> p, bool needed) {
   const auto name = p->group();
   if (!needed) internals_->dispensable.emplace_back(name + ':');
+  if (auto* const gated = dynamic_cast<groups::gated_processor*>(p.get())) {
+    if (auto added = gated->add_with_gate(*this)) return *std::move(added);
+  }
   const bool followers_may_lag = p->followers_may_lag();
   return internals_->add({name, codec::group_id_of(name),
                           groups::host_maker(std::move(p), internals_->queries),

@@ -4,7 +4,6 @@
 
 #include "codec/group_name.hpp"
 #include "durable/host/app_host.hpp"
-#include "durable/host/clock_exchange.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "troupe/app.hpp"
@@ -22,7 +21,6 @@ error node::add(const app& added) {
   auto failed = versions(name, (*definition)->oldest_version, (*definition)->version);
   if (failed.code != error_code::ok) return failed;
 
-  durable::serve_clock(*parts.others);
   const auto host = std::make_shared<durable::app_host>(
       *definition, durable::host_services{parts.facts, parts.others, parts.backend, parts.groups});
   failed = parts.add({.name = name,
@@ -38,7 +36,7 @@ namespace {
 
 std::shared_ptr<hosted_app> app_in(const groups::group_entry_ptr& entry) {
   auto* const host = entry ? dynamic_cast<app_host*>(entry->gate()) : nullptr;
-  return host == nullptr ? nullptr : host->shared_from_this();
+  return host == nullptr ? nullptr : std::shared_ptr<hosted_app>(host->shared_from_this(), host);
 }
 
 }  // namespace

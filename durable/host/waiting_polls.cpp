@@ -6,6 +6,7 @@
 
 #include "actors/callback.hpp"
 #include "durable/host/hosted_app.hpp"
+#include "durable/host/hosted_store.hpp"
 
 namespace troupe::durable {
 
@@ -33,10 +34,10 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
   if (size_ >= polls_max_) {
     lock.unlock();
     actors::call_back(
-        p->done, raft::unexpected(error{
-                     error_code::overloaded,
-                     "this node already holds " + std::to_string(polls_max_) + " polls of the app",
-                     {}}));
+        p->done, raft::unexpected(error{error_code::overloaded,
+                                        "this node already holds " + std::to_string(polls_max_) +
+                                            " polls of the group",
+                                        {}}));
     return {};
   }
   // Before the query, so that no commit falls between the reply and the wait.
@@ -100,6 +101,7 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
 
 void waiting_polls::committed(const commit_summary& summary) {
   std::unique_lock lock(mutex_);
+  last_end_.reset();
   if (size_ == 0) return;
   if (summary.is_reloaded) {
     for (const auto& [actor, polls] : by_actor_) {
@@ -116,12 +118,50 @@ void waiting_polls::committed(const commit_summary& summary) {
   if (is_due) wake_();
 }
 
+void waiting_polls::keys_changed(const std::vector<std::string>& keys, const event_cursor& end) {
+  std::unique_lock lock(mutex_);
+  for (std::size_t i = 0; i < keys.size() && size_ != 0; ++i) {
+    mark_prefixes_of(keys[i]);
+    const auto found = by_actor_.find({std::string(key_watch), keys[i]});
+    if (found == by_actor_.end()) continue;
+    for (const auto& p : found->second) mark_changed(p);
+  }
+  last_end_ = end;
+  const bool is_due = !due_.empty() && due_.begin()->first == 0;
+  lock.unlock();
+  if (is_due) wake_();
+}
+
+/// The next watched prefix of `rest` is a prefix of the entry at or before `rest` too.
+void waiting_polls::mark_prefixes_of(const std::string& key) {
+  actor_address rest{std::string(prefix_watch), key};
+  for (;;) {
+    auto before = by_actor_.upper_bound(rest);
+    if (before == by_actor_.begin() || (--before)->first.type != prefix_watch) return;
+    const auto& watched = before->first.key;
+    auto common =
+        static_cast<std::size_t>(std::ranges::mismatch(watched, rest.key).in1 - watched.begin());
+    if (common == watched.size()) {
+      for (const auto& p : before->second) mark_changed(p);
+      if (common == 0) return;
+      --common;
+    }
+    rest.key.resize(common);
+  }
+}
+
+/// For a poll that no commit has concerned since it sent its last query.
+void waiting_polls::skip_unrelated_events(poll& p) const {
+  if (last_end_ && last_end_->event > p.query.after->event) p.query.after = last_end_;
+}
+
 std::uint64_t waiting_polls::run(std::uint64_t now_ms) {
   constexpr std::size_t turn_polls_max = 1024;
   std::vector<poll_ptr> due;
   std::unique_lock lock(mutex_);
   while (!due_.empty() && due_.begin()->first <= now_ms && due.size() < turn_polls_max) {
     due.push_back(due_.begin()->second);
+    if (due_.begin()->first != 0) skip_unrelated_events(*due.back());
     due.back()->due.reset();
     due_.erase(due_.begin());
   }
@@ -149,6 +189,7 @@ void waiting_polls::mark_changed(const poll_ptr& p) {
   if (!p->due) {
     p->has_changed = true;
   } else if ((*p->due)->first != 0) {
+    skip_unrelated_events(*p);
     set_due(p, 0);
   }
 }

@@ -10,7 +10,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "durable/protocol.hpp"
 #include "durable/shard/commit_summary.hpp"
@@ -34,6 +37,10 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
                             completion done);
   /// Call it once queries see the commit.
   void committed(const commit_summary& summary);
+  /// Instead of committed(), for polls that read one log of the events of all keys. A poll's actor
+  /// is {key_watch, a key} or {prefix_watch, a prefix}. `end` is the cursor after the commit. A
+  /// poll skips the commits that did not concern it, so those cost it nothing and cannot expire it.
+  void keys_changed(const std::vector<std::string>& keys, const event_cursor& end);
   /// Repeats the queries that are due, and returns when the next one is; never_ms if none waits.
   std::uint64_t run(std::uint64_t now_ms);
   /// Completes each waiting poll with its last reply. Later ones get shutting_down instead of a
@@ -51,6 +58,8 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   void cancel(const poll_ptr& p);
   // With the mutex held.
   void mark_changed(const poll_ptr& p);
+  void mark_prefixes_of(const std::string& key);
+  void skip_unrelated_events(poll& p) const;
   void set_due(const poll_ptr& p, std::uint64_t due_ms);
   void remove(const poll_ptr& p);
 
@@ -59,7 +68,8 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   const std::function<void()> wake_;
   mutable std::mutex mutex_;
   std::map<actor_address, std::set<poll_ptr>> by_actor_;
-  schedule due_;  ///< those without a query in flight
+  schedule due_;                          ///< those without a query in flight
+  std::optional<event_cursor> last_end_;  ///< from keys_changed(), since the last reload
   std::size_t size_ = 0;
   bool is_released_ = false;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "groups/backup/index_margin.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::durable {
@@ -59,6 +60,12 @@ bool is_in_history(const state_view& view, const shard_record& shard, const even
 
 }  // namespace
 
+bool starts_epoch(const shard_record& shard, const command& entry) {
+  const auto index = entry.index.value();
+  return entry.term.value() != shard.last_term || index <= shard.last_index ||
+         index - shard.last_index >= groups::index_margin;
+}
+
 void begin_epoch(shard_write& w, std::uint64_t history) {
   auto& cursor = w.record.cursor;
   w.batch.put(row_key(row_kind::epoch, cursor.epoch), encode_fields(cursor));
@@ -82,7 +89,8 @@ void append_event(shard_write& w, const actor_address& actor, actor_record& owne
   while (w.record.status.events.bytes > w.limits.event_bytes_max) drop_oldest_event(w);
 }
 
-poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query) {
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
+                       const event_filter& select) {
   const auto owner = load_actor(view, shard, query.actor);
   poll_reply out{.cursor = shard.cursor, .revision = owner.revision};
   if (!query.after) return out;
@@ -90,13 +98,14 @@ poll_reply read_events(const state_view& view, const shard_record& shard, const 
   const auto from = std::max<std::uint64_t>(query.after->event, 1);
   if (out.is_expired || owner.last_event < from) return out;
 
-  auto newest_unread = owner.last_event;  // a bound on the events before the first one returned
+  auto newest_unread = owner.last_event;  // a bound on the events before the first one read
   std::size_t bytes = 0;
   const auto prefix = row_key(row_kind::event, query.actor);
   const auto start = event_key(query.actor, std::max(from, oldest_event(shard)));
   view.scan(prefix, start, [&](std::string_view key, std::string_view value) {
     auto event = decode_row<event_record>(value);
-    if (out.events.empty()) newest_unread = event.previous;
+    newest_unread = std::min(newest_unread, event.previous);
+    if (select && !select(event.value)) return true;
     auto after = shard.cursor;
     after.event = persistence::read_big_endian<std::uint64_t>(key, prefix.size()) + 1;
     bytes += event.value.size();

@@ -3,11 +3,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "durable/shard/shard_write.hpp"
 
 namespace troupe::durable {
+
+/// Whether history may have been lost since the shard's last entry: in a new term, or in a restore.
+bool starts_epoch(const shard_record& shard, const command& entry);
 
 /// Ends the current epoch. A cursor from an entry that the history does not contain has either an
 /// unknown `history` or an event beyond the end of its epoch.
@@ -17,6 +21,10 @@ void begin_epoch(shard_write& w, std::uint64_t history);
 void append_event(shard_write& w, const actor_address& actor, actor_record& owner,
                   std::string value);
 
-poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query);
+/// May change an event's value. Returns false to leave the event out.
+using event_filter = std::function<bool(std::string& value)>;
+
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
+                       const event_filter& select = {});
 
 }  // namespace troupe::durable

@@ -68,4 +68,13 @@ void update_next_timer(shard_write& w) {
   w.record.next_timer_ms = first ? number_in(first->first) : never_ms;
 }
 
+std::uint64_t next_tick_ms(const shard_record& shard) {
+  // Rows expire in batches, so that a steady flow of calls does not cause a steady flow of ticks.
+  constexpr std::uint64_t interval_ms = 10'000;
+  if (shard.garbage > 0) return shard.status.now_ms;
+  if (shard.next_expiry_ms == never_ms) return shard.next_timer_ms;
+  const auto batches = (shard.next_expiry_ms + interval_ms - 1) / interval_ms;
+  return std::min(shard.next_timer_ms, batches * interval_ms);
+}
+
 }  // namespace troupe::durable

@@ -30,5 +30,7 @@ std::vector<timer_ref> due_timers(const shard_write& w, std::uint64_t count_max)
 /// Makes shard_record::next_timer_ms exact. Removing a timer leaves it too early, because finding
 /// the next one takes a scan.
 void update_next_timer(shard_write& w);
+/// For shard_status::next_tick_ms.
+std::uint64_t next_tick_ms(const shard_record& shard);
 
 }  // namespace troupe::durable

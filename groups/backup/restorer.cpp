@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "groups/backup/index_margin.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -27,8 +28,6 @@ constexpr milliseconds poll_interval{100};
 /// A change that restores voters is in the log, so it is repeated only if it may have been lost.
 constexpr milliseconds between_changes{1'000};
 constexpr std::chrono::seconds response_timeout{10};
-/// The new state's index is this far beyond the log, so it stays ahead while it is prepared.
-constexpr std::uint64_t index_margin = 1'000'000;
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";

@@ -128,9 +128,8 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
 void member::advance(clock::time_point now) {
   writes_.poll(*core_);
   const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
-  const auto unfit_for = node_.room->short_for(now);
-  const bool yields =
-      core_->soft().role == raft::role::leader && candidacy_->yields_while_unfit(unfit_for);
+  const bool leads = core_->soft().role == raft::role::leader;
+  const bool yields = candidacy_->yields_to_full_disk(node_.room->is_short(), leads, now);
   core_->storage_stalled(is_stalled || yields);
   if (const auto ticks = ticks_->elapsed(now); ticks > 0) core_->tick(ticks);
 }
@@ -222,23 +221,28 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   for (auto& r : batch) decline(std::move(r), at.error());
 }
 
-/// False: the batch was rejected, or waits in the forwarder.
+/// Removes the requests that are rejected or wait in the forwarder. False: none is left.
 bool member::pass_gate(std::vector<propose_request>& batch, std::vector<raft::bytes>& commands) {
   if (core_->soft().role != raft::role::leader) return true;
-  const auto why = batch.front().in_session
-                       ? error{error_code::invalid_argument,
-                               "group '" + spec_.name + "' does not support sessions",
-                               {}}
-                       : spec_.gate->stamp(commands);
+  const bool in_session = batch.front().in_session;
+  if (in_session && spec_.gate->allows_sessions()) return true;
+  const auto why = in_session ? error{error_code::invalid_argument,
+                                      "group '" + spec_.name + "' does not support sessions",
+                                      {}}
+                              : spec_.gate->stamp(commands);
   if (why.code == error_code::ok) return true;
-  for (auto& r : batch) {
-    if (why.code == error_code::no_leader) {
+  commands.clear();
+  for (auto& r : std::exchange(batch, {})) {
+    if (!in_session && !spec_.gate->needs_stamp(r.command.view())) {
+      commands.push_back(r.command);
+      batch.push_back(std::move(r));
+    } else if (why.code == error_code::no_leader) {
       decline(std::move(r), raft::refusal{});
     } else {
       r.done->fail(why.code, why.message);
     }
   }
-  return false;
+  return !batch.empty();
 }
 
 void member::accept(std::vector<propose_request>& batch, const raft::proposed& at,

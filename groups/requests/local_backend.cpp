@@ -192,7 +192,8 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
     // The leader trusts what a node forwards, and a stand-in has no gate to screen it with.
     may_forward = may_forward && !to->to->is_stand_in();
     auto* const gate = to->to->gate();
-    if (gate != nullptr && !readmit(*to, gate->screen_command(command, *client_), command, done)) {
+    const bool is_screened = gate != nullptr && !(options.in_session && gate->allows_sessions());
+    if (is_screened && !readmit(*to, gate->screen_command(command, *client_), command, done)) {
       return;
     }
   }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "codec/group_level.hpp"
@@ -29,9 +30,12 @@ class request_gate {
   virtual bool hold_query(const raft::bytes& request, const query_options& options,
                           completion& done) = 0;
 
-  /// The leader is about to append these commands. After an error it appends none; after no_leader
-  /// they wait as they do during an election.
+  /// The leader is about to append these commands. After an error it appends only those that need
+  /// no stamp; after no_leader the others wait as they do during an election.
   [[nodiscard]] virtual error stamp(std::vector<raft::bytes>& commands) = 0;
+  [[nodiscard]] virtual bool needs_stamp(std::string_view /*command*/) const { return true; }
+  /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
+  [[nodiscard]] virtual bool allows_sessions() const { return false; }
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;

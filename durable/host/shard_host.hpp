@@ -1,0 +1,109 @@
+// shard_host: connects a group that speaks the shard protocol to its node. It is the group's gate,
+// so it stamps commands, and it owns the background work: the driver while this node leads, clock
+// samples and waiting polls. Independent of what the group's state holds: an app (app_host.hpp) or
+// the key-value store. See docs/internals/actor-host.md.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "durable/host/driver_actor.hpp"
+#include "durable/host/effect_pool.hpp"
+#include "durable/host/leader_work.hpp"
+#include "durable/host/voter_clocks.hpp"
+#include "durable/host/waiting_polls.hpp"
+#include "groups/requests/local_backend.hpp"
+#include "groups/requests/neighbours.hpp"
+#include "groups/requests/request_gate.hpp"
+
+namespace troupe::durable {
+
+/// The node's directory owns the host, so references that lead back to it are weak.
+struct host_services {
+  std::shared_ptr<const groups::node_facts> facts;
+  std::shared_ptr<groups::neighbours> nodes;
+  std::weak_ptr<groups::local_backend> backend;
+  std::weak_ptr<groups::directory> groups;
+};
+
+/// Create it with std::make_shared.
+class shard_host : public groups::request_gate, public std::enable_shared_from_this<shard_host> {
+ public:
+  /// `feature` is what needs feature level 2, for the error below it.
+  shard_host(std::shared_ptr<const app_definition> app, std::string feature, host_services node);
+
+  /// Call it once the group was added.
+  void start(caf::actor_system& system);
+
+  // See hosted_app.
+  void propose(const shard_command& command, const propose_options& options, completion done);
+  void query(const shard_query& query, const query_options& options, completion done);
+  std::function<void()> poll(const poll_query& query, const query_options& options,
+                             completion done);
+
+  // request_gate
+  bool hold_query(const raft::bytes& request, const query_options& options,
+                  completion& done) override;
+  [[nodiscard]] error stamp(std::vector<raft::bytes>& commands) override;
+  void agreed(const codec::agreement& on) override;
+  void configured(const std::vector<raft::node_id>& voters) override;
+  void drain() override { polls_->release(); }
+  void stop() override;
+
+ protected:
+  /// What the replica has reported.
+  struct replica_view {
+    std::optional<shard_status> status{};  ///< nullopt until the state is loaded
+    codec::agreement agreement{};
+    std::uint64_t drivers = 0;  ///< rises whenever the driver must start over
+    bool is_leading = false;
+  };
+
+  // From the processor's hooks.
+  void set_leading(bool is_leading);
+  void observe(const shard_status& status, bool is_reloaded);
+
+  [[nodiscard]] const std::shared_ptr<const app_definition>& app() const { return app_; }
+  [[nodiscard]] waiting_polls& polls() const { return *polls_; }
+  [[nodiscard]] replica_view view() const;
+  [[nodiscard]] clock_reading last_reading() const;
+  [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
+  [[nodiscard]] error check_level(const codec::agreement& agreement) const;
+
+  [[nodiscard]] virtual bool may_wait(const poll_query& query) const;
+  /// `replica` has a status.
+  [[nodiscard]] virtual shard_status status_for_driver(const replica_view& replica) const {
+    return *replica.status;
+  }
+  /// On the effect's thread.
+  virtual void attempted(const effect_attempt& /*effect*/, const attempt_result& /*outcome*/) {}
+
+ private:
+  clock_reading read_clock(const replica_view& replica);
+
+  // On the driver actor.
+  std::chrono::milliseconds take_turn();
+  std::uint64_t drive(const replica_view& replica, std::uint64_t now_ms);
+  [[nodiscard]] leader_services services_for_leader();
+
+  const std::shared_ptr<const app_definition> app_;
+  const std::string feature_;
+  const host_services node_;
+  const std::shared_ptr<driver_actor> actor_ = std::make_shared<driver_actor>();
+  const std::shared_ptr<voter_clocks> clocks_;
+  const std::shared_ptr<waiting_polls> polls_;
+
+  mutable std::mutex mutex_;
+  replica_view view_;
+  clock_reading last_reading_;
+
+  effect_pool effects_{driver_options{}.attempts_max};
+  // Only the driver actor uses these.
+  std::optional<leader_work> work_;
+  std::uint64_t work_driver_ = 0;
+  std::uint64_t next_sample_ms_ = 0;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,148 @@
+// Implements hosted_store.hpp as a shard_host that lets the store's plain requests pass untouched.
+#include <algorithm>
+#include <atomic>
+
+#include "codec/group_name.hpp"
+#include "durable/host/hosted_store.hpp"
+#include "durable/host/screening.hpp"
+#include "durable/host/shard_host.hpp"
+#include "groups/node_internals.hpp"
+#include "groups/processing/processor_host.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// The driver needs only its name.
+std::shared_ptr<const app_definition> app_without_actors(const std::string& name) {
+  auto app = std::make_shared<app_definition>();
+  app->name = name;
+  return app;
+}
+
+class store_host final : public hosted_store, public shard_host, private store_listener {
+ public:
+  store_host(const std::string& group, host_services node, const store_maker& make)
+      : shard_host(app_without_actors(group), "a TTL, watch, transaction or idempotency key",
+                   std::move(node)),
+        store_(make(*this)) {}
+
+  /// Keeps this object alive.
+  std::shared_ptr<processor> store() { return {shared_from_this(), store_.get()}; }
+
+  void call(call_command command, const propose_options& options, completion done) override {
+    if (auto why = level_rejection(); why.code != error_code::ok) {
+      return done(raft::unexpected(std::move(why)));
+    }
+    propose(std::move(command), options, std::move(done));
+  }
+
+  std::function<void()> watch(const poll_query& wanted, const query_options& options,
+                              completion done) override {
+    if (is_recording_) return poll(wanted, options, std::move(done));
+    auto first = wanted;
+    first.wait_ms = 0;
+    propose_options starting;
+    starting.timeout = std::min(starting.timeout, options.timeout);
+    const std::shared_ptr<store_host> self(shared_from_this(), this);
+    call({.name = std::string(record_events_call)}, starting,
+         [self, first, options, done = std::move(done)](result started) {
+           if (started) {
+             self->is_recording_ = true;
+             return self->query(first, options, done);
+           }
+           // The caller sent a read, which is always safe to repeat.
+           auto why = std::move(started).error();
+           if (why.code == error_code::outcome_unknown) why.code = error_code::read_timed_out;
+           done(raft::unexpected(std::move(why)));
+         });
+    return {};
+  }
+
+  void release_polls() override { drain(); }
+
+  screened screen_command(raft::bytes command, const std::string& user) override {
+    if (!needs_stamp(command.view())) return command;
+    if (auto why = level_rejection(); why.code != error_code::ok) {
+      return raft::unexpected(std::move(why));
+    }
+    return screen_client_command(std::move(command), user);
+  }
+  screened screen_query(raft::bytes request, const std::string& /*user*/) override {
+    return request;
+  }
+
+  bool hold_query(const raft::bytes& request, const query_options& options,
+                  completion& done) override {
+    if (is_recording_ || operation_of(request.view()) != operation::poll) {
+      return shard_host::hold_query(request, options, done);
+    }
+    const auto decoded = decode_query(request.view());
+    if (decoded) watch(std::get<poll_query>(*decoded), options, std::move(done));
+    return decoded.has_value();
+  }
+
+  error stamp(std::vector<raft::bytes>& commands) override {
+    const auto is_new = [this](const raft::bytes& command) { return needs_stamp(command.view()); };
+    return std::ranges::any_of(commands, is_new) ? shard_host::stamp(commands) : error{};
+  }
+  [[nodiscard]] bool needs_stamp(std::string_view command) const override {
+    return operation_of(command).has_value();
+  }
+  [[nodiscard]] bool allows_sessions() const override { return true; }
+  [[nodiscard]] bool is_unused() const override { return false; }
+  [[nodiscard]] std::string not_ready() const override { return {}; }
+
+ private:
+  /// Checked before forwarding, because a leader of an older release has no gate.
+  [[nodiscard]] error level_rejection() const {
+    auto why = check_level(view().agreement);
+    return why.code == error_code::refused ? why : error{};
+  }
+
+  [[nodiscard]] bool may_wait(const poll_query& query) const override {
+    // The store rejects a longer name at once, and the poll table must not keep it.
+    constexpr std::size_t name_bytes_max = 8'192;
+    return query.wait_ms != 0 && query.actor.type.size() + query.actor.key.size() <= name_bytes_max;
+  }
+
+  /// Unlike an app, a restored store runs at once: expiring a key has no effect outside it.
+  [[nodiscard]] shard_status status_for_driver(const replica_view& replica) const override {
+    auto status = *replica.status;
+    status.origin = replica.agreement.lineage;
+    return status;
+  }
+
+  void committed(const store_commit& commit) override {
+    if (commit.is_reloaded || commit.cursor.epoch != 0) is_recording_ = commit.cursor.epoch != 0;
+    observe(commit.status, commit.is_reloaded);
+    if (commit.is_reloaded) return polls().committed({.is_reloaded = true});
+    polls().keys_changed(commit.keys, commit.cursor);
+  }
+  void leadership_changed(bool is_leading) override { set_leading(is_leading); }
+
+  const std::unique_ptr<processor> store_;
+  std::atomic<bool> is_recording_{false};
+};
+
+}  // namespace
+
+error add_store(node& to, const std::string& group, const store_maker& make) {
+  auto& parts = to.inside();
+  const auto host = std::make_shared<store_host>(
+      group, host_services{parts.facts, parts.others, parts.backend, parts.groups}, make);
+  auto failed = parts.add({.name = group,
+                           .id = codec::group_id_of(group),
+                           .make_processor = groups::host_maker(host->store(), parts.queries),
+                           .followers_may_lag = host->store()->followers_may_lag(),
+                           .gate = host});
+  if (failed.code == error_code::ok) host->start(parts.system());
+  return failed;
+}
+
+std::shared_ptr<hosted_store> find_store(node& on, const std::string& group) {
+  const auto entry = on.inside().groups->find(group);
+  auto* const host = entry ? dynamic_cast<store_host*>(entry->gate()) : nullptr;
+  return host == nullptr ? nullptr : std::shared_ptr<hosted_store>(host->shared_from_this(), host);
+}
+
+}  // namespace troupe::durable
