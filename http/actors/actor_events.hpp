@@ -1,5 +1,4 @@
-// actor_events: an actor's events as a long poll or as server-sent events. A stream is a loop of
-// polls, so it holds at most one poll's events. Independent of how events are stored.
+// actor_events: the event_feed of one actor. Independent of how events are stored and sent.
 #pragma once
 
 #include "http/actors/actor_path.hpp"

@@ -1,0 +1,30 @@
+// event_feed: a shard's events as a long poll or as server-sent events. A stream is a loop of
+// polls, so it holds at most one poll's events. Independent of whose events they are.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "http/access/access_rules.hpp"
+#include "http/actors/app_request.hpp"
+
+namespace troupe::http {
+
+class guard;
+
+struct event_feed {
+  durable::actor_address actor;
+  /// Like hosted_app::poll().
+  std::function<std::function<void()>(const durable::poll_query&, const query_options&, completion)>
+      poll;
+  /// An event as JSON. Error: too_large.
+  std::function<raft::expected<std::string, error>(std::string_view value)> to_json;
+  std::string_view recovery;  ///< what to do after cursor_expired; a literal
+  access_need need;           ///< a stream passes the guard again before each poll
+};
+
+/// Reads `cursor`, `wait_ms`, `limit`, `timeout_ms` and Last-Event-ID, and responds.
+void serve_events(const exchange_ptr& call, event_feed feed, const guard& door);
+
+}  // namespace troupe::http
