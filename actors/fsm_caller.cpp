@@ -235,11 +235,27 @@ void tell_member(const caller_state& state, const raft::entry& e) {
   }
 }
 
+void log_skip(const caller_state& state, const raft::entry& e) {
+  log_warning("group {}: skipping entry {} of term {}, at an operator's request",
+              state.options.group, to_string(e.index), to_string(e.term));
+}
+
+/// For a processor that sees skipped commands. The skip is recorded in the same batch.
+apply_batch take_skipped(caller_state& state) {
+  const auto e = state.queued.front();
+  log_skip(state, *e);
+  state.one_by_one_to = std::max(state.one_by_one_to, e->index);
+  state.data->record_skip_with(e->index);
+  auto batch = take_batch(state);
+  batch.commands.front().data =
+      raft::bytes(state.options.skipped_prefix + std::string(e->data.view()));
+  return batch;
+}
+
 /// Changes the group's own records. `e` is a command only if it is to be skipped.
 reply apply_own(const caller_state& state, persistence::state_batch& own, const raft::entry& e) {
   if (is_command(e)) {
-    log_warning("group {}: skipping entry {} of term {}, at an operator's request",
-                state.options.group, to_string(e.index), to_string(e.term));
+    log_skip(state, e);
     record_skip(own, e.index);
     return reply::refused("an operator skipped this command");
   }
@@ -298,14 +314,16 @@ void apply_next(self_pointer self) {
   }
   const auto decided = state.gate->decide(*state.queued.front());
   if (decided == apply_gate::decision::halt) return pass_over_queued(self);
-  if (decided == apply_gate::decision::skip || is_of_host(*state.queued.front())) {
+  const bool is_skipped = decided == apply_gate::decision::skip;
+  if ((is_skipped && state.options.skipped_prefix.empty()) || is_of_host(*state.queued.front())) {
     state.applying.push_back(std::move(state.queued.front()));
     state.queued.pop_front();
     return apply_for_host(self);
   }
   // No timeout: a slow processor is waited for, one that dies takes this actor with it.
   state.data->monitor().set_awaited(true);
-  self->request(state.options.processor, caf::infinite, take_batch(state))
+  self->request(state.options.processor, caf::infinite,
+                is_skipped ? take_skipped(state) : take_batch(state))
       .then(
           [=](apply_done& done) {
             self->state.data->monitor().set_awaited(false);

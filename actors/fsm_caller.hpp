@@ -41,6 +41,8 @@ struct fsm_caller_options {
   std::uint64_t batch_bytes_max = 1U << 20U;
   std::string group = {};  ///< its name, for the log
   std::shared_ptr<apply_hold> hold = std::make_shared<apply_hold>();
+  /// If not empty, the processor gets a skipped command with this before it, to clean up after it.
+  std::string skipped_prefix = {};
 };
 
 fsm_caller_actor spawn_fsm_caller(caf::actor_system& system, fsm_caller_options options);

@@ -44,8 +44,9 @@ apply_gate::decision apply_gate::decide(const raft::entry& next) {
   if (comes_too_late(next)) return halt(replica_state::applied_skipped, next);
   if (is_ordinary(next)) return decision::apply;
   const entry_id id{next.index, next.term};
-  if (to_skip_.contains(id)) return decision::skip;
+  // First, because skipping may involve the processor.
   if (!supported_.contains(version_)) return halt(replica_state::unsupported_version, next);
+  if (to_skip_.contains(id)) return decision::skip;
   if (!state_->monitor().suspends(id)) return decision::apply;
   suspended_at_ = id;
   return halt(replica_state::suspended, next);

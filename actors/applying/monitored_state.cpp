@@ -65,6 +65,11 @@ void monitored_state::reload() {
   });
 }
 
+void monitored_state::record_skip_with(raft::log_index index) {
+  const std::scoped_lock lock(guard_);
+  digests_.skipping = index;
+}
+
 std::unique_ptr<persistence::state_write> monitored_state::begin() {
   return std::make_unique<monitored_write>(shared_from_this());
 }
@@ -114,12 +119,21 @@ void monitored_write::end_command(raft::log_index index, const reply& r) {
 }
 
 persistence::status monitored_write::commit(const persistence::applied_change& at) {
+  const bool is_skip = has_commands_ && at.index == digests_.skipping;
+  if (is_skip) {
+    persistence::put_skipped(stored_->own(), at.index);
+    digests_.stored.last_skipped = std::max(digests_.stored.last_skipped, at.index);
+  }
   if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);
   auto done = stored_->commit(at);
   if (!done.ok()) return done;
   if (has_commands_) {
     const std::scoped_lock lock(state_->guard_);
     state_->digests_ = digests_;
+  }
+  if (is_skip) {
+    state_->reload();  // digests from before a skip are not comparable
+    return done;
   }
   state_->update([&](replica_facts& f) {
     f.applied = at.index;

@@ -45,6 +45,8 @@ class monitored_state final : public persistence::group_state,
       if (f.start == start_) change(f);
     });
   }
+  /// The batch that ends at `index` also records that this entry was skipped.
+  void record_skip_with(raft::log_index index);
   /// Reads the level, version and digest again, after an entry that may have changed them.
   void reload();
   /// Not ok if that failed, here or in open(): nothing may be applied then.
@@ -56,6 +58,7 @@ class monitored_state final : public persistence::group_state,
     bool is_enabled = false;  ///< from level 2 on
     persistence::digest_record stored;
     std::uint64_t replies = 0;
+    raft::log_index skipping{};
   };
 
   monitored_state(std::shared_ptr<group_state> stored, std::shared_ptr<apply_monitor> monitor,

@@ -110,6 +110,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   }
   actors::fsm_caller_options caller{self, *processor_, node_.ticker, loaded.data, node_.fatal};
   caller.group = spec_.name;
+  if (spec_.gate) caller.skipped_prefix = spec_.gate->skipped_prefix();
   if (entry_) caller.hold = entry_->hold();
   fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));
   timer_ = actors::spawn_election_timer(system, node_.ticker, self);

@@ -37,6 +37,9 @@ class request_gate {
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
 
+  /// See actors::fsm_caller_options::skipped_prefix.
+  [[nodiscard]] virtual std::string skipped_prefix() const { return {}; }
+
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;
   /// The replica has started, or its voters have changed.
