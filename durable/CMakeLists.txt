@@ -1,4 +1,4 @@
-troupe_unit(durable_shard protocol call_lanes shard/*)
+troupe_unit(durable_shard protocol call_lanes trace_link shard/*)
 troupe_unit(durable_host host/*)
 file(GLOB testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 troupe_folder(durable WITHOUT ${testing_sources}

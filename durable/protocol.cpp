@@ -20,6 +20,7 @@ void fields(auto& f, codec::is<call_command> auto& m) {
   f.require(m.id.lane.empty() || m.id.lane.size() == lane_bytes, "lane: must have 0 or 16 bytes");
   f("sequence", m.id.sequence);
   f("position", m.id.position);
+  f("trace", m.trace, as_final_trace{});
 }
 
 void fields(auto& f, codec::is<declare_command> auto& m) {
@@ -94,7 +95,22 @@ void fields(auto& f, codec::is<actors_reply> auto& m) {
   f("next", m.next);
 }
 
-constexpr codec::as::list work_item_list{page_items_max, "item", codec::as::tuple{18}};
+/// In a list, the length of an item's array says whether it has a trace.
+struct as_listed_item {
+  static constexpr std::size_t untraced_fields = 18;
+
+  static void write(codec::field_writer& w, const work_item& item) {
+    w.array(untraced_fields + (item.trace.empty() ? 0 : 1));
+    fields(w, item);
+  }
+  static void read(codec::field_reader& r, std::string_view field, work_item& item) {
+    const auto count = r.array(field, untraced_fields + 1);
+    r.require(count >= untraced_fields, "item: has too few fields");
+    count == untraced_fields ? fields_before_trace(r, item) : fields(r, item);
+  }
+};
+
+constexpr codec::as::list work_item_list{page_items_max, "item", as_listed_item{}};
 
 void fields(auto& f, codec::is<inspect_reply> auto& m) {
   f("exists", m.exists);

@@ -58,6 +58,11 @@ struct leader_stamp {
 /// Overwrites the stamp, which has a fixed offset. Does nothing if `command` is not a command.
 void set_stamp(std::string& command, const leader_stamp& stamp);
 
+/// A node puts this byte before a command that an operator has skipped. The shard then runs no
+/// handler, and fails the work that the command would have handled. No decoder accepts it, so a
+/// client cannot send it.
+inline constexpr char skipped_mark = '\xff';
+
 struct actor_address {
   std::string type{};
   std::string key{};
@@ -99,6 +104,7 @@ struct call_command {
   std::string caller{};           ///< set by the node that authenticated the client
   std::string idempotency_key{};  ///< if not empty, `id` is ignored
   call_id id{};
+  std::string trace{};  ///< see trace_link.hpp
 };
 
 // The reply to each of the following commands is a shard_status.
@@ -269,6 +275,8 @@ struct work_item {
   std::uint64_t failed_ms = 0;
   error reason{};
   bool can_retry = false;  ///< false if the sender has already received the error
+
+  std::string trace{};  ///< see trace_link.hpp
 };
 
 struct actors_reply {

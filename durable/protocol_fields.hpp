@@ -9,6 +9,7 @@
 
 #include "codec/fields.hpp"
 #include "durable/protocol.hpp"
+#include "durable/trace_link.hpp"
 
 namespace troupe::durable {
 
@@ -23,6 +24,18 @@ struct as_error {
   static void read(codec::field_reader& r, std::string_view field, error& value) {
     value.code = static_cast<error_code>(r.integer(field, UINT16_MAX));
     value.message = r.text(field, error_message_bytes_max);
+  }
+};
+
+/// The rule for a trace link that ends its record. It takes no space if it is empty.
+struct as_final_trace {
+  static void write(codec::field_writer& w, const std::string& link) {
+    if (!link.empty()) w.binary(link);
+  }
+  static void read(codec::field_reader& r, std::string_view field, std::string& link) {
+    if (r.bytes_left() == 0) return;
+    link = r.binary(field, trace_link_bytes);
+    r.require(link.size() == trace_link_bytes, "trace: must have 56 bytes");
   }
 };
 
@@ -77,7 +90,7 @@ void fields(auto& f, codec::is<shard_status> auto& m) {
   f("dead_letters_dropped", m.dead_letters_dropped);
 }
 
-void fields(auto& f, codec::is<work_item> auto& m) {
+void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
   f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::effect)});
   f("id", m.id);
   f("time_ms", m.time_ms);
@@ -92,6 +105,11 @@ void fields(auto& f, codec::is<work_item> auto& m) {
   f("failed_ms", m.failed_ms);
   f("reason", m.reason, as_error{});
   f("can_retry", m.can_retry);
+}
+
+void fields(auto& f, codec::is<work_item> auto& m) {
+  fields_before_trace(f, m);
+  f("trace", m.trace, as_final_trace{});
 }
 
 template <class Record>

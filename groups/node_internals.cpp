@@ -17,6 +17,7 @@
 #include "groups/cluster/cluster_keeper.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
+#include "groups/requests/clock_service.hpp"
 #include "groups/requests/pauses.hpp"
 
 namespace troupe {
@@ -89,6 +90,7 @@ std::optional<start_failure> node::internals::start() {
   others = std::make_shared<groups::neighbours>(facts, links);
   groups::serve_peer_reports(*others, *this);
   groups::serve_addresses(*others, *this);
+  groups::serve_clock(*others);
   monitors = std::make_shared<actors::apply_monitors>(options.data_directory + "/faults",
                                                       actors::identity_of_this_process());
   actors::report_processor_crashes();

@@ -44,10 +44,11 @@ std::optional<start_failure> node::internals::listen() {
     return hosts;
   };
   l.check_client = options.check_client;
-  l.client_memory = options.client_memory;
-  if (!l.client_memory) {
-    l.client_memory = std::make_shared<actors::memory_budget>(persistence::client_memory_share());
+  if (!options.client_memory) {
+    options.client_memory =
+        std::make_shared<actors::memory_budget>(persistence::client_memory_share());
   }
+  l.client_memory = options.client_memory;
   inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, snapshotter,
                                                       others);
   listener = std::make_unique<actors::peer_listener>(io, std::move(l), inbound);

@@ -34,6 +34,8 @@ struct attempt {
   std::string key;
   std::uint32_t number = 1;  ///< starts again at 1 on a new leader
   time_point deadline{};     ///< the handler must return by this time
+  /// The W3C header to send along if the call that led to this effect was traced; otherwise empty.
+  std::string traceparent{};
 };
 
 /// Throw this from an effect handler to fail the effect without a retry.

@@ -17,6 +17,9 @@ struct call_options {
   /// kept for app_options::idempotency_key_ttl. Queries ignore it.
   std::string idempotency_key{};
   std::chrono::milliseconds timeout{10'000};  ///< including retries
+  /// A W3C header, with which nodes log the command's handlers and effects; see
+  /// docs/how-to/trace-a-write.md. Ignored if it is malformed or not sampled, and by queries.
+  std::string traceparent{};
 };
 
 /// A position in an app's events. Store `text` as it is; it is the same as over HTTP. An empty

@@ -5,6 +5,7 @@
 #include "durable/api/define_actor.hpp"
 #include "durable/api/lane_pool.hpp"
 #include "durable/api/retries.hpp"
+#include "durable/trace_link.hpp"
 
 namespace troupe::durable {
 
@@ -136,7 +137,8 @@ void app_client::call(const actor_address& to, encoded_message command, const ca
                                  call_command{.actor = to,
                                               .name = std::move(command.name),
                                               .message = std::move(command.bytes),
-                                              .idempotency_key = options.idempotency_key},
+                                              .idempotency_key = options.idempotency_key,
+                                              .trace = first_trace_link(options.traceparent)},
                                  std::move(done))
       ->attempt();
 }

@@ -5,12 +5,15 @@
 #include "actors/logging.hpp"
 #include "durable/host/app_counting.hpp"
 #include "durable/host/screening.hpp"
+#include "durable/host/trace_log.hpp"
 
 namespace troupe::durable {
 
 app_host::hosted_shard::hosted_shard(app_host& host)
     : shard(host.app(), [&host](const commit_summary& summary) { host.committed(summary); }),
-      host_(host) {}
+      host_(host) {
+  set_query_clock([&host] { return host.cluster_time_ms(); });
+}
 
 app_host::app_host(const std::shared_ptr<const app_definition>& app, host_services node)
     : shard_host(app, "app '" + app->name + "'", std::move(node)) {}
@@ -38,6 +41,9 @@ void app_host::committed(const commit_summary& summary) {
   observe(summary.status, summary.is_reloaded);
   polls().committed(summary);
   log_failures(summary);
+  for (const auto& handled : summary.handlers) {
+    if (!handled.trace.empty() && view().is_leading) log_traced_handler(definition().name, handled);
+  }
 }
 
 void app_host::log_failures(const commit_summary& summary) const {
@@ -93,6 +99,8 @@ app_report app_host::report() const {
   r.status = replica.status.value_or(shard_status{});
   r.is_stopped = r.status.is_stopped(replica.agreement.lineage);
   r.waiting_polls = polls().size();
+  r.running_effects = running_effects();
+  r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
   r.problem = check_level(replica.agreement).message;
   if (r.problem.empty()) r.problem = not_ready();
   if (r.problem.empty() && r.clock.time_ms == 0) {

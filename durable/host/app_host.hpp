@@ -39,6 +39,7 @@ class app_host final : public hosted_app, public shard_host {
   // request_gate
   [[nodiscard]] screened screen_command(raft::bytes command, const std::string& user) override;
   [[nodiscard]] screened screen_query(raft::bytes request, const std::string& user) override;
+  [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
   [[nodiscard]] bool is_unused() const override;
   [[nodiscard]] std::string not_ready() const override;
 

@@ -2,33 +2,22 @@
 
 #include <charconv>
 #include <chrono>
-#include <string>
 
 #include "actors/system_clock.hpp"
+#include "groups/requests/clock_service.hpp"
 
 namespace troupe::durable {
-namespace {
-
-constexpr const char* clock_part = "#clock";
-
-}  // namespace
 
 local_time read_local_time() {
   const auto steady = std::chrono::steady_clock::now().time_since_epoch();
   return {system_now_ms(), static_cast<std::uint64_t>(steady / std::chrono::milliseconds{1})};
 }
 
-void serve_clock(groups::neighbours& nodes) {
-  nodes.serve(clock_part, [](const raft::bytes&, const completion& done) {
-    done(response{raft::bytes(std::to_string(system_now_ms())), {}, {}});
-  });
-}
-
 void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks) {
   const std::chrono::milliseconds timeout{voter_clocks::round_trip_ms_max};
   const auto sent_ms = read_local_time().monotonic_ms;
   for (const auto peer : clocks->peers()) {
-    nodes.ask(peer, clock_part, {}, timeout, [clocks, peer, sent_ms](const result& reply) {
+    nodes.ask(peer, groups::clock_part, {}, timeout, [clocks, peer, sent_ms](const result& reply) {
       if (!reply) return;
       const auto text = reply->data.view();
       std::uint64_t wall_ms = 0;

@@ -11,8 +11,6 @@ namespace troupe::durable {
 
 local_time read_local_time();
 
-/// Idempotent.
-void serve_clock(groups::neighbours& nodes);
 /// Asks each of the other voters once. The responses are added to `clocks`.
 void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
 

@@ -31,6 +31,11 @@ void effect_pool::stop() {
   for (auto& thread : running) thread.join();
 }
 
+std::size_t effect_pool::running() const {
+  const std::lock_guard lock(mutex_);
+  return busy_;
+}
+
 void effect_pool::work() {
   std::unique_lock lock(mutex_);
   for (;;) {

@@ -27,12 +27,13 @@ class effect_pool {
   void clear();
   /// The same, and waits for the others.
   void stop();
+  [[nodiscard]] std::size_t running() const;
 
  private:
   void work();
 
   const std::size_t threads_max_;
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::function<void()>> jobs_;
   std::vector<std::thread> threads_;

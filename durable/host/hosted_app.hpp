@@ -53,6 +53,8 @@ struct app_report {
   clock_reading clock{};
   std::uint64_t waiting_polls = 0;
   app_counters counters{};
+  bool has_schema_conflict = false;  ///< `problem` then names the difference
+  std::uint64_t running_effects = 0;
 };
 
 class hosted_app {

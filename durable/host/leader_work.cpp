@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "durable/host/trace_log.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe::durable {
@@ -59,7 +60,7 @@ void leader_work::start(effect_attempt effect) {
     using std::chrono::milliseconds;
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
     const attempt current{effect.key, effect.number, now + milliseconds(effect.timeout_ms)};
-    auto outcome = run_attempt(*to->services.app, effect, current);
+    auto outcome = run_traced_attempt(*to->services.app, effect, current);
     to->services.attempted(effect, outcome);
     to->put(to->attempts, effect.id, std::move(outcome));
   });

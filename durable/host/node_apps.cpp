@@ -22,7 +22,8 @@ error node::add(const app& added) {
   if (failed.code != error_code::ok) return failed;
 
   const auto host = std::make_shared<durable::app_host>(
-      *definition, durable::host_services{parts.facts, parts.others, parts.backend, parts.groups});
+      *definition, durable::host_services{parts.facts, parts.others, parts.backend, parts.groups,
+                                          parts.options.client_memory});
   failed = parts.add({.name = name,
                       .id = codec::group_id_of(name),
                       .make_processor = groups::host_maker(host->shard_processor(), parts.queries),

@@ -42,8 +42,9 @@ shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string fe
       feature_(std::move(feature)),
       node_(std::move(node)),
       clocks_(std::make_shared<voter_clocks>(node_.facts->self)),
-      polls_(std::make_shared<waiting_polls>(waiting_polls_max, query_sender_for(node_, app_->name),
-                                             [actor = actor_] { actor->wake(); })) {}
+      polls_(std::make_shared<waiting_polls>(
+          waiting_polls_max, query_sender_for(node_, app_->name),
+          [actor = actor_] { actor->wake(); }, node_.client_memory)) {}
 
 void shard_host::start(caf::actor_system& system) {
   actor_->start(system, [self = shared_from_this()] {

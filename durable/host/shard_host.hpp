@@ -26,6 +26,7 @@ struct host_services {
   std::shared_ptr<groups::neighbours> nodes;
   std::weak_ptr<groups::local_backend> backend;
   std::weak_ptr<groups::directory> groups;
+  std::shared_ptr<actors::memory_budget> client_memory;
 };
 
 /// Create it with std::make_shared.
@@ -69,6 +70,9 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] replica_view view() const;
   [[nodiscard]] clock_reading last_reading() const;
+  /// 0 if it is unknown.
+  [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock(view()).time_ms; }
+  [[nodiscard]] std::size_t running_effects() const { return effects_.running(); }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
   [[nodiscard]] error check_level(const codec::agreement& agreement) const;
 

@@ -128,8 +128,11 @@ class store_host final : public hosted_store, public shard_host, private store_l
 
 error add_store(node& to, const std::string& group, const store_maker& make) {
   auto& parts = to.inside();
-  const auto host = std::make_shared<store_host>(
-      group, host_services{parts.facts, parts.others, parts.backend, parts.groups}, make);
+  const auto host =
+      std::make_shared<store_host>(group,
+                                   host_services{parts.facts, parts.others, parts.backend,
+                                                 parts.groups, parts.options.client_memory},
+                                   make);
   auto failed = parts.add({.name = group,
                            .id = codec::group_id_of(group),
                            .make_processor = groups::host_maker(host->store(), parts.queries),

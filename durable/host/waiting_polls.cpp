@@ -20,6 +20,7 @@ struct waiting_polls::poll {
   bool is_cancelled = false;
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
+  actors::memory_claim memory{};            ///< until remove()
 };
 
 std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout_ms,
@@ -30,6 +31,15 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
                                timeout_ms - std::min(timeout_ms / 2, last_query_ms)});
   const auto p = std::make_shared<poll>(
       poll{std::move(query), std::move(done), now_ms + wait_ms, now_ms + timeout_ms});
+  // The key is in the poll and in by_actor_.
+  actors::memory_claim memory(memory_.get());
+  if (!memory.grow_to(poll_bytes + 2 * p->query.actor.key.size())) {
+    actors::call_back(
+        p->done,
+        raft::unexpected(
+            error{error_code::overloaded, "the client memory budget is exhausted; try again", {}}));
+    return {};
+  }
   std::unique_lock lock(mutex_);
   if (size_ >= polls_max_) {
     lock.unlock();
@@ -42,6 +52,7 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
   }
   // Before the query, so that no commit falls between the reply and the wait.
   by_actor_[p->query.actor].insert(p);
+  p->memory = std::move(memory);
   ++size_;
   lock.unlock();
   send_query(p, now_ms);
@@ -203,6 +214,7 @@ void waiting_polls::remove(const poll_ptr& p) {
   const auto found = by_actor_.find(p->query.actor);
   found->second.erase(p);
   if (found->second.empty()) by_actor_.erase(found);
+  p->memory = {};
   --size_;
 }
 

@@ -2,7 +2,7 @@
 // events: it repeats its query. Reads no clock itself, and is independent of who sent the polls.
 // Thread-safe.
 //
-//   bound   polls_max; more fail with overloaded
+//   bound   polls_max and the memory budget; more fail with overloaded
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/links/memory_budget.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/commit_summary.hpp"
 #include "troupe/group.hpp"
@@ -27,9 +28,16 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   /// Sends a linearizable query to the shard.
   using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
 
+  /// What a poll counts against the budget, apart from its key: its query, completion and places.
+  static constexpr std::uint64_t poll_bytes = 2'048;
+
   /// `wake` asks for a call of run(), which must not happen inside it.
-  waiting_polls(std::size_t polls_max, query_sender send, std::function<void()> wake)
-      : polls_max_(polls_max), send_(std::move(send)), wake_(std::move(wake)) {}
+  waiting_polls(std::size_t polls_max, query_sender send, std::function<void()> wake,
+                std::shared_ptr<actors::memory_budget> memory = nullptr)
+      : polls_max_(polls_max),
+        send_(std::move(send)),
+        wake_(std::move(wake)),
+        memory_(std::move(memory)) {}
 
   /// Returns a function that cancels the poll: it completes with its last reply, or with the reply
   /// to its query in flight. Empty if the poll was rejected.
@@ -66,6 +74,7 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   const std::size_t polls_max_;
   const query_sender send_;
   const std::function<void()> wake_;
+  const std::shared_ptr<actors::memory_budget> memory_;  ///< null: not counted
   mutable std::mutex mutex_;
   std::map<actor_address, std::set<poll_ptr>> by_actor_;
   schedule due_;                          ///< those without a query in flight

@@ -21,6 +21,8 @@ struct handler_report {
   bool has_changed = false;    ///< the actor's revision changed: wake its polls
   std::uint64_t delay_ms = 0;  ///< since the timer was due or the message was sent
   std::string exception{};     ///< if it failed
+  std::string trace{};         ///< the link of what it handled; see trace_link.hpp
+  std::uint64_t span = 0;      ///< its own, if it has a link
 };
 
 struct commit_summary {

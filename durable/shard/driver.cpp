@@ -91,7 +91,7 @@ bool driver::fetched(const in_flight& what, work_reply page) {
     effect.key = item.effect_key;
     ready_.push_back({item.id, std::move(item.name), std::move(item.payload),
                       std::move(item.effect_key), std::move(item.actor), ++effect.attempts,
-                      options_.attempt_timeout_ms});
+                      options_.attempt_timeout_ms, std::move(item.trace)});
   }
   return true;
 }
@@ -102,7 +102,8 @@ void driver::attempt_finished(std::uint64_t effect_id, attempt_result outcome) {
 }
 
 driver_output driver::take_output(std::uint64_t now_ms) {
-  driver_output out{.attempts = std::exchange(ready_, {})};
+  driver_output out;
+  start_attempts(out, now_ms);
   settle_attempts(now_ms);
   if (std::exchange(has_failed_, false)) {
     pause_ms_ = std::clamp(2 * pause_ms_, options_.pause_ms, pause_growth_max * options_.pause_ms);
@@ -132,6 +133,21 @@ void driver::send(driver_output& out, in_flight what, std::string bytes) {
 std::size_t driver::count(purpose why) const {
   return static_cast<std::size_t>(std::count_if(
       requests_.begin(), requests_.end(), [&](const auto& one) { return one.second.why == why; }));
+}
+
+void driver::start_attempts(driver_output& out, std::uint64_t now_ms) {
+  for (auto& next : std::exchange(ready_, {})) {
+    auto& effect = active_.at(next.id);
+    if (now_ms < effect.created_ms + options_.last_attempt_ms) {
+      out.attempts.push_back(std::move(next));
+      continue;
+    }
+    effect.outcome = attempt_result{
+        .failure = {error_code::refused,
+                    "the effect may or may not have run, and is too old for another attempt: its "
+                    "receiver may have forgotten the key",
+                    {}}};
+  }
 }
 
 /// An effect that waits for a retry gives up its place, so that it cannot starve the others.

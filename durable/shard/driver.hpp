@@ -28,6 +28,9 @@ struct driver_options {
   /// After an effect was created. Half the default idempotency_key_ttl, so that an app that
   /// receives the effect still has its key at the last retry.
   std::uint64_t give_up_ms = 43'200'000;
+  /// No attempt starts later than this after the effect was created, even after an outage: an
+  /// earlier leader may have run it, and the receiver may have forgotten its key.
+  std::uint64_t last_attempt_ms = 82'800'000;
   std::uint64_t pause_ms = 100;  ///< after a failed request; doubles up to 8 times this
 };
 
@@ -47,6 +50,7 @@ struct effect_attempt {
   actor_address actor{};
   std::uint32_t number = 1;  ///< starts at 1 with each driver
   std::uint64_t timeout_ms = 0;
+  std::string trace{};  ///< see trace_link.hpp
 };
 
 struct attempt_result {
@@ -103,6 +107,7 @@ class driver {
   void send(driver_output& out, in_flight what, std::string bytes);
   [[nodiscard]] std::size_t count(purpose why) const;
   [[nodiscard]] bool fetched(const in_flight& what, work_reply page);
+  void start_attempts(driver_output& out, std::uint64_t now_ms);
   void settle_attempts(std::uint64_t now_ms);
   void propose_due_work(driver_output& out, std::uint64_t now_ms);
   void propose_results(driver_output& out);

@@ -10,9 +10,6 @@
 namespace troupe::durable {
 namespace {
 
-/// Rows expire in batches, so that a steady flow of calls does not cause a steady flow of ticks.
-constexpr std::uint64_t expiry_interval_ms = 10'000;
-
 std::string id_of_entry(const app_definition& app, const command& entry,
                         const leader_stamp& stamp) {
   std::string id;
@@ -24,27 +21,19 @@ std::string id_of_entry(const app_definition& app, const command& entry,
   return id;
 }
 
-std::uint64_t next_tick_of(const shard_record& shard) {
-  if (shard.garbage > 0) return shard.status.now_ms;
-  if (shard.next_expiry_ms == never_ms) return shard.next_timer_ms;
-  const auto batches = (shard.next_expiry_ms + expiry_interval_ms - 1) / expiry_interval_ms;
-  return std::min(shard.next_timer_ms, batches * expiry_interval_ms);
-}
-
 }  // namespace
 
 entry_run::entry_run(const app_definition& app, const schema& active, shard_write& w,
-                     const command& entry, const leader_stamp& stamp)
+                     const command& entry, const leader_stamp& stamp, bool is_skipped)
     : active_(active),
       w_(w),
       entry_(entry),
       stamp_(stamp),
+      is_skipped_(is_skipped),
       entry_id_(id_of_entry(app, entry, stamp)),
       scope_{app, w.batch, w.record, w.limits, entry_id_},
       messages_(w),
-      is_new_epoch_(entry.term.value() != w.record.last_term ||
-                    entry.index.value() <= w.record.last_index ||
-                    stamp.origin != w.record.status.origin) {
+      is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
   ++status.position;
   status.now_ms = std::max(status.now_ms, stamp.time_ms);
@@ -61,7 +50,7 @@ void entry_run::begin_writing() {
 
 void entry_run::finish_writing() {
   messages_.store();
-  w_.record.status.next_tick_ms = next_tick_of(w_.record);
+  w_.record.status.next_tick_ms = next_tick_ms(w_.record);
   w_.batch.put(row_key(row_kind::shard), encode_fields(w_.record));
 }
 
@@ -93,6 +82,24 @@ error entry_run::check_queues(std::uint64_t message_bytes, std::uint64_t effect_
                is_call ? limits.effect_bytes_soft : limits.effect_bytes_hard);
 }
 
+/// Never 0 for traced work, because W3C Trace Context forbids that span ID.
+std::uint64_t entry_run::span_of_next_handler(const std::string& link) const {
+  if (link.empty()) return 0;
+  std::string input = "s";
+  append_number(input, handlers_);
+  return codec::checksum64(entry_id_, input) | 1U;
+}
+
+run_result entry_run::invoke(handler_run& run, const actor_definition& type,
+                             const handler_definition& handler, handler_input input) const {
+  if (!is_skipped_) return run.invoke(type, handler, std::move(input));
+  return {handler_report::result::failed,
+          {error_code::refused,
+           "an operator skipped entry " + to_string(entry_.index) +
+               ", because one of its handlers crashed the process",
+           {}}};
+}
+
 void entry_run::conclude(handler_run& run, const run_result& result, handler_report report) {
   report.how = result.how;
   if (result.how == handler_report::result::returned) {
@@ -117,13 +124,16 @@ reply entry_run::operator()(const call_command& call) {
   if (!target) return failed_reply(std::move(target).error());
 
   begin_writing();
+  const auto span = span_of_next_handler(call.trace);
   handler_run run(scope_, call.actor, call.caller, handlers_++);
-  auto result = run.invoke(*target->type, *target->handler, {.message = call.message});
+  run.set_trace(next_trace_link(call.trace, span));
+  auto result = invoke(run, *target->type, *target->handler, {.message = call.message});
   if (result.how == handler_report::result::returned) {
     problem = check_queues(run.message_bytes(), run.effect_bytes(), true);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   }
-  conclude(run, result, {.actor = call.actor, .name = call.name});
+  conclude(run, result,
+           {.actor = call.actor, .name = call.name, .trace = call.trace, .span = span});
   auto response = encode_reply(call_reply{.failure = std::move(result.failure),
                                           .value = std::move(result.response),
                                           .cursor = w_.record.cursor,
@@ -136,7 +146,7 @@ reply entry_run::operator()(const call_command& call) {
 }
 
 run_result entry_run::run_item(const work_item& item, const actor_definition* type,
-                               const handler_definition* handler) {
+                               const handler_definition* handler, std::uint64_t span) {
   const auto failed = [](error why) {
     return run_result{handler_report::result::failed, std::move(why)};
   };
@@ -147,8 +157,9 @@ run_result entry_run::run_item(const work_item& item, const actor_definition* ty
   }
   const std::string no_caller;
   handler_run run(scope_, item.actor, no_caller, ordinal);
-  auto result = run.invoke(
-      *type, *handler, {.message = item.payload, .request_id = item.id, .failure = item.failure});
+  run.set_trace(next_trace_link(item.trace, span));
+  auto result = invoke(run, *type, *handler,
+                       {.message = item.payload, .request_id = item.id, .failure = item.failure});
   if (result.how == handler_report::result::returned) {
     // A response counts only if it would grow the outbox, so that requests can always drain it.
     const bool is_growing =
@@ -161,14 +172,17 @@ run_result entry_run::run_item(const work_item& item, const actor_definition* ty
            {.actor = item.actor,
             .name = item.name,
             .kind = item.kind,
-            .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms)});
+            .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
+            .trace = item.trace,
+            .span = span});
   return result;
 }
 
 void entry_run::handle(work_item item) {
   const auto* type = scope_.app.find_actor(item.actor.type);
   const auto* handler = type == nullptr ? nullptr : type->find_handler(item.name);
-  auto result = run_item(item, type, handler);
+  const auto span = span_of_next_handler(item.trace);
+  auto result = run_item(item, type, handler, span);
   const bool is_answered = item.kind == work_kind::request && handler != nullptr;
   if (is_answered) {
     messages_.push({.kind = work_kind::response,
@@ -178,7 +192,8 @@ void entry_run::handle(work_item item) {
                     .sender = item.actor,
                     .name = handler->response_name,
                     .payload = std::move(result.response),
-                    .failure = result.failure});
+                    .failure = result.failure,
+                    .trace = next_trace_link(item.trace, span)});
   }
   if (result.how == handler_report::result::returned) return;
   if (is_answered && result.how == handler_report::result::rejected) return;
@@ -186,7 +201,11 @@ void entry_run::handle(work_item item) {
 }
 
 void entry_run::deliver_messages() {
-  while (!messages_.empty() && has_budget()) handle(messages_.pop());
+  while (!messages_.empty() && has_budget()) {
+    // The error responses of a skipped entry must reach their actors, in a later one.
+    if (is_skipped_ && messages_.stored() == 0) return;
+    handle(messages_.pop());
+  }
 }
 
 /// Older messages are left to a deliver entry, so that a call never waits for those of others.
@@ -250,7 +269,8 @@ reply entry_run::operator()(const effect_done_command& done) {
             .actor = effect->actor,
             .name = definition->response_name,
             .payload = done.value,
-            .failure = failure});
+            .failure = failure,
+            .trace = effect->trace});
   }
   if (failure.code != error_code::ok) {
     add_dead_letter(w_, *std::move(effect), failure, !is_answered);

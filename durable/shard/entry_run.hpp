@@ -12,9 +12,9 @@ namespace troupe::durable {
 /// The caller undoes the writes after a failed reply or an exception.
 class entry_run {
  public:
-  /// The arguments must outlive it.
+  /// The arguments must outlive it. If `is_skipped`, each handler fails without running.
   entry_run(const app_definition& app, const schema& active, shard_write& w, const command& entry,
-            const leader_stamp& stamp);
+            const leader_stamp& stamp, bool is_skipped);
 
   reply operator()(const call_command& call);
   /// The caller has checked the schema.
@@ -37,9 +37,12 @@ class entry_run {
   [[nodiscard]] bool has_budget() const;
   [[nodiscard]] error check_queues(std::uint64_t message_bytes, std::uint64_t effect_bytes,
                                    bool is_call) const;
+  [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
+  run_result invoke(handler_run& run, const actor_definition& type,
+                    const handler_definition& handler, handler_input input) const;
   void conclude(handler_run& run, const run_result& result, handler_report report);
   run_result run_item(const work_item& item, const actor_definition* type,
-                      const handler_definition* handler);
+                      const handler_definition* handler, std::uint64_t span);
   void handle(work_item item);
   void deliver_messages();
   void deliver_own_messages();
@@ -49,6 +52,7 @@ class entry_run {
   shard_write& w_;
   const command& entry_;
   const leader_stamp stamp_;
+  const bool is_skipped_;
   const std::string entry_id_;
   const run_scope scope_;
   outbox messages_;

@@ -35,10 +35,6 @@ std::string row_suffix(std::string_view table, std::string_view key) {
   return suffix;
 }
 
-void append_hex(std::string& text, std::uint64_t number) {
-  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[(number >> shift) & 0xfU];
-}
-
 }  // namespace
 
 handler_run::handler_run(const run_scope& scope, const actor_address& actor,
@@ -157,6 +153,7 @@ std::uint64_t handler_run::random() {
 void handler_run::post(work_item message) {
   message.time_ms = scope_.shard.status.now_ms;
   message.sender = actor_;
+  message.trace = trace_;
   charge(size_of(message));
   message_bytes_ += size_of(message);
   messages_.push_back(std::move(message));
@@ -205,7 +202,8 @@ void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
                                .actor = actor_,
                                .name = handler.name,
                                .payload = std::move(message),
-                               .timer_name = std::string(name)});
+                               .timer_name = std::string(name),
+                               .trace = trace_});
 }
 
 void handler_run::cancel_timer(std::string_view name) {
@@ -218,9 +216,9 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
                  .time_ms = scope_.shard.status.now_ms,
                  .actor = actor_,
                  .name = effect.name,
-                 .payload = std::move(request)};
-  append_hex(item.effect_key, hash('k', item.id));
-  append_hex(item.effect_key, hash('l', item.id));
+                 .payload = std::move(request),
+                 .trace = trace_};
+  item.effect_key = hex_of_number(hash('k', item.id)) + hex_of_number(hash('l', item.id));
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));

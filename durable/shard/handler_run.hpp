@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "durable/app_definition.hpp"
@@ -36,6 +37,8 @@ class handler_run final : public context_backend {
   handler_run(const run_scope& scope, const actor_address& actor, const std::string& caller,
               std::uint64_t ordinal);
 
+  /// Before invoke(): the trace link for its messages, timers and effects.
+  void set_trace(std::string link) { trace_ = std::move(link); }
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
                     handler_input input);
@@ -89,6 +92,7 @@ class handler_run final : public context_backend {
   const std::string& caller_;
   const std::uint64_t ordinal_;
   actor_record record_;
+  std::string trace_;
   std::uint64_t next_id_;
   std::uint64_t timer_count_;
   std::uint64_t random_numbers_ = 0;

@@ -1,5 +1,6 @@
 #include "durable/shard/shard.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <new>
 #include <stdexcept>
@@ -43,6 +44,13 @@ error check_running(const std::string& app, const shard_status& status,
   return {};
 }
 
+bool runs_handlers(const shard_command& sent) {
+  return std::holds_alternative<call_command>(sent) ||
+         std::holds_alternative<deliver_command>(sent) ||
+         std::holds_alternative<tick_command>(sent) ||
+         std::holds_alternative<effect_done_command>(sent);
+}
+
 /// The declared schema, if it may replace `stored`, which is null in a new shard.
 raft::expected<schema, error> check_declared(const declare_command& declare, const command& entry,
                                              const std::string& app, const schema* stored) {
@@ -69,8 +77,12 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       committed_(applied_) {}
 
 reply shard::apply(const command& entry, state_batch& batch) {
-  auto sent = decode_command(entry.data.view());
+  const bool is_skipped = entry.data.view().starts_with(skipped_mark);
+  auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
   if (!sent) return failed_reply(std::move(sent).error());
+  if (is_skipped && !runs_handlers(sent->command)) {
+    return reply::refused("an operator skipped this command");
+  }
   shard_write w{batch, limits_, load_shard(batch)};
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
@@ -89,7 +101,7 @@ reply shard::apply(const command& entry, state_batch& batch) {
     }
   }
 
-  entry_run current(*app_, *applied_->active, w, entry, sent->stamp);
+  entry_run current(*app_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
@@ -108,7 +120,10 @@ reply shard::apply(const command& entry, state_batch& batch) {
 reply shard::query(std::string_view request, const state_view& view) const {
   auto sent = decode_query(request);
   if (!sent) return failed_reply(std::move(sent).error());
-  const auto record = load_shard(view);
+  auto record = load_shard(view);
+  if (query_clock_ && std::holds_alternative<actor_query>(*sent)) {
+    record.status.now_ms = std::max(record.status.now_ms, query_clock_());
+  }
   const auto current = schema_of(record, view);
   if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
     return reply::refused(current->conflict.message);

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
@@ -37,6 +38,10 @@ class shard : public processor {
   void loaded(const state_view& view) override;
   void committed() override;
 
+  /// Gives queries this node's cluster time, or 0 if it is unknown. Without it they see the time of
+  /// the last entry. Call it before the first query; `now_ms` is called from any thread.
+  void set_query_clock(std::function<std::uint64_t()> now_ms) { query_clock_ = std::move(now_ms); }
+
   // These may be called from any thread.
 
   /// The schema that calls are checked against: the stored one, or before that the program's own.
@@ -59,6 +64,7 @@ class shard : public processor {
   const std::shared_ptr<const app_definition> app_;
   const listener on_commit_;
   const shard_limits limits_;
+  std::function<std::uint64_t()> query_clock_;
   commit_summary uncommitted_;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "durable/trace_link.hpp"
+
 namespace troupe::durable {
 
 void effect_recorder::add_stub(effect_definition stub) {
@@ -16,8 +18,10 @@ outcome<attempt_result> effect_recorder::run(const app_definition& app,
   if (is_new) all.push_back({effect.request, effect.key});
   ++all[position->second].attempts;
 
-  const attempt current{effect.key, effect.number,
-                        now + std::chrono::milliseconds(effect.timeout_ms)};
+  attempt current{effect.key, effect.number, now + std::chrono::milliseconds(effect.timeout_ms)};
+  if (const auto parent = parent_in(effect.trace)) {
+    current.traceparent = codec::encode_traceparent(*parent);
+  }
   const auto* real = app.find_effect(effect.name);
   if (real == nullptr) return run_attempt(app, effect, current);
   const auto* stub = stubs_.find_effect(effect.name);

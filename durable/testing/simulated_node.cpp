@@ -42,7 +42,8 @@ void simulated_node::start() {
   options.heartbeat_ticks = 10;
   options.quiesce_after_ticks = 50;
   options.seed = cluster_.events().random();
-  replica_ = std::make_shared<simulated_replica>(cluster_, id_, program_);
+  replica_ = std::make_shared<simulated_replica>(cluster_, id_, program_,
+                                                 [this] { return cluster_time_ms(); });
   replica_->load(*disk_.state());
   core_.emplace(options, disk_.restore());
   clock_ = {};

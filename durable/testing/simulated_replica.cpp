@@ -35,11 +35,16 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data) {
 }
 
 simulated_replica::simulated_replica(simulated_cluster& cluster, int node,
-                                     const simulated_program& program)
+                                     const simulated_program& program,
+                                     std::function<std::uint64_t()> cluster_time_ms)
     : cluster_(cluster),
       node_(node),
       is_app_(program.app != nullptr),
-      processor_(program.make([this](const commit_summary& s) { summary_ = s; })) {}
+      processor_(program.make([this](const commit_summary& s) { summary_ = s; })) {
+  if (auto* const hosted = dynamic_cast<shard*>(processor_.get())) {
+    hosted->set_query_clock(std::move(cluster_time_ms));
+  }
+}
 
 void simulated_replica::load(const checkpoint& from) {
   state_ = std::make_unique<persistence::memory_state>();

@@ -31,7 +31,8 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data);
 
 class simulated_replica : public std::enable_shared_from_this<simulated_replica> {
  public:
-  simulated_replica(simulated_cluster& cluster, int node, const simulated_program& program);
+  simulated_replica(simulated_cluster& cluster, int node, const simulated_program& program,
+                    std::function<std::uint64_t()> cluster_time_ms);
 
   /// Replaces the state.
   void load(const checkpoint& from);

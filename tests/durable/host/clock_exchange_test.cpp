@@ -11,10 +11,9 @@ namespace clock_exchange_test {
 using namespace troupe;
 using raft::node_id;
 
-TEST_CASE("a node responds to an empty #clock request with its milliseconds in decimal") {
+TEST_CASE("any node responds to an empty #clock request with its milliseconds in decimal") {
   testing::cluster c(1, {});
   auto& nodes = *c.at(1).inside().others;
-  durable::serve_clock(nodes);
   std::string text;
   nodes.answer("#clock", {}, [&text](const result& r) {
     if (r) text = r->data.view();

@@ -24,13 +24,14 @@ struct notify {                           TROUPE_FIELDS(notify) };
 struct sign   {                           TROUPE_FIELDS(sign) };
 struct whoami {                           TROUPE_FIELDS(whoami) };
 struct date   {                           TROUPE_FIELDS(date) };
+struct today  {                           TROUPE_FIELDS(today) };
 struct total  {                           TROUPE_FIELDS(total) };
 // clang-format on
 
 struct tally {
   int sum = 0;
   TROUPE_FIELDS(tally, sum)
-  using api = list<add, remind, notify, sign, whoami, date, total>;
+  using api = list<add, remind, notify, sign, whoami, date, today, total>;
   using internal = list<ring, response_of<int>>;
   using event = add;
 
@@ -48,6 +49,7 @@ struct tally {
   std::string on(context& c, sign) { return c.caller(); }
   std::string on(const context& c, whoami) const { return c.caller(); }
   std::int64_t on(context& c, date) { return c.now().time_since_epoch().count(); }
+  std::int64_t on(const context& c, today) const { return c.now().time_since_epoch().count(); }
   int on(const context&, total) const { return sum; }
 };
 
@@ -145,6 +147,29 @@ TEST_CASE("a timer fires once and not early, although its leader stops") {
   REQUIRE(actor.call(remind{400}, patient).get());
   c.stop(c.await_leader("tallies"));
   CHECK(await_nonzero(actor) == 1);
+}
+
+TEST_CASE("a query's time advances while the shard is idle") {
+  app_cluster c(1);
+  const ref<tally> actor(c.at(1), "tallies", "a");
+  const auto written_ms = value_of(actor.call(date{}, patient));
+  CHECK(eventually([&] { return value_of(actor.call(today{}, patient)) > written_ms; }));
+}
+
+TEST_CASE("a native call passes its trace on to the effect") {
+  std::promise<std::string> seen;
+  std::once_flag once;
+  app_cluster c(1, tallies({}, [&](const attempt& a) {
+                  std::call_once(once, [&] { seen.set_value(a.traceparent); });
+                  return 10;
+                }));
+  const std::string trace = "00-0af7651916cd43dd8448eb211c80319c-";
+  const call_options traced{.timeout = patience, .traceparent = trace + "b7ad6b7169203331-01"};
+  const auto remote = c.connect();
+  const ref<tally> actor(*remote, "tallies", "a");
+  REQUIRE(actor.call(notify{}, traced).get());
+  await_nonzero(actor);
+  CHECK_THAT(seen.get_future().get(), Catch::Matches(trace + "[0-9a-f]{16}-01"));
 }
 
 TEST_CASE("an effect that throws is retried with the same key, and the actor gets its result") {

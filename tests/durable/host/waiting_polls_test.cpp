@@ -31,13 +31,28 @@ struct rig {
   std::deque<std::pair<poll_query, completion>> queries;
   std::vector<result> completed;
   int wakes = 0;
+  std::shared_ptr<actors::memory_budget> memory = std::make_shared<actors::memory_budget>(10'000);
   std::shared_ptr<waiting_polls> polls = std::make_shared<waiting_polls>(
       2,
       [this](const raft::bytes& request, const query_options&, completion done) {
         queries.emplace_back(std::get<poll_query>(*decode_query(request.view())), std::move(done));
       },
-      [this] { ++wakes; });
+      [this] { ++wakes; }, memory);
 };
+
+TEST_CASE("a poll holds client memory while it waits, and is rejected without it") {
+  rig r;
+  const auto cancel = r.add("a");
+  r.reply();
+  CHECK(r.memory->used_bytes() == waiting_polls::poll_bytes + 2);
+  actors::memory_claim others(r.memory.get());
+  others.hold(7'000);
+  r.add("b");
+  REQUIRE(r.completed.size() == 1);
+  CHECK(r.completed[0].error().code == error_code::overloaded);
+  cancel();
+  CHECK(r.memory->used_bytes() == 7'000);
+}
 
 TEST_CASE("a poll repeats its query from the last cursor when its own actor changes") {
   rig r;

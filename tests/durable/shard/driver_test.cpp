@@ -193,6 +193,25 @@ TEST_CASE("an effect that throws is retried with backoff for 12 hours") {
   CHECK_FALSE(s.dead_letters().at(0).can_retry);
 }
 
+TEST_CASE("after an outage, an effect runs only while its receiver still has the key") {
+  test_shard s;
+  s.call("a", {{verb::notify, "old"}});
+  s.stamp.time_ms += 1;
+  s.call("a", {{verb::notify, "recent"}});
+  s.stamp.time_ms = start_ms + std::uint64_t{23} * 3'600'000;
+  driven d(s);
+  d.settle();
+  REQUIRE(d.started.size() == 1);
+  CHECK(d.started[0].id == 2);
+  d.finish();
+  const auto letter = s.dead_letters().at(0);
+  CHECK(letter.id == 1);
+
+  s.apply(resolve_command{letter.dead_letter_id, true});
+  d.settle();
+  CHECK(d.started.at(0).key == letter.effect_key);
+}
+
 TEST_CASE("retries and new effects do not starve each other") {
   test_shard s;
   driven d(s, {.origin = 7, .attempts_max = 1, .backoff_ms_min = 0});

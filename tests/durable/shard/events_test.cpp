@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+#include "groups/backup/index_margin.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
 namespace troupe::durable::shard_test {
@@ -132,6 +133,15 @@ TEST_CASE("a cursor from history that a rescue or restore lost is expired") {
   CHECK(texts_of(poll_after(survivor, "a", kept)) == "23");
   CHECK(texts_of(poll_after(survivor, "a", lost)) == "expired");
   CHECK(texts_of(poll_after(survivor, "a", lost_epoch)) == "expired");
+}
+
+TEST_CASE("a cursor expires after a restore into the same cluster and term") {
+  test_shard s;
+  test_shard restored;
+  const auto lost = s.call("a", {{verb::publish, "lost"}}).cursor;
+  restored.index = s.index + groups::index_margin;
+  restored.call("a", {{verb::publish, "new"}, {verb::publish, "newer"}});
+  CHECK(restored.read<poll_reply>(poll_query{{"probe", "a"}, lost}).is_expired);
 }
 
 }  // namespace troupe::durable::shard_test

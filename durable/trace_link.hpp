@@ -1,0 +1,29 @@
+// trace_link: ties a call, message, timer or effect to the span that caused it
+// (docs/internals/actor-format.md). Independent of what is logged.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "codec/trace_context.hpp"
+
+namespace troupe::durable {
+
+/// A link is a W3C `traceparent` and one byte that counts the handlers since the call. An empty or
+/// malformed one means that the work is not traced.
+inline constexpr std::size_t trace_link_bytes = 56;
+/// Or a timer that sets itself again would be traced for ever.
+inline constexpr unsigned char trace_depth_max = 32;
+
+/// For a call. Empty unless `traceparent` is valid and sampled.
+std::string first_trace_link(std::string_view traceparent);
+/// For the work that the handler with this span starts. Empty at trace_depth_max.
+std::string next_trace_link(std::string_view link, std::uint64_t span);
+std::optional<codec::trace_context> parent_in(std::string_view link);
+/// 16 digits, as in a span ID.
+std::string hex_of_number(std::uint64_t number);
+
+}  // namespace troupe::durable

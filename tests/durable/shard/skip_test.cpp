@@ -1,0 +1,87 @@
+// Entries that an operator has skipped, because one of their handlers crashed the process.
+#include <catch2/catch.hpp>
+
+#include "tests/durable/shard/test_shard.hpp"
+
+namespace troupe::durable::shard_test {
+namespace {
+
+/// A handler with this step would throw through apply(), as no other failure does.
+const std::vector<step> crashing{{verb::run_out}};
+
+reply apply_skipped(test_shard& s, const shard_command& command) {
+  auto bytes = encode(command);
+  set_stamp(bytes, s.stamp);
+  return s.apply_bytes(skipped_mark + bytes);
+}
+
+}  // namespace
+
+TEST_CASE("a skipped call fails, and so do its retries") {
+  test_shard s;
+  auto call = test_shard::call_of("a", crashing);
+  if (GENERATE(true, false)) {
+    call.idempotency_key = "k";
+  } else {
+    call.id = {"0123456789abcdef", 1, s.status().position};
+  }
+  const auto first = decode_reply<call_reply>(apply_skipped(s, call).data).value();
+  CHECK(first.failure.code == error_code::refused);
+  CHECK_THAT(first.failure.message, Catch::Contains("skipped entry 2"));
+  CHECK(s.call(call).failure.message == first.failure.message);
+  CHECK(s.status().actors == 0);
+}
+
+TEST_CASE("the messages of a skipped deliver become dead letters, and requests get the error") {
+  test_shard s({.entry_handlers_max = 3});
+  s.call("a", {{verb::send, "x"},
+               {verb::send, "x"},
+               {verb::request, "b", 0, crashing},
+               {verb::send, "c", 0, {{verb::note, "innocent"}}}});
+  REQUIRE(apply_skipped(s, deliver_command{}).success);
+  s.drain();
+  CHECK_THAT(s.notes("a"), Catch::StartsWith("1!an operator skipped entry 3"));
+  const auto letters = s.dead_letters();
+  REQUIRE(letters.size() == 2);
+  CHECK_FALSE(letters[0].can_retry);
+  CHECK(s.notes("c").empty());
+  s.apply(resolve_command{letters[1].dead_letter_id, true});
+  s.drain();
+  CHECK(s.notes("c") == "innocent");
+}
+
+TEST_CASE("a skipped tick makes dead letters of the due timers and leaves later ones") {
+  test_shard s;
+  s.call("a", {{verb::set_timer, "bad", 5, crashing},
+               {verb::set_timer, "later", 6, {{verb::note, "fired"}}}});
+  s.stamp.time_ms += 5;
+  REQUIRE(apply_skipped(s, tick_command{}).success);
+  s.tick(1);
+  CHECK(s.notes("a") == "fired");
+  REQUIRE(s.dead_letters().size() == 1);
+  CHECK(s.dead_letters()[0].timer_name == "bad");
+  CHECK(s.status().timers == 0);
+}
+
+TEST_CASE("a skipped effect result ends the effect and keeps the result as a dead letter") {
+  test_shard s;
+  s.call("a", {{verb::effect, "x"}});
+  const auto effect = s.effects().at(0);
+  const effect_done_command done{effect.id, effect.effect_key, {}, encode_value(std::string("v"))};
+  REQUIRE(apply_skipped(s, done).success);
+  CHECK(s.effects().empty());
+  CHECK(s.notes("a").empty());
+  s.apply(resolve_command{s.dead_letters().at(0).dead_letter_id, true});
+  s.drain();
+  CHECK(s.notes("a") == "1=v");
+}
+
+TEST_CASE("a skipped command without handlers changes nothing, and clients cannot send the mark") {
+  test_shard s;
+  CHECK(skipped_mark == '\xff');
+  CHECK_FALSE(apply_skipped(s, reset_time_command{}).success);
+  CHECK(s.writes == 0);
+  CHECK_FALSE(decode_command(skipped_mark + encode(test_shard::call_of("a", {}))));
+}
+
+}  // namespace troupe::durable::shard_test
