@@ -107,12 +107,19 @@ void inbound_service::messages(std::vector<codec::group_message> arrived) {
 
 void inbound_service::requests(std::vector<codec::request> arrived,
                                const std::shared_ptr<actors::reply_sink>& sink) {
-  gathered_requests together(*backend_, sink->client());
+  const auto* const user = sink->client();
+  gathered_requests together(*backend_, user);
   for (auto& r : arrived) {
     auto done = reply_to(r.id, sink);
     if (is_closed_) {
       done(raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}}));
       continue;
+    }
+    if (user != nullptr && check_) {
+      if (auto denied = check_(*user, r); denied.code != error_code::ok) {
+        done(raft::unexpected(std::move(denied)));
+        continue;
+      }
     }
     const std::chrono::milliseconds timeout{r.timeout_ms};
     switch (r.kind) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 
@@ -42,6 +43,11 @@ class inbound_service : public actors::peer_service {
   /// From now on, with an error on which others ask another node; messages still pass.
   void refuse_requests() { is_closed_ = true; }
 
+  /// Code ok if the user may send this request.
+  using request_check = std::function<error(const std::string& user, const codec::request& r)>;
+  /// Checks each request of a native client. Call it before any client can be admitted.
+  void check_client_requests(request_check check) { check_ = std::move(check); }
+
  private:
   void note(rejection rejected) const;
   void administer(codec::request r, completion done);
@@ -55,6 +61,7 @@ class inbound_service : public actors::peer_service {
   std::atomic<bool> is_closed_{false};
   std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter_;
   std::shared_ptr<const neighbours> parts_;  ///< null: other nodes ask none
+  request_check check_;
   std::mutex guard_;
   std::weak_ptr<bool> reading_;  ///< lives while a state is read for another node
 };

@@ -1,6 +1,11 @@
 #include "http/access/client_check.hpp"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
+
+#include "durable/app_definition.hpp"
+#include "durable/protocol.hpp"
 
 namespace troupe::http {
 
@@ -12,14 +17,65 @@ error told(const denial& why) {
   return {may_retry ? error_code::overloaded : error_code::refused, why.text, {}};
 }
 
+bool has_actor_permission(const account_table& accounts, const std::string& user) {
+  const auto prefix = std::string(actor_namespace) + ':';
+  return std::ranges::any_of(accounts.permissions_of(user),
+                             [&](const auto& row) { return row.resource.starts_with(prefix); });
+}
+
+/// Nullopt unless the request is a call, a query or a poll.
+std::optional<durable::actor_address> actor_requested_by(const codec::request& r) {
+  if (r.kind == codec::request_kind::propose) {
+    const auto sent = durable::decode_command(r.data.view());
+    const auto* const call = sent ? std::get_if<durable::call_command>(&sent->command) : nullptr;
+    if (call != nullptr) return call->actor;
+  } else if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
+    const auto sent = durable::decode_query(r.data.view());
+    if (!sent) return std::nullopt;
+    if (const auto* query = std::get_if<durable::actor_query>(&*sent)) return query->actor;
+    if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) return poll->actor;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-actors::client_check administrators_only(std::shared_ptr<authenticator> who) {
+error check_client_request(const account_table& accounts, const std::string& user,
+                           const codec::request& r,
+                           const std::function<bool(const std::string&)>& is_app) {
+  if (accounts.is_administrator(user)) return {};
+  const auto actor = actor_requested_by(r);
+  if (!actor) {
+    return {error_code::refused,
+            "authorization failed: only administrators may do more than call and watch actors",
+            {}};
+  }
+  const bool writes = r.kind == codec::request_kind::propose;
+  const resource touched{std::string(actor_namespace), r.group, actor->type + '/' + actor->key,
+                         true};
+  // Matching a wildcard takes time, and no actor has a longer address.
+  const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
+  if (!is_address) return durable::check_key("actor type and key", touched.name);
+  if (!accounts.permits(user, touched, writes ? access_mode::write : access_mode::read)) {
+    return {error_code::refused,
+            std::string("authorization failed: this needs the permission ") + (writes ? "w" : "r") +
+                " on @actor:" + touched.group + ':' + touched.name,
+            {}};
+  }
+  // Any other group would take the bytes for a request of its own.
+  if (is_app(r.group)) return {};
+  return {error_code::unknown_group, "this node has no app '" + r.group + "'", {}};
+}
+
+actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
   return [who = std::move(who)](const codec::credentials& said, const std::string& address,
                                 std::function<void(error)> done) {
     auto judge = [who, done = std::move(done)](const authenticator::user_or_denial& user) {
       if (!user) return done(told(user.error()));
-      if (who->accounts().is_administrator(*user)) return done({error_code::ok, *user, {}});
+      const auto& accounts = who->accounts();
+      if (accounts.is_administrator(*user) || has_actor_permission(accounts, *user)) {
+        return done({error_code::ok, *user, {}});
+      }
       done({error_code::refused, "authorization failed!", {}});
     };
     if (said.secret.empty()) {

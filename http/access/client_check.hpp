@@ -1,14 +1,24 @@
-// client_check: admits only administrators as native clients, because such a client can access
-// every group, like /kv and /admin. Independent of sockets and requests.
+// client_check: decides which native clients may connect, and what they may request. Only an
+// administrator can access every group, like /kv and /admin. Independent of sockets.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "actors/links/peer_listener.hpp"
 #include "http/access/authenticator.hpp"
 
 namespace troupe::http {
 
-actors::client_check administrators_only(std::shared_ptr<authenticator> who);
+/// Admits administrators, and users with a permission for actors. The node must also use
+/// check_client_request().
+actors::client_check check_client_account(std::shared_ptr<authenticator> who);
+
+/// An administrator may send anything. Other users may only call, query and watch the actors that
+/// their permissions cover. Errors: refused; unknown_group unless `is_app` accepts the group.
+[[nodiscard]] error check_client_request(const account_table& accounts, const std::string& user,
+                                         const codec::request& r,
+                                         const std::function<bool(const std::string&)>& is_app);
 
 }  // namespace troupe::http

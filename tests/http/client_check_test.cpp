@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "durable/protocol.hpp"
 #include "tests/http/secured_server.hpp"
 
 namespace client_check_test {
@@ -10,12 +11,14 @@ namespace client_check_test {
 using namespace troupe;
 using namespace troupe::test;
 
-TEST_CASE_METHOD(secured_server, "only administrators may connect as native clients", "[access]") {
+TEST_CASE_METHOD(secured_server, "only administrators and users of actors may connect natively",
+                 "[access]") {
   add_user("ann", "developer", "*:*:*", "rw");
+  add_user("bob", "clerk", "@actor:shop:order/*", "r");
   const auto who = std::make_shared<http::authenticator>(
       settings(), server.cluster->accounts, [] { return 1'700'000'000'000; },
       http::password_hasher::settings{1, 4, 4});
-  const auto check = http::administrators_only(who);
+  const auto check = http::check_client_account(who);
   const auto told = [&](const std::string& user, const std::string& secret) {
     std::promise<error> answer;
     check({user, secret}, "127.0.2.7", [&](error e) { answer.set_value(std::move(e)); });
@@ -28,9 +31,44 @@ TEST_CASE_METHOD(secured_server, "only administrators may connect as native clie
   CHECK(told("nacos", "wrong") == "user not found!");
   CHECK(told("ann", "secret") == "authorization failed!");
   CHECK(told("", token_of("ann")) == "authorization failed!");
+  CHECK(told("bob", "secret") == "welcome bob");
   CHECK(told("", "rubbish") == "token invalid!");
   CHECK(told("nacos", "").rfind("clients must authenticate", 0) == 0);
   who->stop();
+}
+
+TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor requests",
+                 "[access]") {
+  using kind = codec::request_kind;
+  add_user("ann", "developer", "*:*:*", "rw");
+  add_user("bob", "reader", "@actor:shop:order/a*", "r");
+  add_user("eve", "writer", "@actor:*:*", "w");
+  const auto allowed = [&](kind how, const std::string& group, const std::string& bytes) {
+    codec::request r;
+    r.kind = how;
+    r.group = group;
+    r.data = raft::bytes(bytes);
+    const auto is_app = [](const std::string& name) { return name == "shop"; };
+    std::string users;
+    for (const std::string user : {"nacos", "ann", "bob", "eve", ""}) {
+      const auto checked = http::check_client_request(*server.cluster->accounts, user, r, is_app);
+      if (checked.code == error_code::ok) users += user + ';';
+    }
+    return users;
+  };
+  const auto call = encode(durable::call_command{{"order", "a1"}});
+  const auto query = encode(durable::actor_query{{"order", "a1"}});
+  CHECK(allowed(kind::propose, "shop", call) == "nacos;eve;");
+  CHECK(allowed(kind::query, "shop", query) == "nacos;bob;");
+  CHECK(allowed(kind::query_local, "shop", encode(durable::poll_query{{"order", "a1"}})) ==
+        "nacos;bob;");
+  CHECK(allowed(kind::query, "shop", encode(durable::actor_query{{"order", "b1"}})) == "nacos;");
+  CHECK(allowed(kind::propose, "kv", call) == "nacos;");
+  CHECK(allowed(kind::propose, "shop", encode(durable::start_command{})) == "nacos;");
+  CHECK(allowed(kind::query, "shop", encode(durable::inspect_query{{"order", "a1"}})) == "nacos;");
+  for (const auto how : {kind::propose_session, kind::transfer, kind::change, kind::members}) {
+    CHECK(allowed(how, "shop", call) + allowed(how, "shop", query) == "nacos;nacos;");
+  }
 }
 
 }  // namespace client_check_test
