@@ -1,41 +1,77 @@
 #include "http/actors/actor_calls.hpp"
 
 #include "durable/encoding/json.hpp"
+#include "durable/trace_link.hpp"
+#include "groups/requests/write_trace.hpp"
 #include "http/wire/on_strand.hpp"
 
 namespace troupe::http {
 
 namespace {
 
+constexpr std::string_view unsent_response =
+    "the command was applied, but its response cannot be sent: ";
+
 /// A public handler, which keeps its schema alive.
 struct called_handler {
   std::shared_ptr<const durable::schema> active;
   const durable::schema_handler* described;
 
-  response operator()(const durable::call_reply& reply) const {
-    auto out = reply.failure.code == error_code::ok ? response_with(reply.value)
-                                                    : answer_of(reply.failure);
-    out.headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
+  /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
+  [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
+                                                    std::size_t json_bytes_max) const {
+    std::optional<response> out;
+    if (reply.failure.code != error_code::ok) {
+      out = answer_of(reply.failure);
+    } else if (auto text = json_of_value(*active, described->result, reply.value, json_bytes_max)) {
+      out = json_text_response(*std::move(text));
+    } else if (json_bytes_max < durable::json_output_bytes_max) {
+      return std::nullopt;
+    } else if (described->is_query) {
+      out = answer_of(text.error());
+    } else {
+      // Status 413 would mean that the command was not applied.
+      out = answer_of(500, "too_large", std::string(unsent_response) + text.error().message);
+    }
+    out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));
     return out;
   }
 
-  [[nodiscard]] response response_with(std::string_view value) const {
-    auto text = json_of_value(*active, described->result, value);
-    if (text) return json_text_response(*std::move(text));
-    if (described->is_query) return answer_of(text.error());
-    // Status 413 would mean that the command was not applied.
-    return answer_of(
-        500, "too_large",
-        "the command was applied, but its response cannot be sent: " + text.error().message);
+  /// On the connection's strand. The size of the JSON shows only while it is written.
+  void respond(const exchange_ptr& call, const troupe::response& r) const {
+    if (r.data.size() <= inline_json_bytes_max) {
+      auto out = response_to(reply_in<durable::call_reply>(r), inline_json_bytes_max);
+      if (out) return call->respond(*std::move(out));
+    }
+    auto work = [call, called = *this, r] {
+      const auto reply = reply_in<durable::call_reply>(r);
+      call->respond(called.response_to(reply, durable::json_output_bytes_max).value());
+    };
+    auto* const aside = dynamic_cast<answers_aside*>(call.get());
+    if (aside == nullptr || described->is_query) return post_aside(call, std::move(work));
+    if (aside->try_post_aside(std::move(work))) return;
+    // Not `overloaded`, which would mean that the command was not applied.
+    call->respond(
+        answer_of({error_code::outcome_unknown,
+                   std::string(unsent_response) +
+                       "too many large responses are in progress; repeat it only with the "
+                       "same Idempotency-Key",
+                   {}}));
   }
 };
+
+completion respond_to_call(const exchange_ptr& call, const called_handler& called) {
+  return on_strand(
+      call, [call, called](const troupe::response& r) { called.respond(call, r); },
+      [](const error& why) { return answer_of(why); });
+}
 
 void send_actor_query(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
                       const called_handler& called, std::string message) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   app.query(durable::actor_query{path.actor, path.name, std::move(message), call->user()},
-            given->options, respond_to_read<durable::call_reply>(call, called));
+            given->options, respond_to_call(call, called));
 }
 
 void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
@@ -50,13 +86,11 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   }
   propose_options options;
   options.timeout = query->timeout;
-  app.propose(std::move(command), with_trace(call, options),
-              on_strand(
-                  call,
-                  [call, called](const troupe::response& r) {
-                    call->respond(called(reply_in<durable::call_reply>(r)));
-                  },
-                  [](const error& why) { return answer_of(why); }));
+  options = with_trace(call, options);
+  if (options.trace != nullptr) {
+    command.trace = durable::first_trace_link(codec::encode_traceparent(options.trace->context()));
+  }
+  app.propose(std::move(command), options, respond_to_call(call, called));
 }
 
 /// On the connection's strand.

@@ -8,16 +8,14 @@ namespace troupe::http {
 namespace {
 
 std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/) {
-  const auto path = parse_actor_path(r.path).value();
+  const auto path = parse_actor_path(r).value();
   return {{.namespace_id = std::string(actor_namespace),
            .group = path.app,
            .name = path.actor.type + '/' + path.actor.key,
            .is_actor = true}};
 }
 
-}  // namespace
-
-std::optional<actor_path> parse_actor_path(std::string_view path) {
+std::optional<actor_path> split_actor_path(std::string_view path) {
   if (!path.starts_with(actors_prefix)) return std::nullopt;
   path.remove_prefix(actors_prefix.size());
   actor_path parsed;
@@ -34,6 +32,22 @@ std::optional<actor_path> parse_actor_path(std::string_view path) {
     path.remove_prefix(end + 1);
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<actor_path> parse_actor_path(const request& r) {
+  auto path = split_actor_path(r.path);
+  if (!path || r.query.empty()) return path;
+  // The route rejects a malformed query.
+  parameters given;
+  const auto key = given.add_form(r.query) ? given.find("key") : std::nullopt;
+  if (key && path->actor.key == "-") {
+    path->actor.key = *key;
+  } else if (key) {
+    path->has_unused_key = true;
+  }
+  return path;
 }
 
 bool names_query(const durable::app_definition& app, const actor_path& path) {

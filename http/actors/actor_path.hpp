@@ -13,6 +13,7 @@
 
 namespace troupe::http {
 
+inline constexpr std::string_view actors_root = "/actors/v1";
 inline constexpr std::string_view actors_prefix = "/actors/v1/";
 
 /// /actors/v1/{app}/{type}[/{key}[/{name}]], with each segment percent-decoded.
@@ -21,12 +22,14 @@ struct actor_path {
   durable::actor_address actor;
   std::string name;
   std::size_t segments = 0;
+  bool has_unused_key = false;  ///< a parameter `key` without the segment `-`
 
   [[nodiscard]] bool is_openapi() const { return segments == 2 && actor.type == "openapi.json"; }
 };
 
-/// Nullopt unless the path has two to four segments after the prefix, none empty or malformed.
-std::optional<actor_path> parse_actor_path(std::string_view path);
+/// Nullopt unless the path has two to four segments after the prefix, none empty or malformed. The
+/// parameter `key` replaces the key segment `-`, because URL parsers remove the keys `.` and `..`.
+std::optional<actor_path> parse_actor_path(const request& r);
 
 /// Decides both the permission and how the call is sent, so the two cannot disagree.
 bool names_query(const durable::app_definition& app, const actor_path& path);

@@ -26,8 +26,11 @@ response wrong_actor_method(const request& r, const char* allowed) {
 
 void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call) {
   const auto& r = call->request();
-  const auto path = parse_actor_path(r.path);
+  const auto path = parse_actor_path(r);
   if (!path) return call->respond(no_actor_route(r));
+  if (path->has_unused_key) {
+    return call->respond(invalid_argument("key: needs '-' in place of the key in the path"));
+  }
   const auto app = apps.find(path->app);
   if (!app) return call->respond(unknown_app(path->app));
   if (r.method == "POST") {
@@ -57,10 +60,16 @@ extension actors_extension(const app_source& apps) {
                    route_actor_request(apps, door, call);
                  });
     }
+    routes.add("GET", std::string(actors_root), [apps](const exchange_ptr& call, const auto&) {
+      std::vector<std::string> names;
+      for (const auto& app : apps.all()) names.push_back(app->definition().name);
+      call->respond(json_answer({{"apps", names}}));
+    });
     add_app_routes(routes, apps);
   };
   added.need_of = [apps](const request& r) -> std::optional<access_need> {
-    const auto path = parse_actor_path(r.path);
+    if (r.path == actors_root) return access_need{access_class::signed_in, mode_of(r.method)};
+    const auto path = parse_actor_path(r);
     if (!path) return std::nullopt;
     const auto app = apps.find(path->app);
     return actor_need_of(r, *path, app ? &app->definition() : nullptr);

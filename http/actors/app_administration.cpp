@@ -1,8 +1,10 @@
 #include "http/actors/app_administration.hpp"
 
+#include <array>
 #include <limits>
 
 #include "durable/encoding/json.hpp"
+#include "durable/trace_link.hpp"
 #include "http/wire/on_strand.hpp"
 
 namespace troupe::http {
@@ -12,6 +14,8 @@ namespace {
 using json = nlohmann::ordered_json;
 
 constexpr auto work_id_max = std::numeric_limits<std::uint64_t>::max();
+/// A few bytes of a value can become megabytes of JSON, so only an empty page is written at once.
+constexpr std::size_t values_inline_bytes_max = 8;
 
 json describe_address(const durable::actor_address& actor) {
   return actor.type.empty() ? json() : json{{"type", actor.type}, {"key", actor.key}};
@@ -44,6 +48,7 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
            {"time_ms", item.time_ms}};
   if (!item.timer_name.empty()) out["timer"] = item.timer_name;
   if (!item.effect_key.empty()) out["effect_key"] = item.effect_key;
+  if (const auto parent = durable::parent_in(item.trace)) out["trace_id"] = parent->trace_id;
   if (item.failure.code != error_code::ok) out["error"] = describe_failure(item.failure);
   if (item.reason.code != error_code::ok) {
     out["id"] = item.dead_letter_id;
@@ -90,9 +95,14 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
   return json_text_response(std::move(text));
 }
 
+json time_or_null(std::uint64_t ms) {
+  return ms == 0 || ms == durable::never_ms ? json() : json(ms);
+}
+
 json describe_app(const durable::hosted_app& app) {
   const auto report = app.report();
   const auto& status = report.status;
+  constexpr std::array clock_states{"agreed", "disagreeing", "alone", "unknown"};
   auto types = json::array();
   const auto active = app.active_schema();
   for (const auto& type : active->actors) types.push_back(type.first);
@@ -100,6 +110,11 @@ json describe_app(const durable::hosted_app& app) {
           {"version", status.schema_version},
           {"stopped", report.is_stopped},
           {"problem", report.problem.empty() ? json() : json(report.problem)},
+          {"schema_conflict", report.has_schema_conflict},
+          {"clocks", clock_states.at(static_cast<std::size_t>(report.clock.state))},
+          {"cluster_time_ms", time_or_null(report.clock.time_ms)},
+          {"oldest_message_ms", time_or_null(status.oldest_message_ms)},
+          {"next_tick_ms", time_or_null(status.next_tick_ms)},
           {"types", types},
           {"time_ms", status.now_ms},
           {"actors", status.actors},
@@ -109,19 +124,23 @@ json describe_app(const durable::hosted_app& app) {
           {"dead_letters", status.dead_letters.count}};
 }
 
-void list_dead_letters(const exchange_ptr& call, const app_ptr& app) {
+template <class Query>
+void list_work(const exchange_ptr& call, const app_ptr& app) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   const auto from = read_number(given->query, "from", 0, work_id_max, 0);
   if (!from) return call->respond(from.error());
   const auto limit = read_page_limit(given->query);
   if (!limit) return call->respond(limit.error());
-  app->query(durable::dead_letters_query{*from, *limit}, given->options,
-             respond_to_read<durable::work_reply>(call, [app](const auto& page) {
-               return json_text_response(
-                   with_json_member({{"next", page.has_more ? json(page.next) : json()}}, "items",
-                                    describe_work(*app->active_schema(), page.items)));
-             }));
+  app->query(Query{*from, *limit}, given->options,
+             respond_to_read<durable::work_reply>(
+                 call,
+                 [app](const auto& page) {
+                   return json_text_response(
+                       with_json_member({{"next", page.has_more ? json(page.next) : json()}},
+                                        "items", describe_work(*app->active_schema(), page.items)));
+                 },
+                 values_inline_bytes_max));
 }
 
 using command_reader = or_refusal<durable::shard_command> (*)(const query_string&);
@@ -176,11 +195,13 @@ void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path&
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  app->query(
-      durable::inspect_query{path.actor}, given->options,
-      respond_to_read<durable::inspect_reply>(call, [app, actor = path.actor](const auto& reply) {
-        return describe_actor(*app->active_schema(), actor, reply);
-      }));
+  app->query(durable::inspect_query{path.actor}, given->options,
+             respond_to_read<durable::inspect_reply>(
+                 call,
+                 [app, actor = path.actor](const auto& reply) {
+                   return describe_actor(*app->active_schema(), actor, reply);
+                 },
+                 values_inline_bytes_max));
 }
 
 void add_app_routes(router& routes, const app_source& apps) {
@@ -197,7 +218,8 @@ void add_app_routes(router& routes, const app_source& apps) {
                  app ? handle(call, app) : call->respond(unknown_app(name));
                });
   };
-  add("GET", "dead-letters", list_dead_letters);
+  add("GET", "effects", list_work<durable::effects_query>);
+  add("GET", "dead-letters", list_work<durable::dead_letters_query>);
   add("POST", "retry", operate_app<read_resolve_command<true>>);
   add("POST", "drop", operate_app<read_resolve_command<false>>);
   add("POST", "start", operate_app<read_plain_command<durable::start_command>>);

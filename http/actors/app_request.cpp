@@ -1,7 +1,5 @@
 #include "http/actors/app_request.hpp"
 
-#include "durable/encoding/json.hpp"
-
 namespace troupe::http {
 
 response unknown_app(const std::string& name) {
@@ -35,8 +33,8 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
 
 raft::expected<std::string, error> json_of_value(const durable::schema& active,
                                                  const durable::schema_type& type,
-                                                 std::string_view bytes) {
-  auto text = durable::value_to_json(active, type, bytes);
+                                                 std::string_view bytes, std::size_t bytes_max) {
+  auto text = durable::value_to_json(active, type, bytes, bytes_max);
   if (!text && text.error().code != error_code::too_large) {
     throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
   }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "durable/encoding/json.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
@@ -21,7 +22,7 @@ namespace troupe::http {
 
 using app_ptr = std::shared_ptr<durable::hosted_app>;
 
-/// Longer values are converted to and from JSON on a worker thread.
+/// Longer JSON is read and written on a worker thread.
 inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 
 response unknown_app(const std::string& name);
@@ -43,9 +44,9 @@ or_refusal<read_parameters> parameters_of_read(const request& r);
 
 /// Throws if the shard's bytes do not have this type; the request then ends with status 500.
 /// Error: too_large.
-raft::expected<std::string, error> json_of_value(const durable::schema& active,
-                                                 const durable::schema_type& type,
-                                                 std::string_view bytes);
+raft::expected<std::string, error> json_of_value(
+    const durable::schema& active, const durable::schema_type& type, std::string_view bytes,
+    std::size_t bytes_max = durable::json_output_bytes_max);
 
 /// Add a member whose value is JSON text already. `object` has at least one member.
 void append_json_member(std::string& object, std::string_view name, std::string_view value);
@@ -65,11 +66,12 @@ Reply reply_in(const troupe::response& received) {
 /// Completes a query: responds with its error, or with what `render` makes of the Reply. Not for
 /// commands, because a full worker queue responds with `overloaded`, which means "not applied".
 template <class Reply, class Render>
-completion respond_to_read(const exchange_ptr& call, Render render) {
-  return [call, render = std::move(render)](const result& r) {
+completion respond_to_read(const exchange_ptr& call, Render render,
+                           std::size_t inline_bytes_max = inline_json_bytes_max) {
+  return [call, render = std::move(render), inline_bytes_max](const result& r) {
     if (!r) return call->respond(answer_of(r.error()));
     const auto work = [call, render, r] { call->respond(render(reply_in<Reply>(*r))); };
-    r->data.view().size() > inline_json_bytes_max ? post_aside(call, work) : call->post(work);
+    r->data.view().size() > inline_bytes_max ? post_aside(call, work) : call->post(work);
   };
 }
 

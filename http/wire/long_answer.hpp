@@ -22,6 +22,11 @@ class answers_aside {
   virtual ~answers_aside() = default;
   /// Like exchange::post(), on a worker thread. Responds with `overloaded` if the queue is full.
   virtual void post_aside(std::function<void()> work) = 0;
+  /// The same, but may return false in place of that response.
+  [[nodiscard]] virtual bool try_post_aside(std::function<void()> work) {
+    post_aside(std::move(work));
+    return true;
+  }
 };
 
 /// Without worker threads, the work is posted to the connection's strand.

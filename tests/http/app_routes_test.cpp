@@ -2,7 +2,9 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "http/access/guard.hpp"
 #include "http/actors/actor_calls.hpp"
+#include "http/actors/actor_events.hpp"
 #include "http/actors/app_administration.hpp"
 #include "troupe/actor.hpp"
 
@@ -26,9 +28,16 @@ struct sing {
   TROUPE_FIELDS(sing)
 };
 
+struct song {
+  std::vector<verse> verses;
+  TROUPE_FIELDS(song, verses)
+};
+
 struct bell {
   TROUPE_FIELDS(bell)
-  using api = troupe::list<ring, sing>;
+  using api = troupe::list<ring, sing, song>;
+  using event = song;
+  void on(troupe::context&, const song&) {}
   void on(troupe::context&, ring) {}
   std::vector<verse> on(troupe::context&, sing) { return std::vector<verse>(1'000); }
 };
@@ -70,11 +79,21 @@ class scripted_app final : public durable::hosted_app {
       troupe::app("tower").actors<bell>().definition().value();
 };
 
-struct direct_exchange final : http::exchange {
+struct direct_exchange final : http::exchange, http::answers_aside {
   [[nodiscard]] const http::request& request() const override { return sent; }
   void respond(http::response answer) override { received = std::move(answer); }
   void post(std::function<void()> work) override { work(); }
+  void post_aside(std::function<void()> work) override {
+    ++jobs_aside;
+    work();
+  }
+  bool try_post_aside(std::function<void()> work) override {
+    if (has_worker) post_aside(std::move(work));
+    return has_worker;
+  }
 
+  int jobs_aside = 0;
+  bool has_worker = true;
   http::request sent;
   http::response received{0, {}, {}, {}};
 };
@@ -87,6 +106,21 @@ http::response send_to(const std::shared_ptr<scripted_app>& app, std::string_vie
   call->sent = {method, path, query, {}, {}, {}};
   routes.route(call);
   return call->received;
+}
+
+/// 10,000 bytes of JSON for each verse.
+std::string song_of(std::size_t verses) {
+  return durable::encode_value(song{std::vector<verse>(verses)});
+}
+
+std::shared_ptr<direct_exchange> call_sing(std::size_t verses, bool has_worker = true) {
+  const auto app = std::make_shared<scripted_app>();
+  app->called.value = durable::encode_value(std::vector<verse>(verses));
+  auto call = std::make_shared<direct_exchange>();
+  call->sent = {"POST", "/actors/v1/tower/bell/north/sing", {}, {}, {}, {}};
+  call->has_worker = has_worker;
+  http::call_actor(call, app, http::parse_actor_path(call->sent).value());
+  return call;
 }
 
 }  // namespace
@@ -150,19 +184,53 @@ TEST_CASE("retry and drop resolve the dead letter that they name, and need a val
 }
 
 TEST_CASE("a command whose response is too large as JSON is reported as applied") {
-  const auto app = std::make_shared<scripted_app>();
-  app->called.value = "\xdc\x03\xe8" + std::string(1'000, '\x80');  // 1,000 default verses
-  const auto call = std::make_shared<direct_exchange>();
-  call->sent = {"POST", "/actors/v1/tower/bell/north/sing", {}, {}, {}, {}};
-  http::actor_path path;
-  path.actor = {"bell", "north"};
-  path.name = "sing";
-  http::call_actor(call, app, path);
+  const auto call = call_sing(1'000);
   CHECK(call->received.status == 500);
   const auto failure = nlohmann::json::parse(call->received.body);
   CHECK(failure.at("code") == "too_large");
   CHECK(failure.at("retriable") == false);
   CHECK_THAT(call->received.body, Catch::Contains("was applied") && Catch::Contains("8388608"));
+}
+
+TEST_CASE("a response that is long as JSON is written on a worker, however short its bytes") {
+  CHECK(call_sing(6)->jobs_aside == 0);
+  const auto large = call_sing(7);
+  CHECK(large->jobs_aside == 1);
+  CHECK(nlohmann::json::parse(large->received.body).size() == 7);
+  // Not `overloaded`, after which a client would run the command again.
+  CHECK(nlohmann::json::parse(call_sing(7, false)->received.body).at("code") == "outcome_unknown");
+}
+
+TEST_CASE("a page of dead letters shows no more values once its JSON limit is reached") {
+  const auto app = std::make_shared<scripted_app>();
+  app->dead_letters.items.assign(3,
+                                 {.actor = {"bell", "a"}, .name = "song", .payload = song_of(500)});
+  const auto listed = send_to(app, "GET", "/admin/v1/apps/tower/dead-letters", "");
+  CHECK(listed.body.size() < 5'100'000);
+  CHECK_THAT(listed.body.substr(listed.body.size() - 300),
+             Catch::Contains(R"("value":null},{)") && Catch::EndsWith(R"("value":null}]})"));
+}
+
+TEST_CASE("a page of events ends before the JSON limit, and names the cursor after a huge event") {
+  const auto app = std::make_shared<scripted_app>();
+  const auto poll = [&] {
+    auto call = std::make_shared<direct_exchange>();
+    call->sent = {"GET", "/actors/v1/tower/bell/north/events", "cursor=0-0-0", {}, {}, {}};
+    const http::guard unused(nullptr, http::guard::wording{});
+    http::watch_actor(call, app, http::parse_actor_path(call->sent).value(), unused);
+    return call;
+  };
+  app->polled.events = {{song_of(7), {1, 1, 1}}, {song_of(835), {1, 1, 2}}};
+  app->polled.cursor = {1, 1, 9};
+  const auto first = poll();
+  const auto page = nlohmann::json::parse(first->received.body);
+  CHECK(page.at("events").size() == 1);
+  CHECK(page.at("cursor") == "1-1-1");
+
+  app->polled.events = {{song_of(1'000), {1, 1, 3}}};
+  const auto huge = poll()->received;
+  CHECK(huge.status == 413);
+  CHECK_THAT(huge.body, Catch::Contains("watch from cursor 1-1-3"));
 }
 
 }  // namespace app_routes_test
