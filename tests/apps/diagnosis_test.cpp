@@ -210,4 +210,34 @@ TEST_CASE("doctor does not offer to remove a group that some node still runs") {
   CHECK_THAT(only_finding(seen), Contains("still on node 1") && !Contains("group remove"));
 }
 
+TEST_CASE("doctor reports each fault of an app once, with its remedy") {
+  const auto with_app = [](const char* changes) {
+    auto seen = healthy();
+    auto app = nlohmann::json::parse(R"({"name": "a", "stopped": false, "problem": null,
+        "schema_conflict": false, "clocks": "agreed", "cluster_time_ms": 9000000, "time_ms": 1,
+        "oldest_message_ms": 8990000, "next_tick_ms": null, "dead_letters": 0})");
+    app.update(nlohmann::json::parse(changes));
+    for (auto& node : seen.nodes) {
+      node.apps.push_back(app);
+      if (app.at("problem").is_string()) node.not_ready = {"a: x differs"};
+    }
+    return seen;
+  };
+  CHECK(diagnose(with_app("{}")).empty());
+  CHECK(diagnose(with_app(R"({"clocks": "alone", "cluster_time_ms": null})")).empty());
+  for (const auto& [changes, expected] : std::vector<std::pair<const char*, const char*>>{
+           {R"({"stopped": true, "next_tick_ms": 5})", "troupectl app start a"},
+           {R"({"problem": "x differs", "schema_conflict": true})",
+            "schema: app a on nodes 1, 2: x"},
+           {R"({"clocks": "disagreeing"})", "set-ntp"},
+           {R"({"time_ms": 9060000})",
+            "(by 60 s); once the clocks are correct: troupectl app reset"},
+           {R"({"dead_letters": 3})", "(3); troupectl app dead-letters a"},
+           {R"({"oldest_message_ms": 8900000})", "messages are late (the oldest by 100 s)"},
+           {R"({"next_tick_ms": 8900000})", "timers are late"},
+           {R"({"oldest_effect_ms": 1000000})", "troupectl app effects a"}}) {
+    CHECK_THAT(only_finding(with_app(changes)), Contains(expected));
+  }
+}
+
 }  // namespace diagnosis_test

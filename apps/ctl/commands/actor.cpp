@@ -139,7 +139,11 @@ void add_actor_commands(CLI::App& app, command& selected) {
     const auto [added, given] = add_command(*actor, name, help, selected, run);
     added->add_option("app", given->app, "name of the app")->required();
     added->add_option("type", given->type, "the actor type")->required();
-    if (run != list_actors) added->add_option("key", given->key, "the actor's key")->required();
+    if (run != list_actors) {
+      added->add_option("key", given->key, "the actor's key")
+          ->required()
+          ->check([](const std::string& key) { return key.empty() ? "must not be empty" : ""; });
+    }
     return std::pair{added, given};
   };
 

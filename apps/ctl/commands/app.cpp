@@ -63,6 +63,21 @@ outcome list_dead_letters(session& s, const app_arguments& given) {
   return {};
 }
 
+outcome list_effects(session& s, const app_arguments& given) {
+  const auto page = send_for_values(
+      s, {"GET", given.target("effects?from=" + std::to_string(given.id)), {}, {}, true});
+  if (!page) return raft::unexpected<failure>(page.error());
+  if (s.output == output_format::json) return report(s, *page, {});
+  table lines({"NAME", "ACTOR", "CREATED", "KEY"});
+  for (const auto& item : page->at("items")) {
+    lines.add({cell(item.at("name")), actor_cell(item.at("actor")), utc_cell(item.at("time_ms")),
+               cell(item.at("effect_key"))});
+  }
+  lines.print(std::cout);
+  if (!page->at("next").is_null()) std::cout << "more with --from " << page->at("next") << '\n';
+  return {};
+}
+
 outcome operate_app(session& s, const std::string& target, const std::string& done) {
   const auto status = send_for_json(s, {"POST", target, {}, {}, true});
   if (!status) return raft::unexpected<failure>(status.error());
@@ -100,6 +115,8 @@ void add_app_commands(CLI::App& app, command& selected) {
 
   add_command(*parent, "list", "list apps with their queues", selected, list_apps);
   add("openapi", "print an app's OpenAPI document", print_openapi);
+  const auto [effects, pending] = add("effects", "list pending effects", list_effects);
+  effects->add_option("--from", pending->id, "start at this ID");
   const auto [letters, listed] =
       add("dead-letters", "list failed messages, timers and effects", list_dead_letters);
   letters->add_option("--from", listed->id, "start at this ID");

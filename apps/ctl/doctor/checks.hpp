@@ -19,6 +19,8 @@ class cluster_picture;
 void check_membership(const examination& seen, const cluster_picture& cluster, findings& out);
 /// The `problems` and versions that groups report, once per group.
 void check_processors(const cluster_picture& cluster, findings& out);
+/// Apps of durable actors that do not run, or whose time or queues need attention.
+void check_apps(const cluster_picture& cluster, findings& out);
 /// Settings that differ although they must match.
 void check_settings(const examination& seen, findings& out);
 

@@ -36,6 +36,8 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
   std::vector<rejection> rejections;
   std::map<std::string, std::string> settings;      ///< that must match on all nodes, by flag name
   std::map<std::string, std::string> fingerprints;  ///< of the secret ones
+  /// Of GET /admin/v1/apps, with `oldest_effect_ms` added if there are effects.
+  nlohmann::json apps = nlohmann::json::array();
 
   [[nodiscard]] std::optional<double> metric(const std::string& series) const;
 };

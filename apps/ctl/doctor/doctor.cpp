@@ -135,6 +135,19 @@ void read_settings(const session& s, const std::string& endpoint, examined_node&
   }
 }
 
+void read_apps(const session& s, const std::string& endpoint, examined_node& into,
+               examination& seen) {
+  into.apps = json_at(s, endpoint, "/admin/v1/apps", seen).value("apps", json::array());
+  for (auto& app : into.apps) {
+    if (app.at("effects") == 0 || !app.at("problem").is_null()) continue;
+    // An app's name needs no percent-encoding.
+    const auto target =
+        "/admin/v1/apps/" + cell(app.at("name")) + "/effects?limit=1&consistency=local";
+    const auto oldest = json_at(s, endpoint, target.c_str(), seen).value("items", json::array());
+    if (!oldest.empty()) app["oldest_effect_ms"] = oldest.front().at("time_ms");
+  }
+}
+
 outcome examine(const session& s, const std::string& endpoint, examination& seen) {
   const http_request request{"GET", "/admin/v1/node", {}, {}};
   const auto answer = s.client.ask(endpoint, request);
@@ -164,6 +177,7 @@ outcome examine(const session& s, const std::string& endpoint, examination& seen
   });
   n.not_ready = reasons_at_several_looks([&] { return at("/health/ready"); });
   read_settings(s, endpoint, n, seen);
+  read_apps(s, endpoint, n, seen);
   scrape([&] { return body_at(s, endpoint, "/metrics", seen); }, n);
   return {};
 }

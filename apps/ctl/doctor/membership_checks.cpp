@@ -197,7 +197,12 @@ void check_readiness(const examined_node& node, const cluster_picture& cluster, 
   auto reasons = node.not_ready;
   std::erase_if(reasons, [&node](const std::string& reason) {
     const auto* replica = replica_of(node, reason.substr(0, reason.find(':')));
-    return replica != nullptr && !problems_of(*replica).empty();
+    const auto is_explained = [&reason](const nlohmann::json& app) {
+      return app.at("problem").is_string() &&
+             reason.ends_with(app.at("problem").get<std::string>());
+    };
+    return (replica != nullptr && !problems_of(*replica).empty()) ||
+           std::any_of(node.apps.begin(), node.apps.end(), is_explained);
   });
   if (reasons.empty()) return;
   out.push_back({"not ready", node_name(node.id) + ": " + first_few(reasons),

@@ -1,0 +1,112 @@
+// What nodes report about their apps of durable actors: one finding per app and fault.
+#include <map>
+
+#include "apps/ctl/doctor/cluster_picture.hpp"
+
+namespace troupe::apps::doctor {
+namespace {
+
+/// The driver handles messages and timers within milliseconds.
+constexpr std::uint64_t work_late_ms_max = 60'000;
+/// An effect that is older has been retried with the longest pause.
+constexpr std::uint64_t effect_age_ms_max = 1'800'000;
+/// Above the difference that cluster time tolerates between two clocks.
+constexpr std::uint64_t time_ahead_ms_max = 10'000;
+
+struct app_fault {
+  std::string topic;
+  std::string fault;
+  std::string remedy;
+  std::string detail{};  ///< may differ between nodes; the first is shown
+};
+
+/// By how much the time `later` exceeds the time `earlier`; 0 if either is unknown.
+std::uint64_t ms_between(const nlohmann::json& app, const char* earlier, const char* later) {
+  const auto from = app.value(earlier, nlohmann::json());
+  const auto to = app.value(later, nlohmann::json());
+  if (!from.is_number() || !to.is_number() || to < from) return 0;
+  return to.get<std::uint64_t>() - from.get<std::uint64_t>();
+}
+
+std::string seconds_text(std::uint64_t ms) {
+  return std::to_string(ms / 1'000) + " s";
+}
+
+void check_app_queues(const nlohmann::json& app, const std::string& name,
+                      std::vector<app_fault>& out) {
+  const char* slow =
+      "look for slow handlers, or actors that message each other without end, in "
+      "the metric troupe_app_handler_runs_total";
+  if (const auto ms = ms_between(app, "oldest_message_ms", "cluster_time_ms");
+      ms > work_late_ms_max) {
+    out.push_back({"queue", "messages are late", slow, "the oldest by " + seconds_text(ms)});
+  }
+  if (const auto ms = ms_between(app, "next_tick_ms", "cluster_time_ms"); ms > work_late_ms_max) {
+    out.push_back({"queue", "timers are late", slow, "the oldest by " + seconds_text(ms)});
+  }
+  if (const auto ms = ms_between(app, "oldest_effect_ms", "cluster_time_ms");
+      ms > effect_age_ms_max) {
+    out.push_back({"queue", "effects do not succeed",
+                   "the leader's log has their errors; list them: troupectl app effects " + name,
+                   "the oldest has waited for " + seconds_text(ms)});
+  }
+}
+
+std::vector<app_fault> faults_of_app(const nlohmann::json& app) {
+  const auto name = app.at("name").get<std::string>();
+  std::vector<app_fault> out;
+  if (app.at("dead_letters") != 0) {
+    out.push_back({"dead letters", "it has dead letters",
+                   "troupectl app dead-letters " + name + "; then retry or drop each",
+                   app.at("dead_letters").dump()});
+  }
+  if (app.value("clocks", "") == "disagreeing") {
+    out.push_back({"clock", "the two known clocks of its voters differ by over 2 s",
+                   "start any node that is down, and on each machine: timedatectl set-ntp true"});
+  }
+  if (app.at("stopped") == true) {
+    out.push_back(
+        {"app", "it was restored and is stopped",
+         "if this cluster should run its timers and effects: troupectl app start " + name});
+  } else if (app.value("schema_conflict", false)) {
+    out.push_back(
+        {"schema", app.at("problem").get<std::string>(), "restart there with a corrected program"});
+  } else if (!app.at("problem").is_null()) {
+    out.push_back({"app", app.at("problem").get<std::string>(),
+                   "if this persists, read the log: journalctl -u troupe"});
+  } else if (const auto ms = ms_between(app, "cluster_time_ms", "time_ms");
+             ms > time_ahead_ms_max) {
+    out.push_back({"clock", "its time stands still, because it is ahead of cluster time",
+                   "once the clocks are correct: troupectl app reset-time " + name,
+                   "by " + seconds_text(ms)});
+  } else {
+    check_app_queues(app, name, out);
+  }
+  return out;
+}
+
+}  // namespace
+
+void check_apps(const cluster_picture& cluster, findings& out) {
+  std::map<std::pair<std::string, std::string>, std::pair<app_fault, node_set>> merged;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& app : node->apps) {
+      const auto name = app.at("name").get<std::string>();
+      // A replica with a problem is behind, and check_processors() explains why.
+      const auto* replica = replica_of(*node, name);
+      if (replica != nullptr && !problems_of(*replica).empty()) continue;
+      for (const auto& found : faults_of_app(app)) {
+        const auto at = merged.try_emplace({name, found.fault}, found, node_set{}).first;
+        at->second.second.insert(node->id);
+      }
+    }
+  }
+  for (const auto& [key, shared] : merged) {
+    const auto& [found, nodes] = shared;
+    auto fault = "app " + key.first + " on " + node_names(nodes) + ": " + found.fault;
+    if (!found.detail.empty()) fault += " (" + found.detail + ")";
+    out.push_back({found.topic, fault, found.remedy});
+  }
+}
+
+}  // namespace troupe::apps::doctor
