@@ -47,9 +47,11 @@ bool core::wants_quiescence(const leader_state& l) const {
 
 bool core::follow_into_quiescence(const heartbeat_request& r) {
   const auto* f = std::get_if<follower_state>(&role_);
-  // A read that was passed on may have been lost: only the clock tells, and it would stop.
+  // A forwarded read may have been lost, which only the clock shows. The host repeats a failed read
+  // at its next input, which a quiesced follower would never get.
+  const bool has_reads = f != nullptr && (!f->forwarded.empty() || !out_.reads_failed.empty());
   is_quiesced_ = r.quiesce && r.commit == log_.last() && log_.commit() == log_.last() &&
-                 f != nullptr && f->forwarded.empty() && !is_copy();
+                 f != nullptr && !has_reads && !is_copy();
   return is_quiesced_;
 }
 
