@@ -7,6 +7,7 @@ namespace {
 
 /// From then on the core's own timers decide.
 constexpr std::uint32_t campaigns_max = 3;
+constexpr std::chrono::minutes offer_interval{5};
 
 }  // namespace
 
@@ -42,10 +43,17 @@ bool candidacy::is_due(bool has_leader, clock::time_point now) {
   return true;
 }
 
+/// An idle group may notice long after the disk filled up, so the offer starts only then.
+bool candidacy::yields_to_full_disk(bool is_full, bool leads, clock::time_point now) {
+  if (!is_full) offered_at_.reset();
+  if (!is_full || !leads) return false;
+  if (!offered_at_ || now - *offered_at_ >= offer_interval) offered_at_ = now;
+  return now == *offered_at_ || yields_while_unfit(now - *offered_at_);
+}
+
 bool candidacy::yields_while_unfit(clock::duration unfit_for) const {
-  constexpr std::chrono::minutes patience{5};
   const auto attempt = 2 * facts_->election_timeout_ticks * facts_->tick;
-  return unfit_for.count() > 0 && unfit_for % patience < attempt;
+  return unfit_for.count() > 0 && unfit_for % offer_interval < attempt;
 }
 
 bool candidacy::look_at_disk(clock::duration at_one_write) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "actors/result.hpp"
@@ -31,9 +32,11 @@ class candidacy {
 
   /// Takes the duration of the current log write. True if that is too long for a leader.
   bool look_at_disk(clock::duration at_one_write);
-  /// Takes how long this leader's disk has been full, or its data wrong. True if it should offer
-  /// leadership to others: at first, and then periodically. Not constantly, because if all disks
-  /// are full one node must still lead.
+  /// True if this replica should offer leadership to others because its disk is full: when it first
+  /// notices as the leader, and then periodically. Not constantly, because if all disks are full
+  /// one node must still lead.
+  bool yields_to_full_disk(bool is_full, bool leads, clock::time_point now);
+  /// Whether `unfit_for` after the start of an offer falls within that offer or a periodic repeat.
   [[nodiscard]] bool yields_while_unfit(clock::duration unfit_for) const;
   /// This leader is transferring leadership because its disk has stalled.
   void make_way() { makes_way_ = true; }
@@ -48,6 +51,7 @@ class candidacy {
   clock::time_point next_ = clock::time_point::max();
   std::uint32_t campaigns_ = 0;  ///< since a leader was last known
   bool makes_way_ = false;
+  std::optional<clock::time_point> offered_at_;  ///< the start of the last offer of leadership
 };
 
 }  // namespace troupe::groups

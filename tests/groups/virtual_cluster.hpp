@@ -170,6 +170,18 @@ class virtual_cluster {
     t.run();
     return found;
   }
+  /// Why the replica is not ready; empty if it is.
+  std::string not_ready(raft::node_id id, const std::string& group = "orders") {
+    std::string why = "no replica";
+    const auto who = member(id, group);
+    if (!who) return why;
+    actors::send_urgent(
+        *who,
+        groups::status_request{std::make_shared<std::function<void(group_status, std::string)>>(
+            [&](const group_status&, std::string reason) { why = std::move(reason); })});
+    t.run();
+    return why;
+  }
   /// Of those that take themselves for the leader the one in the latest term; none if there is
   /// none.
   raft::node_id leader(const std::string& group = "orders") {

@@ -67,9 +67,9 @@ class FullDiskTest(unittest.TestCase):
         others = [node for node in self.cluster.nodes if node is not full]
         self.assertTrue(self.writes(full, "before"))
         fill(full)
-        # An idle group keeps its leader.
-        wait_until(lambda: self.writes(others[0], "asked"), "another leader")
-        self.assertIsNot(self.cluster.find_leader(KV), full)
+        # An idle group keeps its leader, and writes succeed until the node notices its full disk.
+        wait_until(lambda: self.writes(others[0], "asked")
+                   and self.cluster.find_leader(KV) in others, "another leader")
         for i in range(300):
             self.assertEqual(self.ask(others[i % 2], "PUT", f"k{i}", b"v" * 10_000).status, 200)
         # It is missing the later writes, so only a local read works.
