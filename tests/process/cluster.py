@@ -141,6 +141,14 @@ class Node:
                                  + self.log_tail())
         return self.get_json("/health/ready") is not None
 
+    def readiness_text(self):
+        """The body of the readiness check, or why there is none."""
+        client = self.client(timeout_s=5)
+        try:
+            return client.request("GET", "/health/ready").body.decode(errors="replace")
+        finally:
+            client.close()
+
     def group(self, name):
         """What the node shows of a group, or None."""
         return self.get_json("/admin/v1/groups/" + name)
@@ -210,7 +218,11 @@ class Cluster:
 
     def wait_ready(self, nodes=None):
         for node in nodes or self.nodes:
-            wait_until(node.is_ready, f"node {node.id} ready")
+            try:
+                wait_until(node.is_ready, f"node {node.id} ready")
+            except AssertionError as failure:
+                failure.add_note(node.readiness_text())
+                raise
 
     def running(self):
         return [node for node in self.nodes if node.is_running()]
