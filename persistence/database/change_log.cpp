@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <string>
-#include <unordered_set>
 #include <utility>
 
 namespace troupe::persistence {
@@ -19,7 +19,52 @@ void make_room(std::vector<Element>& in, std::size_t more) {
   if (needed > in.capacity()) in.reserve(std::max(needed, 2 * in.capacity()));
 }
 
+std::uint32_t hash_of_key(std::string_view key) {
+  return static_cast<std::uint32_t>(std::hash<std::string_view>()(key)) | 1U << 31U;
+}
+
 }  // namespace
+
+std::size_t change_log::key_table::slot_of(std::string_view key, std::uint32_t hash) const {
+  const auto mask = slots_.size() - 1;
+  for (auto i = hash & mask;; i = (i + 1) & mask) {
+    const auto& s = slots_[i];
+    if (s.hash == 0) return i;
+    if (s.hash == hash && s.at != no_position && changes_[s.at].key() == key) return i;
+  }
+}
+
+change_log::position change_log::key_table::find(std::string_view key) const {
+  return slots_.empty() ? no_position : slots_[slot_of(key, hash_of_key(key))].at;
+}
+
+change_log::position change_log::key_table::exchange(std::string_view key, position next) {
+  if (2 * used_ >= slots_.size() && find(key) == no_position) grow();
+  const auto hash = hash_of_key(key);
+  auto& s = slots_[slot_of(key, hash)];
+  if (std::exchange(s.hash, hash) == 0) ++used_;
+  return std::exchange(s.at, next);
+}
+
+void change_log::key_table::grow() {
+  constexpr std::size_t slots_min = 16;
+  std::vector<slot> larger(std::max(slots_min, 2 * slots_.size()));
+  const auto mask = larger.size() - 1;
+  used_ = 0;
+  for (const auto& s : slots_) {
+    if (s.at == no_position) continue;
+    auto i = s.hash & mask;
+    while (larger[i].hash != 0) i = (i + 1) & mask;
+    larger[i] = s;
+    ++used_;
+  }
+  slots_ = std::move(larger);
+}
+
+void change_log::key_table::clear() {
+  slots_.clear();
+  used_ = 0;
+}
 
 bool change_log::order::operator()(position a, position b) const {
   const int compared = (*changes)[a].key().compare((*changes)[b].key());
@@ -67,6 +112,9 @@ void change_log::erase(std::string_view prefix, std::string_view key) {
 
 void change_log::truncate(std::size_t count) {
   for (; indexed_ > count; --indexed_) index_.erase(static_cast<position>(indexed_ - 1));
+  for (; previous_.size() > count; previous_.pop_back()) {
+    latest_.exchange(changes_[previous_.size() - 1].key(), previous_.back());
+  }
   changes_.resize(std::min(count, changes_.size()));
 }
 
@@ -80,6 +128,8 @@ void change_log::append(change_log& later) {
   buffer_bytes_ += std::exchange(later.buffer_bytes_, 0);
   // What is free lies in a buffer that is no longer the last one.
   free_bytes_ = 0;
+  later.latest_.clear();
+  later.previous_.clear();
   later.truncate(0);
   later.buffers_.clear();
   later.free_bytes_ = 0;
@@ -101,11 +151,13 @@ void change_log::build_index() const {
 
 std::optional<change> change_log::find(std::string_view key, std::size_t seen) const {
   const std::lock_guard guard(mutex_);
-  build_index();
-  const auto behind = index_.lower_bound(probe{key, seen});
-  if (behind == index_.begin()) return std::nullopt;
-  const auto& found = changes_[*std::prev(behind)];
-  return found.key() == key ? std::optional(found) : std::nullopt;
+  make_room(previous_, changes_.size() - previous_.size());
+  for (auto next = static_cast<position>(previous_.size()); next < changes_.size(); ++next) {
+    previous_.push_back(latest_.exchange(changes_[next].key(), next));
+  }
+  auto at = latest_.find(key);
+  while (at != no_position && at >= seen) at = previous_[at];
+  return at == no_position ? std::nullopt : std::optional(changes_[at]);
 }
 
 std::vector<change> change_log::range(std::string_view start, std::string_view end,
@@ -128,11 +180,10 @@ std::vector<change> change_log::range(std::string_view start, std::string_view e
 }
 
 std::vector<change> change_log::newest() const {
-  std::unordered_set<std::string_view> known;
-  known.reserve(changes_.size());
+  key_table known(changes_);
   std::vector<change> last;
-  for (auto at = changes_.rbegin(); at != changes_.rend(); ++at) {
-    if (known.insert(at->key()).second) last.push_back(*at);
+  for (auto at = static_cast<position>(changes_.size()); at-- > 0;) {
+    if (known.exchange(changes_[at].key(), at) == no_position) last.push_back(changes_[at]);
   }
   std::sort(last.begin(), last.end(),
             [](const change& a, const change& b) { return a.key() < b.key(); });

@@ -1,5 +1,5 @@
 // change_log: puts and erasures of keys in the order they were made, readable by key. What is only
-// written costs a copy into a buffer: the index that reading needs is built when somebody reads.
+// written costs a copy into a buffer: each index is built when a read first needs it.
 // Knows nothing of what lies below the changes, and of groups.
 #pragma once
 
@@ -57,6 +57,33 @@ class change_log {
 
  private:
   using position = std::uint32_t;
+  static constexpr position no_position = UINT32_MAX;
+
+  /// The position of one change per key. An open-addressing hash table: in a node-based one, cache
+  /// misses make a lookup take longer than a small command.
+  class key_table {
+   public:
+    explicit key_table(const std::vector<change>& changes) : changes_(changes) {}
+
+    [[nodiscard]] position find(std::string_view key) const;
+    /// Returns the key's position before. Storing no_position removes a key and never throws.
+    position exchange(std::string_view key, position next);
+    void clear();
+
+   private:
+    struct slot {
+      std::uint32_t hash = 0;  ///< 0: never used
+      position at = no_position;
+    };
+    /// The key's slot, or the unused one at which the search ended.
+    [[nodiscard]] std::size_t slot_of(std::string_view key, std::uint32_t hash) const;
+    void grow();
+
+    const std::vector<change>& changes_;
+    std::vector<slot> slots_;  ///< a power of two; at most half are used
+    std::size_t used_ = 0;
+  };
+
   struct probe {
     std::string_view key;
     std::size_t behind;  ///< stands before the change at this position of the same key
@@ -82,6 +109,9 @@ class change_log {
   std::size_t free_bytes_ = 0;
   mutable std::set<position, order> index_{order{&changes_}};  ///< by key, then oldest first
   mutable std::size_t indexed_ = 0;                            ///< so many changes are in it
+  // For find(), which does not need the keys in order.
+  mutable key_table latest_{changes_};
+  mutable std::vector<position> previous_;  ///< for each change in latest_: its key's one before
 };
 
 }  // namespace troupe::persistence
