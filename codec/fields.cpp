@@ -26,6 +26,8 @@ class appender {
 
 void field_writer::integer(std::uint64_t value) {
   ++outer_values_;
+  // Most fields are small, and push_back() is inlined where append() is not.
+  if (value <= 0x7fU) return out_.push_back(static_cast<char>(value));
   appender(out_)->pack_uint64(value);
 }
 
