@@ -5,6 +5,7 @@
 #include <new>
 #include <stdexcept>
 
+#include "durable/shard/cached_batch.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
 
@@ -73,17 +74,21 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
     : app_(std::move(app)),
       on_commit_(std::move(on_commit)),
       limits_(limits),
+      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max)),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
-reply shard::apply(const command& entry, state_batch& batch) {
+shard::~shard() = default;
+
+reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
   auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
   if (!sent) return failed_reply(std::move(sent).error());
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
   }
-  shard_write w{batch, limits_, load_shard(batch)};
+  cached_batch batch(rows, *cache_);
+  shard_write w{batch, limits_, batch.shard()};
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   auto problem = check_running(app_->name, w.record.status, *sent);
@@ -104,6 +109,7 @@ reply shard::apply(const command& entry, state_batch& batch) {
   entry_run current(*app_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
+  batch.keep(w.record);
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
   has_written_ = true;
   uncommitted_.status = w.record.status;
@@ -138,6 +144,7 @@ bool shard::query_may_scan(std::string_view request) const {
 }
 
 void shard::loaded(const state_view& view) {
+  cache_->shard_row.reset();  // a repaired replica may have other actors under the same row
   const auto record = load_shard(view);
   uncommitted_ = {.status = record.status, .is_reloaded = true};
   has_written_ = true;

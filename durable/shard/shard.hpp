@@ -18,6 +18,7 @@
 
 namespace troupe::durable {
 
+struct shard_cache;
 struct shard_record;
 
 /// A subclass may add the leadership hooks, which this class does not use.
@@ -28,6 +29,7 @@ class shard : public processor {
 
   explicit shard(std::shared_ptr<const app_definition> app, listener on_commit = {},
                  shard_limits limits = {});
+  ~shard() override;
 
   [[nodiscard]] std::string group() const override { return app_->name; }
   /// While incompatibility() is set, throws an exception that derives from std::bad_alloc. The node
@@ -65,6 +67,7 @@ class shard : public processor {
   const listener on_commit_;
   const shard_limits limits_;
   std::function<std::uint64_t()> query_clock_;
+  const std::unique_ptr<shard_cache> cache_;
   commit_summary uncommitted_;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry

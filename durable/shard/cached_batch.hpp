@@ -1,0 +1,54 @@
+// cached_batch: an entry's batch, which reads the shard's record and recently used actors from
+// memory. Writes go through, so it never changes what an entry writes or returns.
+//
+// Every entry that writes ends by writing a new shard row. The cache remembers the shard row that
+// it belongs to, and is emptied when an entry finds another one: after a rollback, a batch that was
+// not committed, or a snapshot.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "durable/shard/row_cache.hpp"
+#include "durable/shard/rows.hpp"
+
+namespace troupe::durable {
+
+/// What a shard keeps between entries. Not thread-safe, so queries do not use it.
+struct shard_cache {
+  explicit shard_cache(std::size_t bytes_max) : actors(bytes_max) {}
+
+  /// Nullopt if the rest belongs to no state, such as in the middle of an entry.
+  std::optional<std::string> shard_row;
+  shard_record record;  ///< shard_row, decoded
+  row_cache actors;
+};
+
+class cached_batch final : public state_batch {
+ public:
+  /// The arguments must outlive it.
+  cached_batch(state_batch& stored, shard_cache& cache);
+
+  /// As of the start of the entry.
+  [[nodiscard]] const shard_record& shard() const { return cache_.record; }
+  /// After an entry that succeeded and wrote this record.
+  void keep(const shard_record& record);
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override;
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    stored_.scan(prefix, from, visit);
+  }
+  void put(std::string_view key, std::string_view value) override;
+  void erase(std::string_view key) override;
+  [[nodiscard]] persistence::status read_status() const override { return stored_.read_status(); }
+
+ private:
+  state_batch& stored_;
+  shard_cache& cache_;
+  std::optional<std::string> written_shard_row_;
+};
+
+}  // namespace troupe::durable
