@@ -20,6 +20,7 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
           "processes": "durable",
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
           "fields": "durable", "outcome": "durable", "ref": "durable",
+          "kv": "processors",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
