@@ -92,10 +92,19 @@ class server::core {
       if (e.add_routes) e.add_routes(shared_->routes, *door);
     }
     shared_->routes.count_in(parts.requests);
+    if (const auto& base = shared_->options.context_path) {
+      std::vector<std::string> paths;
+      for (auto& route : shared_->routes.patterns()) paths.push_back(std::move(route.second));
+      shared_->context = context_path(*base, std::move(paths));
+    }
   }
 
   raft::expected<void, error> start() {
     const auto& o = shared_->options;
+    if (const auto hidden = shared_->context.hidden_route()) {
+      const auto why = "--context-path conflicts with the route " + *hidden + "; choose another";
+      return raft::unexpected(error{error_code::invalid_argument, why, {}});
+    }
     auto opened = open_port::at(io_, {o.address, o.port, o.setting},
                                 [serving = shared_, most = connections_max_](tcp_socket socket) {
                                   if (serving->count() < most) serve(std::move(socket), serving);

@@ -35,8 +35,10 @@ std::string tidy(std::string_view path) {
 }  // namespace
 
 request_reader::request_reader(std::uint32_t header_bytes_max, std::uint64_t body_bytes_max,
-                               std::string_view remote, actors::memory_budget* memory)
-    : memory_(memory),
+                               std::string_view remote, actors::memory_budget* memory,
+                               const context_path* context)
+    : context_(context),
+      memory_(memory),
       body_bytes_max_(memory == nullptr ? body_bytes_max
                                         : std::min(body_bytes_max, memory->claim_bytes_max())) {
   header_limit(header_bytes_max);
@@ -57,6 +59,9 @@ void request_reader::on_request_impl(boost::beast::http::verb, text method, text
   const auto wanted = origin_form(kept(target));
   const auto question = wanted.find('?');
   request_.path = wanted.substr(0, question);
+  if (const auto mapped = context_ != nullptr ? context_->resolve(request_.path) : std::nullopt) {
+    request_.path = kept(*mapped);
+  }
   if (request_.path.ends_with('/') || request_.path.find("//") != std::string_view::npos) {
     request_.path = kept(tidy(request_.path));
   }

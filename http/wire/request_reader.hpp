@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "actors/links/memory_budget.hpp"
+#include "http/wire/context_path.hpp"
 #include "http/wire/exchange.hpp"
 
 namespace troupe::http {
@@ -25,8 +26,10 @@ class request_reader final : public boost::beast::http::basic_parser<true> {
   static constexpr auto no_room = boost::system::errc::not_enough_memory;
 
   /// `remote` must outlive the reader, and so must `memory`; without one the body is not counted.
+  /// `context`, if given, maps the path and must outlive the reader too.
   request_reader(std::uint32_t header_bytes_max, std::uint64_t body_bytes_max,
-                 std::string_view remote, actors::memory_budget* memory = nullptr);
+                 std::string_view remote, actors::memory_budget* memory = nullptr,
+                 const context_path* context = nullptr);
 
   /// To be asked once the header is there: whether there is room for the body as it was announced.
   [[nodiscard]] bool claim_body();
@@ -58,6 +61,7 @@ class request_reader final : public boost::beast::http::basic_parser<true> {
   http::request request_;
   unsigned version_ = 11;
   bool has_header_ = false;
+  const context_path* const context_;
   actors::memory_claim memory_;
   const std::uint64_t body_bytes_max_;
   std::string body_;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "actors/tls/settings.hpp"
@@ -51,6 +52,8 @@ struct server_options {
   std::function<std::uint64_t()> now_ms;
   actors::tls_ptr tls{};     ///< null: no TLS
   shared_settings shared{};  ///< for GET /admin/v1/settings
+  /// See context_path.hpp. Empty: the root. Without a value, routes have only their own paths.
+  std::optional<std::string> context_path{};
 };
 
 }  // namespace troupe::http

@@ -184,7 +184,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
       owe(true);
       const auto& o = shared_->options;
       reader_ = std::make_unique<request_reader>(o.header_bytes_max, o.body_bytes_max, remote_,
-                                                 o.client_memory.get());
+                                                 o.client_memory.get(), &shared_->context);
       expires_after(o.header_timeout);
     }
     if (reader_->is_header_done()) return read_body();

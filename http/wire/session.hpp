@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/blocking_work.hpp"
+#include "http/wire/context_path.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
@@ -34,6 +35,7 @@ class serving {
 
   const server_options options;
   router routes;  ///< constant once the server has started
+  context_path context;  ///< likewise
   /// Where long answers are made. Not shared: a job that was its last owner would wait for itself.
   std::weak_ptr<actors::blocking_work> aside;
 

@@ -25,9 +25,13 @@ void add_naming_routes(router& routes, const view_ptr& view, const server_option
 }
 
 /// Nacos's own addresses for the console and the metrics.
-void add_aliases(router& routes) {
+void add_aliases(router& routes, const server_options& options) {
+  const response to_console{
+      302, {}, {}, {{"Location", options.context_path.value_or("") + "/console/"}}};
   for (const auto* path : {"/nacos", "/nacos/", "/nacos/index.html"}) {
-    routes.add("GET", path, routes.find("GET", "/"));
+    routes.add("GET", path, [to_console](const exchange_ptr& call, const std::string&) {
+      call->respond(to_console);
+    });
   }
   routes.add("GET", "/nacos/actuator/prometheus", routes.find("GET", "/metrics"));
 }
@@ -47,7 +51,7 @@ extension nacos_extension(boost::asio::io_context& io, const view_ptr& view,
     add_namespace_routes(routes, view, parts);
     add_server_state_routes(routes, view, parts);
     add_service_console_routes(routes, parts.naming.catalogue, parts.access.accounts);
-    add_aliases(routes);
+    add_aliases(routes, options);
     add_v3_admin_routes(routes);  // last: it translates to the routes above
   };
   e.need_of = nacos_need_of;

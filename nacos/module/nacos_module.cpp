@@ -1,5 +1,7 @@
 // Nacos compatibility as a server module, and the default server, which has it. A program that does
 // not construct the default server links nothing of this folder.
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -10,6 +12,7 @@
 #include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/namespace_table.hpp"
 #include "nacos/module/grpc_interface.hpp"
+#include "nacos/module/image_variables.hpp"
 #include "nacos/module/instance_sharing.hpp"
 #include "nacos/module/naming.hpp"
 #include "nacos/module/naming_duties.hpp"
@@ -34,6 +37,10 @@ class nacos_module final : public server_module {
 
   error setup(module_context& context) override {
     auto& server = context.inside().server;
+    for (const auto& ignored : apps::ignored_nacos_variables(environ, server.options.auth)) {
+      ignored.leaves_open ? actors::log_error("{}", ignored.message)
+                          : actors::log_warning("{}", ignored.message);
+    }
     const auto& running = server.running;
     const auto owner = std::make_shared<active>();
     server.kept.push_back(owner);
@@ -60,6 +67,7 @@ class nacos_module final : public server_module {
         std::make_unique<processors::namespaces>(parts.namespaces));
 
     auto& options = server.http_options;
+    options.context_path = settings_.context_path;
     options.config_history_days = settings_.config_history_days;
     options.shared.values["ephemeral-grace-ms"] = std::to_string(settings_.ephemeral_grace_ms);
     options.shared.values["config-history-days"] = std::to_string(settings_.config_history_days);

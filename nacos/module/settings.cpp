@@ -1,8 +1,40 @@
 #include "nacos/module/settings.hpp"
 
+#include <algorithm>
+#include <cctype>
+
 #include "codec/address.hpp"
 
 namespace troupe::apps {
+namespace {
+
+/// Allows only what browsers and proxies pass on unchanged.
+parsed<std::string> parse_context_path(std::string text) {
+  constexpr std::size_t bytes_max = 200;
+  const auto rejected = [](const char* why) { return raft::unexpected<std::string>(why); };
+  if (!text.starts_with('/')) return rejected("must start with a slash, as in /nacos");
+  if (text.size() > bytes_max) return rejected("must not exceed 200 characters");
+  if (!text.ends_with('/')) text.push_back('/');
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '/' || c == '-' || c == '_' || c == '.' || c == '~';
+  };
+  if (!std::ranges::all_of(text, is_allowed)) {
+    return rejected("may contain only ASCII letters, digits and / - _ . ~");
+  }
+  for (const auto* segment : {"//", "/./", "/../"}) {
+    if (text.find(segment) != std::string::npos) {
+      return rejected("must not contain an empty segment, . or ..");
+    }
+  }
+  // The HTTP server finds the remaining conflicts, such as with a module's routes, when it starts.
+  for (const auto* own : {"/actors/", "/admin/", "/console/", "/health/", "/kv/", "/metrics/"}) {
+    if (text.starts_with(own)) return rejected("Troupe's own routes use that path");
+  }
+  text.pop_back();
+  return text;
+}
+
+}  // namespace
 
 std::vector<setting> nacos_settings::table() {
   const auto quantity = [](const char* name, const char* fallback, const char* help,
@@ -23,6 +55,12 @@ std::vector<setting> nacos_settings::table() {
          return store(parse_address(text), grpc);
        },
        {.otherwise = "1000 ports above --http; no gRPC if that port is in use", .listens = true}},
+      {"Nacos", "context-path", "PATH", "/nacos",
+       "path of the Nacos routes and the console, as clients and proxies address them; /nacos "
+       "keeps working",
+       [this](const setting&, trouped_options&, const std::string& text) {
+         return store(parse_context_path(text), context_path);
+       }},
       quantity("health-probes-max", "512", "maximum number of concurrent health checks",
                health_probes_max, {.least = 1, .most = 16'384}),
       quantity("health-probes-per-host-max", "64",

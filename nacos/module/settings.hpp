@@ -12,6 +12,7 @@ namespace troupe::apps {
 
 struct nacos_settings {
   std::string grpc;  ///< host:port; empty if not set
+  std::string context_path;  ///< without a final slash, so empty for the root
   std::uint32_t health_probes_max = 0;
   std::uint32_t health_probes_per_host_max = 0;
   std::uint32_t push_subscriptions_max = 0;
