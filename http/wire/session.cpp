@@ -326,12 +326,14 @@ class session::call final : public exchange,
                });
   }
 
-  void post_aside(std::function<void()> work) override {
+  bool try_post_aside(std::function<void()> work) override {
     const auto aside = session_->shared_->aside.lock();
-    if (aside &&
-        aside->post([self = shared_from_this(), work = std::move(work)] { self->guard(work); })) {
-      return;
-    }
+    return aside &&
+           aside->post([self = shared_from_this(), work = std::move(work)] { self->guard(work); });
+  }
+
+  void post_aside(std::function<void()> work) override {
+    if (try_post_aside(std::move(work))) return;
     respond(answer_of(
         {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
   }
