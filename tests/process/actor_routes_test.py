@@ -9,6 +9,7 @@ import unittest
 from cluster import Cluster
 from ctl import ctl
 from programs import ROOT, program
+from tls_files import secure
 from waiting import PATIENCE_S, wait_until
 
 SHOP = "/actors/v1/shop"
@@ -42,10 +43,12 @@ def next_data(stream):
 
 
 class ActorRoutesTest(unittest.TestCase):
-    def start(self, size=1, flags=()):
+    def start(self, size=1, flags=(), tls=False):
         self.cluster = self.enterContext(Cluster(size, flags))
         for node in self.cluster.nodes:
             node.program = program("shop")
+        if tls:
+            secure(self.cluster)
         self.cluster.start()
         self.node = self.cluster.nodes[0]
 
@@ -61,7 +64,9 @@ class ActorRoutesTest(unittest.TestCase):
 
     def send_get(self, path, headers=None):
         """A connection whose request has been sent."""
-        connection = http.client.HTTPConnection(self.node.http_address, timeout=PATIENCE_S)
+        address, tls = self.node.http_address, self.node.tls
+        connection = (http.client.HTTPSConnection(address, timeout=PATIENCE_S, context=tls) if tls
+                      else http.client.HTTPConnection(address, timeout=PATIENCE_S))
         self.addCleanup(connection.close)
         connection.request("GET", f"{SHOP}/{path}", headers=headers or {})
         return connection
@@ -102,6 +107,51 @@ class ActorRoutesTest(unittest.TestCase):
         for self.node in self.cluster.running():
             self.assertEqual(self.call("stock/nut/show").json(), 8)
 
+    def test_a_rescued_app_keeps_its_state_and_cursors_and_runs_on(self):
+        self.start(3)
+        self.ctl("actor", "call", "shop", "stock", "nut", "restock", '{"count":10}')
+        self.assertEqual(self.call("stock/nut/show").json(), 10)  # this node has the entry
+        cursor = self.call("order/o-1/show").headers["Troupe-Cursor"]
+        for lost in self.cluster.nodes[1:]:
+            lost.kill()
+        wait_until(lambda: (self.node.get_json("/admin/v1/groups/shop/rescue") or {}).get("quorum")
+                   == "lost", "no quorum")
+        self.ctl("rescue", "--yes")
+        self.ctl("actor", "call", "shop", "order", "o-1", "place", '{"item":"nut","count":2}')
+        self.assertIn("reserved", self.ctl("actor", "watch", "shop", "order", "o-1",
+                                           "--cursor", cursor, "--limit", "2"))
+        self.assertEqual(self.call("stock/nut/show").json(), 8)
+
+    def test_a_traced_call_is_followed_through_its_messages_and_effect(self):
+        self.start()
+        trace = "0af7651916cd43dd8448eb211c80319c"
+        traced = {"traceparent": f"00-{trace}-b7ad6b7169203331-01"}
+        self.call("stock/nut/restock", '{"count":5}')
+        self.call("order/o-1/place", '{"item":"nut","count":2}', traced)
+        self.call("order/o-1/pay", None, traced)
+
+        def seven_spans():
+            found = re.findall(rf"trace {trace} span (\w+) parent (\w+) (.*?):",
+                               self.node.log.read_text())
+            return found if len(found) >= 7 else None
+
+        lines = wait_until(seven_spans, "the spans of two requests, four handlers and an effect")
+        names = {span: name.split(" /")[0] for span, _, name in lines}
+        self.assertCountEqual(
+            [(names[parent], name) for _, parent, name in lines if parent in names],
+            [("POST", "call shop/order.place"),
+             ("call shop/order.place", "request shop/stock.reserve"),
+             ("request shop/stock.reserve", "response shop/order.response_of<held>"),
+             ("POST", "call shop/order.pay"),
+             ("call shop/order.pay", "effect shop/receipt attempt 1")])
+
+    def test_events_are_streamed_over_tls(self):
+        self.start(tls=True)
+        stream = self.open_stream("order/o-1/events")
+        self.call("order/o-1/place", '{"item":"nut","count":2}')
+        self.assertEqual([next_data(stream)["data"] for _ in range(2)],
+                         ['{"phase":"pending"}', '{"phase":"rejected"}'])
+
     def test_bad_input_is_named_and_changes_nothing(self):
         self.start()
         for path, body, status, named in [
@@ -115,6 +165,8 @@ class ActorRoutesTest(unittest.TestCase):
                 (f"stock/{'k' * 257}/restock", "{}", 400, "key"),
                 ("stock/nut/restock?timeout_ms=0", "{}", 400, "timeout_ms"),
                 ("stock/a/b/restock", "{}", 404, "%2F"),
+                ("stock/nut/restock?key=bolt", "{}", 400, "key"),
+                ("stock/-/restock?key=", "{}", 400, "key"),
                 ("stock/nut", "{}", 405, "GET"),
                 ("order/o-1/pay", "", 422, "not reserved")]:
             with self.subTest(path=path[:40], named=named):
@@ -122,6 +174,8 @@ class ActorRoutesTest(unittest.TestCase):
         self.call("stock/nut/restock", "{}", {"Idempotency-Key": "k" * 257}, 400)
         for target, status, code in [
                 ("/actors/v1/shpo/order", 404, "unknown_group"),
+                (f"{SHOP}/stok", 400, "invalid_argument"),
+                (f"{SHOP}/order/%FF/events", 400, "invalid_argument"),
                 (f"{SHOP}/order/o-1", 404, "not_found"),
                 (f"{SHOP}/order/o-1/show", 405, "method_not_allowed"),
                 (f"{SHOP}/stock/nut/events", 400, "invalid_argument"),
@@ -199,6 +253,10 @@ class ActorRoutesTest(unittest.TestCase):
             self.assertIn("invalid_argument", self.ctl("app", verb, "shop", "7", code=1))
         self.ctl("app", "start", "shop")
         self.ctl("app", "reset-time", "shop")
+        self.call("stock/-/restock?key=..", '{"count":4}')
+        self.assertEqual(self.node.get_json(f"{SHOP}/stock/-?key=..")["state"], {"free": 4})
+        self.assertIn("key: must not be empty",
+                      self.ctl("actor", "show", "shop", "stock", "", code=2))
         self.assertIn("shpo", self.ctl("app", "start", "shpo", code=1))
 
     def test_metrics_count_handlers_and_are_documented_like_the_routes(self):
@@ -262,6 +320,11 @@ class ActorRoutesTest(unittest.TestCase):
         permission("grant", "@actor:shop:order/a:*", "rw")
         self.call("order/b:1/show", None, ann, 403)
         self.call("stock/a:1/show", None, ann, 403)
+        self.call("order/-/show?key=a:1", None, ann)
+        self.call("order/-/show?key=..", None, ann, 403)
+        self.assertEqual(request(self.node, "GET", "/actors/v1", None, ann).json(),
+                         {"apps": ["shop"]})
+        self.assertEqual(request(self.node, "GET", "/actors/v1").status, 403)
         for target in (f"{SHOP}/order", f"{SHOP}/order/a:1", "/admin/v1/apps"):
             self.assertEqual(request(self.node, "GET", target, None, ann).status, 403)
 
