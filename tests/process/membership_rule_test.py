@@ -8,6 +8,8 @@ import unittest
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json
 from faulty_cluster import configure
+from operator_cluster import has_identity
+from waiting import wait_until
 
 
 def post(node, target, body):
@@ -98,6 +100,7 @@ class MembershipRuleTest(unittest.TestCase):
             node.members = f"{node.id}={node.peer_address}"
         cluster.start()
         one, two = cluster.nodes
+        wait_until(lambda: has_identity(one) and has_identity(two), "two cluster IDs")
         done = ctl(one.http_address, "member", "add", "2", two.peer_address, "--promote",
                    timeout="2")
         self.assertEqual(done.returncode, 1, done.stderr)
