@@ -69,6 +69,15 @@ std::string missing_protection(const trouped_options& options, std::string_view 
   return door == "listen" && !options.auth_clients ? "--auth-clients" : "";
 }
 
+std::optional<early_exit> check_public_tls(const actors::tls_settings& tls, const givens& found) {
+  const auto first = found.lower_bound("tls-public-");
+  if (first == found.end() || !first->first.starts_with("tls-public-")) return std::nullopt;
+  if (!tls.certificate.empty() && !tls.key.empty()) return std::nullopt;
+  return bad_setting(std::string("--tls-public-") +
+                     (tls.certificate.empty() ? "certificate" : "key") + " is not set, and " +
+                     first->second.where + " needs it");
+}
+
 std::optional<early_exit> check_tls(const actors::tls_settings& tls, const givens& found) {
   const auto first = found.lower_bound("tls-");
   if (first == found.end() || !first->first.starts_with("tls-")) return std::nullopt;
@@ -147,9 +156,14 @@ std::optional<early_exit> check_together(const program& p, trouped_options& opti
   if (auto failed = check_auth(p, options)) return failed;
   if (auto failed = check_tls(options.tls, found)) return failed;
   options.tls.host = codec::split_address(own->address)->host;
-  // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
-  if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
-    options.tls.http_host = codec::split_address(options.http_advertise)->host;
+  if (auto failed = check_public_tls(options.public_tls, found)) return failed;
+  options.public_tls.mode = options.tls.mode;
+  const auto http_host = codec::split_address(options.http_advertise)->host;
+  if (!options.public_tls.certificate.empty()) {
+    options.public_tls.http_host = http_host;
+  } else if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
+    // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
+    options.tls.http_host = http_host;
   }
   return check_exposure(p, options, found);
 }

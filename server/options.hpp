@@ -58,6 +58,7 @@ struct trouped_options {
   /// What is to be said of variables that were probably meant to be settings.
   std::vector<std::string> strange_variables;
   actors::tls_settings tls;  ///< all three files, or none
+  actors::tls_settings public_tls;  ///< a second certificate, for the HTTP and gRPC ports
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

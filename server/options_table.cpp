@@ -46,9 +46,9 @@ outcome words(const setting&, o& options, const std::string& text) {
   return store(parse_words(text), options.*Field);
 }
 
-template <auto Field>
+template <auto Field, auto Settings = &o::tls>
 outcome tls_path(const setting&, o& options, const std::string& text) {
-  return store(parse_words(text), options.tls.*Field);
+  return store(parse_words(text), (options.*Settings).*Field);
 }
 
 const setting settings[] = {
@@ -181,8 +181,8 @@ const setting settings[] = {
     {access, "auth", "", "false",
      "require a user or a token for HTTP; without it, every request is allowed", toggle<&o::auth>},
     {access, "auth-clients", "", "false",
-     "require an administrator for native clients at --listen; clients of protocol 2 cannot send "
-     "credentials",
+     "require an account for native clients at --listen: an administrator, or a user with @actor: "
+     "permissions; clients of protocol 2 cannot send credentials",
      toggle<&o::auth_clients>},
     {access,
      "auth-token-key",
@@ -236,6 +236,28 @@ const setting settings[] = {
      "CA certificates for the nodes' certificates, PEM",
      tls_path<&actors::tls_settings::authority>,
      {.otherwise = "none; TLS needs it"}},
+    {encryption,
+     "tls-public-certificate",
+     "FILE",
+     "",
+     "second certificate, for the HTTP and gRPC ports, PEM; needs no clientAuth; reloaded when it "
+     "changes",
+     tls_path<&actors::tls_settings::certificate, &o::public_tls>,
+     {.otherwise = "--tls-certificate serves all ports"}},
+    {encryption,
+     "tls-public-key",
+     "FILE",
+     "",
+     "private key of the second certificate, PEM, without a passphrase",
+     tls_path<&actors::tls_settings::key, &o::public_tls>,
+     {.otherwise = "none; --tls-public-certificate needs it"}},
+    {encryption,
+     "tls-public-authority",
+     "FILE",
+     "",
+     "CA certificates for the second certificate, PEM; trusted only for other nodes' HTTP ports",
+     tls_path<&actors::tls_settings::authority, &o::public_tls>,
+     {.otherwise = "the system's CAs"}},
     {encryption, "tls-mode", "MODE", "all",
      "accept: ports accept TLS and plain connections; dial: also connect to other nodes with TLS; "
      "nodes: require TLS from nodes; all: require it from clients too",

@@ -241,7 +241,7 @@ std::optional<failed_start> start(apps::server_assembly& server, std::optional<h
 
 int serve(const apps::trouped_options& options, const apps::trouped_access& access,
           const apps::signals& signals, const additions& own) {
-  const auto tls = apps::start_tls(options.tls);
+  const auto tls = apps::start_tls(options.tls, options.public_tls);
   if (!tls) return report(own.program_name, {apps::exit_environment, tls.error()});
   const auto client_memory = client_memory_from(options);
   auto of_node = node_options_from(options);
@@ -249,7 +249,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   of_node.client_memory = client_memory;
   // One processor applies both accounts and configurations, so mixed nodes would diverge.
   if (!own.has_nacos) of_node.variant = "without Nacos";
-  if (options.auth_clients) of_node.check_client = http::administrators_only(access.services.who);
+  if (options.auth_clients) of_node.check_client = http::check_client_account(access.services.who);
   auto opened = node::open(std::move(of_node));
   if (!opened) {
     const auto& why = opened.error();
@@ -257,10 +257,20 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
                   {apps::exit_environment, "--" + why.setting + ": " + why.message});
   }
   const std::shared_ptr<node> running = std::move(*opened);
+  if (options.auth_clients) {
+    // No client is admitted until the accounts are loaded, which happens in start().
+    running->inside().inbound->check_client_requests(
+        [who = access.services.who, &on = *running](const auto& user, const auto& request) {
+          const auto is_app = [&on](const auto& name) {
+            return durable::find_app(on, name) != nullptr;
+          };
+          return http::check_client_request(who->accounts(), user, request, is_app);
+        });
+  }
   apps::server_assembly server{options, running, http_options_from(options),
-                               http_parts_of(running, options, access, tls->context)};
+                               http_parts_of(running, options, access, tls->public_context)};
   server.http.forms = own.forms;
-  server.http_options.tls = tls->context;
+  server.http_options.tls = tls->public_context;
   server.http_options.client_memory = client_memory;
   server.http_options.shared = shared_settings_of(*running, options, access);
 

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
@@ -27,18 +28,12 @@ class certificate_watch {
     tell_of_loading();
   }
 
-  void operator()(const std::stop_token& stop) {
-    std::mutex guard;
-    std::unique_lock lock(guard);
-    std::condition_variable_any stopped;
-    while (!stopped.wait_for(lock, stop, interval, [&stop] { return stop.stop_requested(); })) {
-      actors::contained("reloading the certificate", [this] { reload(); });
-      warn_of_expiry();
-    }
+  void check() {
+    actors::contained("reloading the certificate", [this] { reload(); });
+    warn_of_expiry();
   }
 
  private:
-  static constexpr std::chrono::seconds interval{1};
   static constexpr std::time_t day_s = 86'400;
   static constexpr std::time_t warns_before_s = 14 * day_s;
 
@@ -59,14 +54,14 @@ class certificate_watch {
 
   void warn_of_expiry() {
     const auto now_s = std::time(nullptr);
-    if (tls_->expires_at_s() - now_s > warns_before_s || now_s - warned_at_s_ < day_s) return;
+    if (tls_->own_expiry_s() - now_s > warns_before_s || now_s - warned_at_s_ < day_s) return;
     warned_at_s_ = now_s;
     actors::log_warning("TLS: renew {}: new connections fail after {}",
                         tls_->settings().certificate, expiry());
   }
 
   [[nodiscard]] std::string expiry() const {
-    const std::time_t at = tls_->expires_at_s();
+    const std::time_t at = tls_->own_expiry_s();
     std::tm time{};
     std::array<char, 32> text{};
     std::strftime(text.data(), text.size(), "%F %T UTC", gmtime_r(&at, &time));
@@ -79,13 +74,34 @@ class certificate_watch {
   std::time_t warned_at_s_ = 0;
 };
 
+void watch_certificates(const std::stop_token& stop, std::vector<certificate_watch> watches) {
+  constexpr std::chrono::seconds interval{1};
+  std::mutex guard;
+  std::unique_lock lock(guard);
+  std::condition_variable_any stopped;
+  while (!stopped.wait_for(lock, stop, interval, [&stop] { return stop.stop_requested(); })) {
+    for (auto& watch : watches) watch.check();
+  }
+}
+
 }  // namespace
 
-raft::expected<trouped_tls, std::string> start_tls(const actors::tls_settings& settings) {
+raft::expected<trouped_tls, std::string> start_tls(const actors::tls_settings& settings,
+                                                   const actors::tls_settings& public_settings) {
   if (settings.certificate.empty()) return trouped_tls{};
   const auto loaded = actors::tls_context::load(settings);
   if (!loaded) return raft::unexpected(with_flag(loaded.error()));
-  return trouped_tls{*loaded, std::jthread(certificate_watch(*loaded))};
+  std::vector<certificate_watch> watches;
+  watches.emplace_back(*loaded);
+  actors::tls_ptr public_context = *loaded;
+  if (!public_settings.certificate.empty()) {
+    const auto second = actors::tls_context::load_public(public_settings, *loaded);
+    if (!second) return raft::unexpected(with_flag(second.error()));
+    watches.emplace_back(*second);
+    public_context = *second;
+  }
+  return trouped_tls{*loaded, std::move(public_context),
+                     std::jthread(watch_certificates, std::move(watches))};
 }
 
 }  // namespace troupe::apps

@@ -94,14 +94,21 @@ certified_key new_certificate(const wanted_certificate& wanted, const certified_
   for (const auto& host : wanted.hosts) {
     names += (names.empty() ? "" : ",") + alternative_name(host);
   }
-  return new_signed_key(wanted.name, wanted.days,
-                        {{NID_basic_constraints, "critical,CA:FALSE"},
-                         {NID_key_usage, "critical,digitalSignature"},
-                         {NID_ext_key_usage, "serverAuth,clientAuth"},
-                         {NID_subject_key_identifier, "hash"},
-                         {NID_authority_key_identifier, "keyid"},
-                         {NID_subject_alt_name, names}},
-                        &authority);
+  auto made = new_signed_key(wanted.name, wanted.days,
+                             {{NID_basic_constraints, "critical,CA:FALSE"},
+                              {NID_key_usage, "critical,digitalSignature"},
+                              {NID_ext_key_usage, "serverAuth,clientAuth"},
+                              {NID_subject_key_identifier, "hash"},
+                              {NID_authority_key_identifier, "keyid"},
+                              {NID_subject_alt_name, names}},
+                             &authority);
+  for (const auto& host : wanted.hosts) {
+    if (!host.starts_with("*.") || pem::names(*made.certificate, "a" + host.substr(1))) continue;
+    throw std::runtime_error('"' + host +
+                             "\" would match no host: a wildcard needs two or more labels "
+                             "after it, of letters, digits and hyphens; list each host instead");
+  }
+  return made;
 }
 
 certified_key read_authority(const std::string& stem) {

@@ -32,12 +32,14 @@ namespace {
 
 constexpr const char* no_certificates = "contains no PEM certificate, or a corrupt one";
 
-raft::expected<tls_files, tls_file_failure> read_tls_files(const tls_settings& s) {
-  tls_files all{
-      {"tls-authority", s.authority}, {"tls-certificate", s.certificate}, {"tls-key", s.key}};
+raft::expected<tls_files, tls_file_failure> read_tls_files(const tls_settings& s, bool is_public) {
+  const std::string flag = is_public ? "tls-public-" : "tls-";
+  tls_files all{{flag + "authority", s.authority},
+                {flag + "certificate", s.certificate},
+                {flag + "key", s.key}};
   const bool is_client = s.certificate.empty() && s.key.empty();
   for (auto* file : {&all.authority, &all.certificate, &all.key}) {
-    if (file->path.empty() && is_client) continue;
+    if (file->path.empty() && (is_client || (is_public && file == &all.authority))) continue;
     if (file->path.empty()) return raft::unexpected(file->fails("is not set"));
     auto text = pem::read_file(file->path);
     if (!text) return raft::unexpected(file->fails(text.error()));
@@ -72,7 +74,8 @@ std::int64_t expiry_of(const X509* certificate) {
 /// The contents of the files at one point in time.
 class tls_context::loaded {
  public:
-  explicit loaded(tls_files read) : files(std::move(read)), openssl(SSL_CTX_new(TLS_method())) {
+  loaded(tls_files read, std::shared_ptr<const loaded> of_node)
+      : files(std::move(read)), node(std::move(of_node)), openssl(SSL_CTX_new(TLS_method())) {
     auto* const c = openssl.get();
     if (c == nullptr) throw std::bad_alloc();
     SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
@@ -88,32 +91,39 @@ class tls_context::loaded {
   }
 
   std::optional<tls_file_failure> set_up(const tls_settings& wanted) {
-    auto failed = trust();
+    auto failed = trust(files.authority);
+    if (!failed && node) failed = trust(node->files.authority);
     if (failed || files.certificate.path.empty()) return failed;
     failed = identify(wanted);
     if (!failed) failed = verify(X509_PURPOSE_SSL_SERVER);
-    if (!failed) failed = verify(X509_PURPOSE_SSL_CLIENT);
+    if (!failed && !node) failed = verify(X509_PURPOSE_SSL_CLIENT);
     return failed;
   }
 
+  [[nodiscard]] bool names(std::string_view host) const {
+    auto* const own = SSL_CTX_get0_certificate(openssl.get());
+    return own != nullptr && pem::names(*own, host);
+  }
+
   const tls_files files;
+  const std::shared_ptr<const loaded> node;  ///< null unless this is the public certificate
   const pem::owned<SSL_CTX> openssl;
   std::int64_t expires_at_s = 0;
 
  private:
-  std::optional<tls_file_failure> trust() {
-    if (files.authority.path.empty()) {
+  std::optional<tls_file_failure> trust(const tls_file& authority) {
+    if (authority.path.empty()) {
       if (SSL_CTX_set_default_verify_paths(openssl.get()) == 1) return std::nullopt;
-      return files.authority.fails(pem::last_reason());
+      return authority.fails(pem::last_reason());
     }
-    const auto authorities = pem::certificates_in(files.authority.text);
-    if (authorities.empty()) return files.authority.fails(no_certificates);
+    const auto authorities = pem::certificates_in(authority.text);
+    if (authorities.empty()) return authority.fails(no_certificates);
     auto* const store = SSL_CTX_get_cert_store(openssl.get());
     // An intermediate CA can be trusted without trusting everything that its root has signed.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     for (const auto& one : authorities) {
       if (X509_STORE_add_cert(store, one.get()) != 1) {
-        return files.authority.fails(pem::last_reason());
+        return authority.fails(pem::last_reason());
       }
     }
     return std::nullopt;
@@ -131,7 +141,7 @@ class tls_context::loaded {
     }
     for (const auto& [host, of] :
          {std::pair(wanted.host, "this node"), std::pair(wanted.http_host, "--http-advertise")}) {
-      if (host.empty() || pem::names(*own, host)) continue;
+      if (host.empty() || pem::names(*own, host) || (node && node->names(host))) continue;
       return files.certificate.fails("does not name " + host + ", the host of " + of +
                                      ", as a subject alternative name");
     }
@@ -141,6 +151,18 @@ class tls_context::loaded {
     }
     if (!is_taken) return files.certificate.fails(pem::last_reason());
     return std::nullopt;
+  }
+
+  [[nodiscard]] const char* remedy_for(int why) const {
+    if (why == X509_V_ERR_INVALID_PURPOSE) {
+      return node ? "; it needs serverAuth"
+                  : "; a node needs serverAuth and clientAuth; a certificate with only serverAuth "
+                    "can be the --tls-public-certificate";
+    }
+    const bool is_of_time =
+        why == X509_V_ERR_CERT_HAS_EXPIRED || why == X509_V_ERR_CERT_NOT_YET_VALID;
+    return node && !is_of_time ? "; append its intermediate CAs, or set --tls-public-authority"
+                               : "";
   }
 
   /// Verifies our certificate as a peer would.
@@ -156,10 +178,10 @@ class tls_context::loaded {
     X509_STORE_CTX_set_purpose(check.get(), purpose);
     if (X509_verify_cert(check.get()) != 1) {
       const int why = X509_STORE_CTX_get_error(check.get());
-      return files.certificate.fails(
-          "does not verify against " + files.authority.path + ": " +
-          X509_verify_cert_error_string(why) +
-          (why == X509_V_ERR_INVALID_PURPOSE ? "; a node needs serverAuth and clientAuth" : ""));
+      const auto& trusted = files.authority.path;
+      return files.certificate.fails("does not verify against " +
+                                     (trusted.empty() ? "the system's CAs" : trusted) + ": " +
+                                     X509_verify_cert_error_string(why) + remedy_for(why));
     }
     const auto* const chain = X509_STORE_CTX_get0_chain(check.get());
     expires_at_s = expiry_of(own);
@@ -172,21 +194,47 @@ class tls_context::loaded {
 
 raft::expected<std::shared_ptr<tls_context>, tls_file_failure> tls_context::load(
     tls_settings settings) {
-  std::shared_ptr<tls_context> context(new tls_context(std::move(settings)));
+  return load_public(std::move(settings), nullptr);
+}
+
+raft::expected<std::shared_ptr<tls_context>, tls_file_failure> tls_context::load_public(
+    tls_settings settings, tls_ptr node) {
+  std::shared_ptr<tls_context> context(new tls_context(std::move(settings), std::move(node)));
   if (const auto read = context->reload(); !read.has_value()) return raft::unexpected(read.error());
   return context;
 }
 
 raft::expected<bool, tls_file_failure> tls_context::reload() {
-  auto files = read_tls_files(settings_);
+  auto files = read_tls_files(settings_, node_ != nullptr);
   if (!files) return raft::unexpected(files.error());
   const auto before = current();
-  if (before && before->files == *files) return false;
-  auto next = std::make_shared<loaded>(std::move(*files));
+  auto of_node = node_ ? node_->current() : nullptr;
+  if (before && before->files == *files && before->node == of_node) return false;
+  auto next = std::make_shared<loaded>(std::move(*files), std::move(of_node));
   if (auto failed = next->set_up(settings_)) return raft::unexpected(std::move(*failed));
+  if (node_) {
+    SSL_CTX_set_tlsext_servername_callback(next->openssl.get(), choose_certificate);
+    SSL_CTX_set_tlsext_servername_arg(next->openssl.get(), this);
+  }
   const std::lock_guard lock(guard_);
   current_ = std::move(next);
   return true;
+}
+
+/// Server Name Indication, RFC 6066 §3. A client that connects to an IP address sends no name, so
+/// the advertised address stands in for it.
+int tls_context::choose_certificate(SSL* connection, int* /*alert*/, void* context) {
+  if (SSL_is_server(connection) == 0) return SSL_TLSEXT_ERR_OK;
+  const auto& self = *static_cast<const tls_context*>(context);
+  const char* const asked = SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name);
+  const auto& advertised = self.settings_.http_host;
+  if (asked == nullptr && !pem::is_address(advertised)) return SSL_TLSEXT_ERR_OK;
+  const std::string_view host = asked != nullptr ? asked : advertised.c_str();
+  const auto node = self.node_->current();
+  if (!self.current()->names(host) && node->names(host)) {
+    SSL_set_SSL_CTX(connection, node->openssl.get());
+  }
+  return SSL_TLSEXT_ERR_OK;
 }
 
 std::shared_ptr<const tls_context::loaded> tls_context::current() const {
@@ -194,8 +242,12 @@ std::shared_ptr<const tls_context::loaded> tls_context::current() const {
   return current_;
 }
 
-std::int64_t tls_context::expires_at_s() const {
+std::int64_t tls_context::own_expiry_s() const {
   return current()->expires_at_s;
+}
+
+std::int64_t tls_context::expires_at_s() const {
+  return node_ ? std::min(own_expiry_s(), node_->own_expiry_s()) : own_expiry_s();
 }
 
 ssl_st* tls_context::new_connection() const {

@@ -25,24 +25,35 @@ class tls_context {
  public:
   /// Rejects a certificate that nodes with the same CA would reject. Blocks on file I/O.
   static raft::expected<std::shared_ptr<tls_context>, tls_file_failure> load(tls_settings settings);
+  /// A context for the HTTP and gRPC ports with a second certificate, which needs no clientAuth. A
+  /// client that asks for a host named only by `node`'s certificate gets that one instead. Trusts
+  /// `node`'s CAs and `settings.authority` (empty: the system's). One of the two certificates must
+  /// name `settings.http_host`. The context must outlive the handshakes that use it.
+  static raft::expected<std::shared_ptr<tls_context>, tls_file_failure> load_public(
+      tls_settings settings, tls_ptr node);
   /// Rereads the files; true if they changed. After a failure the old ones stay in use.
   raft::expected<bool, tls_file_failure> reload();
 
   [[nodiscard]] const tls_settings& settings() const { return settings_; }
   /// When the certificate or a CA in its chain expires, in seconds since the epoch; 0 if there is
   /// no certificate.
+  [[nodiscard]] std::int64_t own_expiry_s() const;
+  /// Likewise, for the first to expire of the certificates that this context presents.
   [[nodiscard]] std::int64_t expires_at_s() const;
 
  private:
   friend class tls_channel;
   class loaded;
 
-  explicit tls_context(tls_settings settings) : settings_(std::move(settings)) {}
+  tls_context(tls_settings settings, tls_ptr node)
+      : settings_(std::move(settings)), node_(std::move(node)) {}
+  static int choose_certificate(ssl_st* connection, int* alert, void* context);
   [[nodiscard]] std::shared_ptr<const loaded> current() const;
   /// The caller frees it; null if out of memory.
   [[nodiscard]] ssl_st* new_connection() const;
 
   const tls_settings settings_;
+  const tls_ptr node_;  ///< only from load_public()
   mutable std::mutex guard_;
   std::shared_ptr<const loaded> current_;
 };

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <catch2/catch.hpp>
+#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
@@ -54,6 +55,15 @@ struct bare_client {
   boost::system::error_code failed;
   std::array<char, 64> room{};
 };
+
+TEST_CASE("a wildcard that OpenSSL would not match is not issued") {
+  const persistence::scratch_directory directory;
+  const std::string host = GENERATE("*.troupe-nodes", "*.troupe-nodes.", "*.my_pods.test");
+  const auto issued = actors::issue_certificates(directory.path(), {{"n", {"ok.test", host}, 1}});
+  REQUIRE_FALSE(issued);
+  CHECK_THAT(issued.error(), Catch::Contains(host) && Catch::Contains("list each host"));
+  CHECK(std::filesystem::is_empty(directory.path()));
+}
 
 TEST_CASE("a TLS client that has half-closed still receives its response") {
   bare_client c;
