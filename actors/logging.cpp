@@ -1,7 +1,9 @@
 #include "actors/logging.hpp"
 
+#include <openssl/asn1.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 
@@ -44,6 +46,33 @@ guarded_flood& flood() {
   return all;
 }
 
+/// Control characters, line separators, and the marks that change the direction of text.
+bool is_control(unsigned long code) {
+  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+/// Lines quote text from unauthenticated clients, which must not start a new line or control a
+/// terminal. fmt's debug format cannot do this: version 9 fails an assertion on invalid UTF-8.
+std::string escaped(std::string_view line) {
+  constexpr std::size_t character_bytes_max = 4;
+  std::string safe;
+  while (!line.empty()) {
+    const auto* const bytes = reinterpret_cast<const unsigned char*>(line.data());
+    unsigned long code = 0;
+    const int size =
+        UTF8_getc(bytes, static_cast<int>(std::min(line.size(), character_bytes_max)), &code);
+    if (size > 0 && !is_control(code)) {
+      safe += line.substr(0, static_cast<std::size_t>(size));
+      line.remove_prefix(static_cast<std::size_t>(size));
+    } else {
+      safe += *bytes == '\n' ? "\\n" : fmt::format("\\x{:02x}", unsigned{*bytes});
+      line.remove_prefix(1);
+    }
+  }
+  return safe;
+}
+
 /// A more verbose log level disables the rate limit.
 bool is_left_out(const spdlog::logger& logger, severity how, std::string_view format,
                  std::string_view line) {
@@ -77,7 +106,7 @@ void log_line(severity how, fmt::string_view format, fmt::format_args values) {
   const auto level = level_of(how);
   if (!logger->should_log(level) && !logger->should_backtrace()) return;
   if (!is_wanted(*logger)) return;
-  const auto line = fmt::vformat(format, values);
+  const auto line = escaped(fmt::vformat(format, values));
   if (is_left_out(*logger, how, {format.data(), format.size()}, line)) return;
   logger->log(level, spdlog::string_view_t(line.data(), line.size()));
 }

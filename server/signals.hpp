@@ -8,8 +8,8 @@ namespace troupe::apps {
 class signals {
  public:
   /// Create it before any thread starts, so that no other thread receives the signals. SIGHUP
-  /// reopens the log file if there is one. Otherwise it stops the server like SIGTERM and SIGINT,
-  /// unless the parent process ignored it, as nohup does.
+  /// reopens the log file if there is one, and never stops the server: log rotation sends it
+  /// whatever the settings are.
   explicit signals(bool has_log_file);
 
   /// Blocks until a signal stops the server, and returns it.

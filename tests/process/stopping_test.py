@@ -83,16 +83,10 @@ class StoppingTest(unittest.TestCase):
         self.assertEqual(self.node.terminate()[0], 0)
         self.assertIn("signal 15", log.read_text())
 
-    def test_sighup_without_a_log_file_shuts_down_gracefully(self):
+    def test_sighup_without_a_log_file_leaves_the_node_running(self):
         self.start()
         self.node.process.send_signal(signal.SIGHUP)
-        self.assert_exits_cleanly()
-        self.assertIn("signal 1: transferring leadership", self.node.log.read_text())
-
-    def test_sighup_does_nothing_to_a_node_that_nohup_started(self):
-        self.node.prefix = ["nohup"]
-        self.start()
-        self.node.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: "ignored SIGHUP" in self.node.log.read_text(), "the signal arrives")
         self.assertEqual(self.node.terminate()[0], 0)
         self.assertIn("signal 15", self.node.log.read_text())
 
