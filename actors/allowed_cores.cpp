@@ -1,5 +1,7 @@
 #include "actors/allowed_cores.hpp"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <cmath>
 #include <fstream>
@@ -29,6 +31,15 @@ std::optional<double> quota_of(const std::string& group) {
   return *allowed / *period;
 }
 
+/// taskset, cpusets and systemd's CPUAffinity restrict this mask. The call fails on a machine with
+/// more cores than cpu_set_t holds.
+std::size_t schedulable_cores() {
+  cpu_set_t mask{};
+  if (sched_getaffinity(0, sizeof mask, &mask) == 0)
+    return static_cast<std::size_t>(CPU_COUNT(&mask));
+  return std::max(1U, std::thread::hardware_concurrency());
+}
+
 }  // namespace
 
 std::optional<double> core_quota(const std::string& root) {
@@ -41,7 +52,7 @@ std::optional<double> core_quota(const std::string& root) {
 }
 
 std::size_t allowed_cores(const std::string& root) {
-  const std::size_t cores = std::max(1U, std::thread::hardware_concurrency());
+  const auto cores = schedulable_cores();
   const auto quota = core_quota(root);
   if (!quota || *quota >= static_cast<double>(cores)) return cores;
   return static_cast<std::size_t>(std::ceil(*quota));

@@ -12,7 +12,7 @@ namespace troupe::actors {
 /// the paths of system files.
 std::optional<double> core_quota(const std::string& root = "");
 
-/// The machine's cores, or as many as the quota can keep busy; at least 1.
+/// The cores in the CPU affinity mask, or as many as the quota can keep busy; at least 1.
 std::size_t allowed_cores(const std::string& root = "");
 
 }  // namespace troupe::actors

@@ -1,6 +1,8 @@
 // CPU quotas, read from fake cgroup file trees.
 #include "actors/allowed_cores.hpp"
 
+#include <sched.h>
+
 #include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
@@ -29,13 +31,22 @@ class system_files {
 
 }  // namespace
 
-TEST_CASE("without a quota all of the machine's cores count") {
+TEST_CASE("without a quota all cores in the affinity mask count") {
   const system_files files;
   CHECK_FALSE(core_quota(files.root()));
   files.put("/proc/self/cgroup", "0::/\n");
   files.put("/sys/fs/cgroup/cpu.max", "max 100000\n");
   CHECK_FALSE(core_quota(files.root()));
-  CHECK(allowed_cores(files.root()) == std::max(1U, std::thread::hardware_concurrency()));
+  cpu_set_t mask{};
+  REQUIRE(sched_getaffinity(0, sizeof mask, &mask) == 0);
+  CHECK(allowed_cores(files.root()) == static_cast<std::size_t>(CPU_COUNT(&mask)));
+  std::size_t when_pinned = 0;
+  std::thread([&] {
+    CPU_ZERO(&mask);
+    CPU_SET(sched_getcpu(), &mask);
+    if (sched_setaffinity(0, sizeof mask, &mask) == 0) when_pinned = allowed_cores(files.root());
+  }).join();
+  CHECK(when_pinned == 1);
 }
 
 TEST_CASE("a cgroup v2 CPU quota applies, including an ancestor's") {

@@ -1,11 +1,14 @@
 """With a low open-file limit, idle clients must not use up the descriptors for the log."""
 
 import contextlib
+import re
+import resource
 import socket
 import unittest
 
 from cluster import Cluster
 from http_client import kv_target
+from programs import ROOT
 from waiting import wait_until
 
 FILES_MAX = 400
@@ -36,6 +39,22 @@ class DescriptorsTest(unittest.TestCase):
                     self.assertEqual(answer.status, 200, answer.body)
             wait_until(node.is_ready, "new clients are served when the idle ones are gone")
             client.close()
+
+    def test_a_node_raises_its_soft_limit_and_warns_if_the_hard_limit_is_too_low(self):
+        with Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            node.prefix = ["prlimit", f"--nofile={FILES_MAX}:{2 * FILES_MAX}"]
+            cluster.start()
+            self.assertEqual(resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE),
+                             (2 * FILES_MAX, 2 * FILES_MAX))
+            self.assertRegex(node.log.read_text(), r"allows only \d+ gRPC connections")
+
+    def test_the_packaged_service_allows_the_files_that_the_manual_asks_for(self):
+        allowed = re.search(r"^LimitNOFILE=(\d+)$", (ROOT / "deploy/troupe.service").read_text(),
+                            re.M)
+        needed = re.search(r"\| open files \| ([\d,]+)",
+                           (ROOT / "docs/how-to/deploy.md").read_text())
+        self.assertGreaterEqual(int(allowed[1]), int(needed[1].replace(",", "")))
 
 
 if __name__ == "__main__":
