@@ -1,15 +1,27 @@
 # A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
 # kubectl apply -f troupe.yml
-# Clients use troupe:8101. Every pod has full access until you enable TLS and --auth.
+# Clients use troupe:8101. Every pod has full access until you enable TLS (tls.yml) and --auth.
 # Do not scale the StatefulSet: change membership with troupectl (docs/how-to/change-membership.md).
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
 spec:
+  # Without a quorum no pod is ready, but each still serves ephemeral instances and configurations.
+  publishNotReadyAddresses: true
   selector: {app: troupe}
   ports:
     - {name: http, port: 8101}
-    - {name: grpc, port: 9101}
+    # Istio would proxy a port named grpc as HTTP/2, and split a client's connection.
+    - {name: tcp-grpc, port: 9101}
+---
+# For clients that need a quorum.
+apiVersion: v1
+kind: Service
+metadata: {name: troupe-ready}
+spec:
+  selector: {app: troupe}
+  ports:
+    - {name: http, port: 8101}
 ---
 apiVersion: v1
 kind: Service
@@ -67,6 +79,7 @@ spec:
             # For: kubectl exec troupe-0 -- troupectl status
             - name: TROUPE_ENDPOINTS
               value: troupe-0.troupe-nodes:8101,troupe-1.troupe-nodes:8101,troupe-2.troupe-nodes:8101
+          # With TLS, these need scheme: HTTPS, which tls.yml sets.
           startupProbe: {httpGet: {path: /health/live, port: 8101}, periodSeconds: 2, failureThreshold: 300}
           livenessProbe: {httpGet: {path: /health/live, port: 8101}, timeoutSeconds: 5}
           readinessProbe: {httpGet: {path: /health/ready, port: 8101}, periodSeconds: 2}

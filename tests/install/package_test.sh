@@ -123,6 +123,6 @@ check "the maintainer scripts are executable and parse" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
 check "a node runs with the settings from the package, and stops on SIGTERM" run_node
 check "the command of the StatefulSet forms a cluster" \
-  env TROUPED="$ROOT/usr/bin/trouped" PYTHONPATH=tests/process \
-  python3 tests/install/stateful_set_test.py
+  env TROUPED="$ROOT/usr/bin/trouped" TROUPECTL="$ROOT/usr/bin/troupectl" \
+  PYTHONPATH=tests/process python3 tests/install/stateful_set_test.py
 [ "$FAILED" -eq 0 ]
