@@ -100,6 +100,17 @@ run_node() {
   [ "$code" -eq 0 ] && [ "$tries" -lt 100 ]
 }
 
+# The manual installs and packages after ./run build, which does not build every target.
+run_builds_installed_libraries() {
+  local targets inputs library
+  read -ra targets < <(sed -n 's/^INSTALLED=(\(.*\))$/\1/p' run)
+  inputs=$(ninja -C "$BUILD" -t commands "${targets[@]}") || return
+  while read -r library; do
+    grep -qF " qc ${library#"$BUILD"/} " <<<"$inputs" || { echo "not built: $library" && return 1; }
+  done < <(grep -oE "$BUILD/[^\"]*\.a" "$BUILD/cmake_install.cmake")
+}
+
+check "./run build builds every installed library" run_builds_installed_libraries
 check "cpack builds both packages" pack || exit 1
 check "they can be unpacked" unpack || exit 1
 check "troupe has the programs, services, settings, log rotation and documentation" \
