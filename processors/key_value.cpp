@@ -1,46 +1,17 @@
 #include "processors/key_value.hpp"
 
-#include <algorithm>
+#include <typeinfo>
 #include <utility>
 
-#include "processors/fixed_width.hpp"
+#include "processors/kv/records.hpp"
+#include "processors/kv/store.hpp"
 
 namespace troupe::processors {
 
 namespace {
 
-// On disk: do not change. Key: 'k', then the key as given. Value: one byte of format, the version
-// in 8 bytes big-endian, the value as given.
-constexpr char key_space = 'k';
-constexpr char record_format = 1;
-constexpr std::size_t record_header_bytes = 1 + fixed_bytes;
-
-struct record {
-  raft::log_index version;
-  std::string_view value;
-};
-
-std::string state_key(std::string_view key) {
-  std::string out;
-  out.reserve(key.size() + 1);
-  out.push_back(key_space);
-  out.append(key);
-  return out;
-}
-
-std::string encode_record(raft::log_index version, std::string_view value) {
-  std::string out;
-  out.reserve(record_header_bytes + value.size());
-  out.push_back(record_format);
-  append_fixed(out, version.value());
-  out.append(value);
-  return out;
-}
-
-std::optional<record> decode_record(std::string_view stored) {
-  if (stored.size() < record_header_bytes || stored[0] != record_format) return std::nullopt;
-  return record{raft::log_index{read_fixed(stored.substr(1))}, stored.substr(record_header_bytes)};
-}
+using kv::decode_record;
+using kv::state_key;
 
 bool holds(const kv::condition& c, raft::log_index present) {
   switch (c.kind) {
@@ -69,31 +40,16 @@ reply answer(const kv::get& q, const persistence::state_view& view) {
 }
 
 reply answer(const kv::list& q, const persistence::state_view& view) {
-  std::vector<kv::basic_item<std::string>> page;
-  std::optional<std::string> next;
-  std::size_t page_bytes = 0;
-  bool readable = true;
-  // A start before the prefix would meet foreign keys first.
-  const auto from = state_key(std::max(q.prefix, q.from));
-  view.scan(state_key(q.prefix), from, [&](std::string_view key, std::string_view stored) {
-    key.remove_prefix(1);
-    if (page.size() == q.limit ||
-        (!page.empty() && page_bytes + stored.size() + key.size() > kv::list_bytes_max)) {
-      next = std::string(key);
-      return false;
-    }
-    const auto found = decode_record(stored);
-    readable = found.has_value();
-    if (!readable) return false;
-    page_bytes += stored.size() + key.size();
-    page.push_back({std::string(key), found->version, std::string(found->value)});
-    return true;
-  });
-  if (!readable) return unreadable_record();
+  kv::page page;
+  try {
+    page = kv::read_page(view, {std::string(q.prefix), std::string(q.from), q.limit});
+  } catch (const kv::unknown_record&) {
+    return unreadable_record();
+  }
   kv::list_reply out;
-  out.items.reserve(page.size());
-  for (const auto& i : page) out.items.push_back({i.key, i.version, i.value});
-  if (next) out.next = *next;
+  out.items.reserve(page.entries.size());
+  for (const auto& i : page.entries) out.items.push_back({i.key, i.version, i.value});
+  if (page.next) out.next = *page.next;
   return reply::ok(kv::encode(out));
 }
 
@@ -121,7 +77,7 @@ reply key_value::apply(const command& entry, persistence::state_batch& batch) {
   }
 
   if (put != nullptr) {
-    batch.put(where, encode_record(entry.index, put->value));
+    batch.put(where, kv::encode_record({entry.index, put->value}));
     return reply::ok(kv::encode(kv::write_reply{true, existed, entry.index}));
   }
   if (existed) batch.erase(where);
@@ -129,13 +85,30 @@ reply key_value::apply(const command& entry, persistence::state_batch& batch) {
 }
 
 reply key_value::query(std::string_view request, const persistence::state_view& view) const {
+  if (kv::is_range(request)) {
+    const auto wanted = kv::decode_range(request);
+    if (wanted) return reply::ok(kv::encode(kv::read_page(view, *wanted)));
+    auto rejected = reply::refused(wanted.error().message);
+    rejected.code = wanted.error().code;
+    return rejected;
+  }
   const auto decoded = kv::decode_query(request);
   if (!decoded) return reply::refused("kv: " + decoded.error().what);
   return std::visit([&](const auto& q) { return answer(q, view); }, *decoded);
 }
 
 bool key_value::query_may_scan(std::string_view request) const {
-  return kv::is_list(request);
+  if (!kv::is_range(request)) return kv::is_list(request);
+  const auto wanted = kv::decode_range(request);
+  return wanted && !wanted->is_key;
+}
+
+std::optional<error> key_value::add_with_gate(node& to) {
+  // A subclass may keep its own rows, or rely on seeing every write.
+  if (typeid(*this) != typeid(key_value)) return std::nullopt;
+  return durable::add_store(to, group(), [](durable::store_listener& listener) {
+    return std::make_unique<kv::store>(listener);
+  });
 }
 
 }  // namespace troupe::processors

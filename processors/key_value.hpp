@@ -2,13 +2,14 @@
 // the write that made it. Knows nothing of HTTP; key_value_messages.hpp says what it understands.
 #pragma once
 
+#include "groups/gated_processor.hpp"
 #include "groups/never_blocks.hpp"
 #include "groups/processor.hpp"
 #include "processors/key_value_messages.hpp"
 
 namespace troupe::processors {
 
-class key_value : public processor, public never_blocks {
+class key_value : public processor, public never_blocks, public groups::gated_processor {
  public:
   static constexpr std::string_view group_name = "kv";
 
@@ -18,6 +19,8 @@ class key_value : public processor, public never_blocks {
                             const persistence::state_view& view) const override;
   [[nodiscard]] bool query_may_scan(std::string_view request) const override;
   [[nodiscard]] bool followers_may_lag() const override { return true; }
+  /// A node runs a kv::store (kv/store.hpp) in place of this class, but not of a subclass.
+  [[nodiscard]] std::optional<error> add_with_gate(node& to) override;
 };
 
 }  // namespace troupe::processors

@@ -84,7 +84,7 @@ troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
 troupe_tests(durable/shard DEPENDS troupe::durable)
 troupe_tests(durable/testing DEPENDS troupe::testing)
-troupe_tests(durable/host DEPENDS troupe::durable)
+troupe_tests(durable/host DEPENDS troupe::processors)
 troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
 if(TROUPE_SANITIZE MATCHES "undefined")
@@ -94,11 +94,10 @@ if(TROUPE_SANITIZE MATCHES "undefined")
   target_compile_options(actors_tests PRIVATE -fsanitize-recover=null)
   target_compile_options(groups_tests PRIVATE -fsanitize-recover=null)
 endif()
-# Without troupe_groups, of which they need headers alone: a build with sanitizers takes minutes less.
-troupe_tests(processors DEPENDS $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
+troupe_tests(processors DEPENDS troupe::processors troupe::testing msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 troupe_tests(nacos/state DEPENDS $<TARGET_OBJECTS:troupe_nacos_state>
-             $<TARGET_OBJECTS:troupe_processors> troupe::actors msgpackc-cxx
+             troupe::processors msgpackc-cxx
              nlohmann_json::nlohmann_json OpenSSL::Crypto)
 if(TROUPE_APPS)
   troupe_tests(nacos/naming DEPENDS troupe::naming ZLIB::ZLIB nlohmann_json::nlohmann_json)
@@ -170,6 +169,8 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/references.py)
   add_test(NAME "docs: every error code is documented"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/error_codes.py)
+  add_test(NAME "docs: the differences from Nacos are those of the differential test"
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/nacos_differences.py)
   add_test(NAME "docs: the manual uses standard terms"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs/vocabulary.py)
   add_test(NAME "docs: the C++ of the manual is in an example"

@@ -15,6 +15,7 @@
 //                 decode_get_reply: {found, version, value}
 //             list{prefix, from, limit}, with a limit of 1 to 1,000
 //                 decode_list_reply: {items, next}; pass `next` as `from` to get the next page
+// kv.hpp has a client with TTLs, transactions and watches.
 //
 // string_list, group "strings", messages in strings::. A list has a name of up to 256 bytes and up
 // to 10,000 elements of 64 KiB each, 16 MiB in total.

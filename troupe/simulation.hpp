@@ -104,8 +104,10 @@ class simulation final : public test_cluster {
   void restore(const backup_ptr& from);
   void start_app();
 
- private:
+  /// Internal.
   [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
+
+ private:
   [[nodiscard]] int current_leader() override;
   [[nodiscard]] bool is_running(int node) override;
   void start_node(int node) override;

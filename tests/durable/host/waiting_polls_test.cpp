@@ -82,6 +82,45 @@ TEST_CASE("a poll does not miss a change while its query is in flight") {
   CHECK(r.queries.size() == 1);
 }
 
+TEST_CASE("a changed key wakes the polls of that key and of its prefixes") {
+  const std::vector<actor_address> watched{{"key", "ab"},     {"key", "abc"},    {"prefix", ""},
+                                           {"prefix", "a"},   {"prefix", "aa"},  {"prefix", "abb"},
+                                           {"prefix", "abc"}, {"prefix", "abcd"}};
+  std::vector<actor_address> asked;
+  const auto polls = std::make_shared<waiting_polls>(
+      watched.size(),
+      [&](const raft::bytes& request, const query_options&, const completion& done) {
+        asked.push_back(std::get<poll_query>(*decode_query(request.view())).actor);
+        done(response{raft::bytes(encode_reply(poll_reply{})), {}, {}});
+      },
+      [] {});
+  for (const auto& one : watched) {
+    polls->add({.actor = one, .wait_ms = 5'000}, 9'000, 1, [](const result&) {});
+  }
+  asked.clear();
+  polls->keys_changed({"abc"}, {});
+  polls->run(2);
+  std::sort(asked.begin(), asked.end());
+  CHECK(asked == std::vector{watched[1], watched[2], watched[3], watched[6]});
+}
+
+TEST_CASE("a poll of a key skips the events of other keys, but none of its own") {
+  rig r;
+  r.polls->add({.actor = {"key", "a"}, .wait_ms = 5'000}, 9'000, 1, [](const result&) {});
+  r.reply();
+  r.polls->keys_changed({"b"}, {1, 2, 10});
+  r.polls->keys_changed({"a"}, {1, 2, 11});
+  r.polls->keys_changed({"b"}, {1, 2, 12});
+  r.polls->run(2);
+  r.polls->keys_changed({"a"}, {1, 2, 13});
+  CHECK(r.reply({.cursor = {1, 2, 12}}).after == event_cursor{1, 2, 10});
+  r.polls->run(3);
+  CHECK(r.reply({.cursor = {1, 2, 13}}).after == event_cursor{1, 2, 12});
+  r.polls->keys_changed({"b"}, {1, 2, 20});
+  r.polls->run(5'001);
+  CHECK(r.reply().after == event_cursor{1, 2, 20});
+}
+
 TEST_CASE("every poll repeats its query after the state was reloaded") {
   rig r;
   r.add("a");

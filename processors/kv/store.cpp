@@ -1,0 +1,127 @@
+#include "processors/kv/store.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+#include "durable/shard/event_log.hpp"
+#include "processors/kv/store_write.hpp"
+
+namespace troupe::processors::kv {
+namespace {
+
+reply poll_events(const state_view& view, durable::poll_query poll) {
+  const auto watched = std::exchange(poll.actor, store_address);
+  const bool is_key = watched.type == durable::key_watch;
+  if (!is_key && watched.type != durable::prefix_watch) {
+    return durable::failed_reply(error_code::invalid_argument,
+                                 "'kv' is the key-value store, not an app");
+  }
+  if (watched.key.size() > key_bytes_max || (is_key && watched.key.empty())) {
+    return durable::failed_reply(error_code::invalid_argument,
+                                 watched.type + ": has " + std::to_string(watched.key.size()) +
+                                     " bytes, not " + (is_key ? "1" : "0") + " to " +
+                                     std::to_string(key_bytes_max));
+  }
+  const auto stored = load_store(view);
+  // The host starts the recording before it sends a poll, so a restore has just stopped it.
+  if (!is_recording(stored)) {
+    return durable::failed_reply(error_code::no_leader, "the store records no events yet");
+  }
+  const auto select = [&](std::string& value) {
+    // Most events of other keys need not be decoded.
+    if (value.find(watched.key) == std::string::npos) return false;
+    auto found = decode_event(value);
+    if (!found) throw std::runtime_error("an event is corrupt: " + found.error().message);
+    const auto removed = std::erase_if(found->changes, [&](const change& one) {
+      return is_key ? one.key != watched.key : !one.key.starts_with(watched.key);
+    });
+    if (removed != 0) value = encode(*found);
+    return !found->changes.empty();
+  };
+  return reply::ok(durable::encode_reply(durable::read_events(view, stored, poll, select)));
+}
+
+}  // namespace
+
+reply store::apply(const troupe::command& entry, state_batch& batch) {
+  if (durable::operation_of(entry.data.view())) {
+    // Without a stamp it passed no gate, as under an older leader, and must be rejected in the
+    // words of an older node.
+    const auto sent = durable::decode_command(entry.data.view());
+    if (sent && sent->stamp.time_ms != 0) {
+      store_write current(entry, batch, limits_);
+      auto replied = current.run(*sent);
+      remember(current);
+      return replied;
+    }
+  }
+  auto replied = plain_.apply(entry, batch);
+  if (replied.success && (is_recording_ || (has_timers_ && is_erase(entry.data.view())))) {
+    after_plain(entry, replied, batch);
+  }
+  return replied;
+}
+
+void store::after_plain(const troupe::command& entry, const reply& replied, state_batch& batch) {
+  const auto sent = decode_command(entry.data.view());
+  const auto effect = decode_write_reply(replied.data);
+  const auto* const written = std::get_if<put>(&*sent);
+  if (!effect->swapped || (written == nullptr && !effect->existed)) return;
+  store_write current(entry, batch, limits_);
+  if (written != nullptr) {
+    current.after_put(*written);
+  } else {
+    current.after_erase(std::get<erase>(*sent).key);
+  }
+  remember(current);
+}
+
+void store::remember(store_write& finished) {
+  if (!finished.has_written()) return;
+  const auto& stored = finished.record();
+  is_recording_ = is_recording(stored);
+  has_timers_ = stored.status.timers != 0;
+  if (!uncommitted_) uncommitted_.emplace();
+  uncommitted_->status = stored.status;
+  uncommitted_->cursor = stored.cursor;
+  for (auto& one : finished.recorded().changes) uncommitted_->keys.push_back(std::move(one.key));
+}
+
+reply store::query(std::string_view request, const state_view& view) const {
+  if (!durable::operation_of(request)) return plain_.query(request, view);
+  const auto sent = durable::decode_query(request);
+  if (!sent) return durable::failed_reply(sent.error());
+  if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) return poll_events(view, *poll);
+  if (std::holds_alternative<durable::status_query>(*sent)) {
+    return reply::ok(durable::encode_reply(load_store(view).status));
+  }
+  const auto* const read = std::get_if<durable::actor_query>(&*sent);
+  if (read == nullptr || read->actor != store_address || !is_range(read->message)) {
+    return durable::failed_reply(error_code::invalid_argument,
+                                 "'kv' is the key-value store, not an app");
+  }
+  auto replied = plain_.query(read->message, view);
+  if (!replied.success) return replied;
+  return reply::ok(durable::encode_reply(durable::call_reply{.value = std::move(replied.data)}));
+}
+
+bool store::query_may_scan(std::string_view request) const {
+  if (!durable::operation_of(request)) return plain_.query_may_scan(request);
+  const auto sent = durable::decode_query(request);
+  const auto* const read = sent ? std::get_if<durable::actor_query>(&*sent) : nullptr;
+  return read == nullptr || plain_.query_may_scan(read->message);
+}
+
+void store::loaded(const state_view& view) {
+  const auto stored = load_store(view);
+  is_recording_ = is_recording(stored);
+  has_timers_ = stored.status.timers != 0;
+  uncommitted_.reset();
+  listener_.committed({.status = stored.status, .cursor = stored.cursor, .is_reloaded = true});
+}
+
+void store::committed() {
+  if (const auto done = std::exchange(uncommitted_, std::nullopt)) listener_.committed(*done);
+}
+
+}  // namespace troupe::processors::kv

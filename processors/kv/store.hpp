@@ -1,0 +1,46 @@
+// store: the key-value processor with TTLs, watches, transactions and idempotency keys. It passes
+// plain requests to key_value, and serves the rest in the shard protocol (durable/protocol.hpp)
+// from a shard's rows. Independent of clocks, threads and the network.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "durable/host/hosted_store.hpp"
+#include "durable/shard/limits.hpp"
+#include "processors/key_value.hpp"
+
+namespace troupe::processors::kv {
+
+class store_write;
+
+class store final : public processor, public never_blocks {
+ public:
+  /// `listener` outlives this object.
+  explicit store(durable::store_listener& listener, durable::shard_limits limits = {})
+      : listener_(listener), limits_(limits) {}
+
+  [[nodiscard]] std::string group() const override { return plain_.group(); }
+  reply apply(const troupe::command& entry, state_batch& batch) override;
+  [[nodiscard]] reply query(std::string_view request, const state_view& view) const override;
+  [[nodiscard]] bool query_may_scan(std::string_view request) const override;
+  [[nodiscard]] bool followers_may_lag() const override { return plain_.followers_may_lag(); }
+  void loaded(const state_view& view) override;
+  void committed() override;
+  void leader_started(raft::term /*term*/) override { listener_.leadership_changed(true); }
+  void leader_stopped() override { listener_.leadership_changed(false); }
+
+ private:
+  void after_plain(const troupe::command& entry, const reply& replied, state_batch& batch);
+  void remember(store_write& finished);
+
+  durable::store_listener& listener_;
+  const durable::shard_limits limits_;
+  key_value plain_;
+  /// As of the last entry. They only save plain commands a read of the shard row.
+  bool is_recording_ = false;
+  bool has_timers_ = false;
+  std::optional<durable::store_commit> uncommitted_;
+};
+
+}  // namespace troupe::processors::kv

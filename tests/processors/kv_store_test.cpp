@@ -1,0 +1,309 @@
+#include <catch2/catch.hpp>
+
+#include "groups/backup/index_margin.hpp"
+#include "persistence/memory_state.hpp"
+#include "processors/kv/store.hpp"
+#include "tests/processors/applied_group.hpp"
+
+namespace kv_store_test {
+
+using namespace troupe;
+using namespace std::chrono_literals;
+namespace kv = processors::kv;
+using kv::check;
+using kv::step;
+
+class counting_batch final : public state_batch {
+ public:
+  counting_batch(state_batch& to, int& reads) : to_(to), reads_(reads) {}
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    ++reads_;
+    return to_.get(key);
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    ++reads_;
+    to_.scan(prefix, from, visit);
+  }
+  void put(std::string_view key, std::string_view value) override { to_.put(key, value); }
+  void erase(std::string_view key) override { to_.erase(key); }
+
+ private:
+  state_batch& to_;
+  int& reads_;
+};
+
+/// A store whose entries get the time `now_ms`.
+struct rig : durable::store_listener {
+  explicit rig(durable::shard_limits limits = {}) : store(*this, limits) {}
+  void committed(const durable::store_commit& commit) override { last_commit = commit; }
+  void leadership_changed(bool /*is_leading*/) override {}
+
+  reply apply(std::string data) {
+    durable::set_stamp(data, {now_ms, 7});
+    const command entry{raft::log_index{++index}, raft::term{1}, raft::bytes(std::move(data))};
+    const auto write = state->begin();
+    write->set_savepoint();
+    counting_batch batch(*write, reads);
+    auto replied = store.apply(entry, batch);
+    if (!replied.success) write->rollback();
+    REQUIRE(write->commit({entry.index, entry.term, {}}).ok());
+    store.committed();
+    return replied;
+  }
+  void restore(const persistence::memory_keys& keys) {
+    index += groups::index_margin;
+    // `keys` may belong to the old state.
+    const auto old = std::exchange(state, std::make_unique<persistence::memory_state>());
+    const auto write = state->begin();
+    for (const auto& [key, value] : keys) write->put(key, value);
+    REQUIRE(write->commit({raft::log_index{index}, raft::term{1}, {}}).ok());
+    store.loaded(*state->view());
+  }
+
+  reply send(const kv::transaction& t, const std::string& key = {}, const std::string& user = {}) {
+    return apply(durable::encode(durable::call_command{
+        .name = "transaction", .message = kv::encode(t), .caller = user, .idempotency_key = key}));
+  }
+  kv::transaction_result run(const kv::transaction& t, const std::string& key = {},
+                             const std::string& user = {}) {
+    const auto replied = send(t, key, user);
+    REQUIRE(replied.error.empty());
+    return *kv::decode_transaction_result(
+        durable::decode_reply<durable::call_reply>(replied.data)->value);
+  }
+  void put(std::string_view key, std::string_view value) {
+    apply(kv::encode(kv::put{key, value, {}}));
+  }
+  void put(const std::string& key, const std::string& value, std::chrono::milliseconds ttl) {
+    run({.then = {step::put(key, value, ttl)}});
+  }
+  void tick_at(std::uint64_t ms) {
+    now_ms = ms;
+    REQUIRE(apply(durable::encode(durable::tick_command{})).success);
+  }
+  [[nodiscard]] kv::entry get(const std::string& key) const {
+    const auto replied =
+        store.query(kv::encode(kv::range{.prefix = key, .is_key = true}), *state->view());
+    const auto found = kv::decode_page(replied.data)->entries;
+    return found.empty() ? kv::entry{} : found.front();
+  }
+
+  durable::event_cursor record() {
+    const auto replied = apply(durable::encode(durable::call_command{.name = "record"}));
+    return durable::decode_reply<durable::call_reply>(replied.data)->cursor;
+  }
+  /// Such as "[+a=1 -b][!c]": puts, deletes and expiries, by event.
+  [[nodiscard]] std::string events(const durable::event_cursor& after, const std::string& key = {},
+                                   const std::string& type = "prefix") const {
+    const auto replied = store.query(
+        durable::encode(durable::poll_query{.actor = {type, key}, .after = after}), *state->view());
+    REQUIRE(replied.error.empty());
+    const auto polled = *durable::decode_reply<durable::poll_reply>(replied.data);
+    std::string text = polled.is_expired ? "expired" : "";
+    for (const auto& published : polled.events) {
+      const auto event = *kv::decode_event(published.value);
+      for (const auto& change : event.changes) {
+        text += &change == event.changes.data() ? '[' : ' ';
+        text += "+-!"[static_cast<int>(change.kind)] + change.key;
+        if (change.value) text += '=' + *change.value;
+      }
+      text += ']';
+    }
+    return text;
+  }
+
+  std::unique_ptr<persistence::memory_state> state = std::make_unique<persistence::memory_state>();
+  kv::store store;
+  durable::store_commit last_commit;
+  std::uint64_t now_ms = 1'000;
+  std::uint64_t index = 0;
+  int reads = 0;
+};
+
+TEST_CASE("plain commands store only their records, and a plain put reads nothing") {
+  rig r;
+  r.put("a", "1");
+  CHECK(r.state->keys().size() == 1);
+  r.put("b", "2", 1s);
+  r.reads = 0;
+  r.put("b", "3");
+  CHECK(r.reads == 0);
+}
+
+TEST_CASE("a key expires at its deadline, once") {
+  rig r;
+  const auto start = r.record();
+  r.put("a", "1", 500ms);
+  CHECK(r.get("a").expires_ms == 1'500);
+  CHECK(r.last_commit.status.next_tick_ms == 1'500);
+  const auto plain = r.store.query(kv::encode(kv::get{"a"}), *r.state->view());
+  CHECK(kv::decode_get_reply(plain.data)->value == "1");
+  r.tick_at(1'499);
+  CHECK(r.get("a").exists());
+  r.tick_at(1'500);
+  r.tick_at(1'500);
+  CHECK_FALSE(r.get("a").exists());
+  CHECK(r.events(start) == "[+a=1][!a]");
+  CHECK(r.last_commit.status.next_tick_ms == durable::never_ms);
+}
+
+TEST_CASE("a later put or delete replaces a key's TTL") {
+  rig r;
+  for (const auto* key : {"plain", "longer", "shorter", "deleted", "kept"}) r.put(key, "1", 1s);
+  r.put("plain", "2");
+  r.put("longer", "2", 5s);
+  r.put("shorter", "2", 10ms);
+  r.apply(kv::encode(kv::erase{"deleted", {}}));
+  r.apply(kv::encode(kv::put{"kept", "2", {kv::condition_kind::absent, {}}}));
+  CHECK(r.last_commit.status.timers == 4);
+  CHECK(r.get("plain").expires_ms == 0);
+  r.put("deleted", "2");
+  const auto start = r.record();
+  for (const auto ms : {1'010U, 2'000U, 6'000U}) r.tick_at(ms);
+  CHECK(r.events(start) == "[!shorter][!kept][!longer]");
+  CHECK(r.last_commit.status.timers == 0);
+}
+
+TEST_CASE("a clock that was ahead does not delay later expiries") {
+  rig r;
+  r.tick_at(1'000'000'000);
+  r.now_ms = 2'000;
+  r.put("a", "1", 1s);
+  CHECK(r.get("a").expires_ms == 3'000);
+}
+
+TEST_CASE("more keys than one tick deletes all expire") {
+  rig r({.entry_handlers_max = 2});
+  r.run({.then = {step::put("a", "", 1s), step::put("b", "", 1s), step::put("c", "", 1s)}});
+  const auto start = r.record();
+  r.tick_at(2'000);
+  CHECK(r.last_commit.status.next_tick_ms == 2'000);
+  r.tick_at(2'000);
+  CHECK(r.events(start) == "[!a !b][!c]");
+}
+
+TEST_CASE("a transaction runs one branch, by all of its conditions") {
+  rig r;
+  r.put("a", "1");
+  const raft::log_index first{1};
+  const auto holds = [&](const check& c) {
+    return r.run({.conditions = {check::exists("a"), c}}).succeeded;
+  };
+  CHECK((holds(check::absent("b")) && !holds(check::absent("a")) && !holds(check::exists("b"))));
+  CHECK((holds(check::has_version("a", first)) && !holds(check::has_version("b", {}))));
+  CHECK((holds(check::has_value("a", "1")) && !holds(check::has_value("b", ""))));
+
+  const auto start = r.record();
+  const kv::transaction move{{check::has_value("a", "1"), check::has_version("a", first)},
+                             {step::put("a", "2"), step::erase("none"), step::put("b", "1")},
+                             {step::put("c", "x"), step::get("c"), step::erase("c")}};
+  const auto won = r.run(move);
+  CHECK((won.succeeded && !won.results.at(1).exists()));
+  CHECK(r.get("b").version == won.version);
+  const auto lost = r.run(move);
+  CHECK((!lost.succeeded && lost.found_version == won.version));
+  CHECK(lost.results.at(1).value == "x");
+  CHECK(r.events(start) == "[+a=2 +b=1][+c=x -c]");
+}
+
+TEST_CASE("a rejected transaction changes nothing") {
+  rig r;
+  r.put("big", std::string(kv::value_bytes_max, 'x'));
+  r.record();
+  const auto before = r.state->keys();
+  const auto error_of = [&](std::vector<step> steps) {
+    steps.insert(steps.begin(), step::put("a", "1", 1s));
+    return r.send({.then = steps}, "key").error;
+  };
+  CHECK(error_of({3, step::get("big")}) ==
+        "transaction: returns more than 8388608 bytes of values");
+  CHECK(error_of({step::put("b", "", 0s)}).starts_with("ttl_ms:"));
+  CHECK(error_of({step::put("b", "", -1s)}).starts_with("ttl_ms:"));
+  CHECK(error_of({step::get("")}) == "key: is empty");
+  CHECK(r.send({.conditions = {17, check::exists("big")}}).code == error_code::too_large);
+  CHECK_FALSE(r.send({{64, check::absent("a")}, {65, step::get("a")}}).success);
+  CHECK((r.state->keys() == before));
+  CHECK(r.run({{64, check::absent("a")}, {64, step::get("a")}}).succeeded);
+}
+
+TEST_CASE("a repeated idempotency key returns the first response for a day") {
+  rig r;
+  const kv::transaction lock{{check::absent("lock")}, {step::put("lock", "me")}};
+  const auto first = r.run(lock, "k");
+  r.restore(r.state->keys());
+  const auto repeated = r.run(lock, "k");
+  CHECK((repeated.succeeded && repeated.version == first.version));
+  CHECK(r.send({.then = {step::erase("lock")}}, "k").code == error_code::invalid_argument);
+  CHECK_FALSE(r.run(lock, "k", "another user").succeeded);
+  r.tick_at(86'400'999);
+  CHECK(r.run(lock, "k").succeeded);
+  r.tick_at(86'401'000);
+  CHECK_FALSE(r.run(lock, "k").succeeded);
+}
+
+TEST_CASE("a watch gets the effective changes of its keys, and small values") {
+  rig r;
+  const auto start = r.record();
+  r.restore(r.state->keys());
+  r.put("a", "1");
+  r.put("b", "a");
+  r.apply(kv::encode(kv::put{"a", "2", {kv::condition_kind::absent, {}}}));
+  r.apply(kv::encode(kv::erase{"absent", {}}));
+  r.run({.then = {step::put("ab", std::string(65'537, 'x')), step::put("ba", "2")}});
+  CHECK(r.last_commit.keys == std::vector<std::string>{"ab", "ba"});
+  r.apply(kv::encode(kv::erase{"a", {}}));
+  CHECK(r.events(start, "a") == "[+a=1][+ab][-a]");
+  CHECK(r.events(start, "a", "key") == "[+a=1][-a]");
+}
+
+TEST_CASE("a cursor expires with the first event after it, whatever its key") {
+  rig r({.event_bytes_max = 200});
+  const auto start = r.record();
+  r.put("a", "1");
+  const auto second = r.last_commit.cursor;
+  r.put("b", "2");
+  CHECK(r.events(start, "a") == "[+a=1]");
+  r.put("a", "3");
+  CHECK(r.events(start, "a") == "expired");
+  CHECK(r.events(second, "a") == "[+a=3]");
+}
+
+TEST_CASE("a cursor from history that a restore lost stays expired, even in the same term") {
+  rig r;
+  const auto start = r.record();
+  const auto backup = r.state->keys();
+  r.put("lost", "1");
+  const auto lost = r.last_commit.cursor;
+  r.restore(backup);
+  r.put("a", "1");
+  r.put("b", "2");
+  CHECK(r.events(lost) == "expired");
+  CHECK(r.events(start) == "[+a=1][+b=2]");
+}
+
+TEST_CASE("a command without a stamp is rejected exactly as by the plain processor") {
+  rig r;
+  r.now_ms = 0;
+  const auto bytes = durable::encode(durable::call_command{.name = "record"});
+  const auto replied = r.apply(bytes);
+  CHECK(replied.error == test::applied_group<processors::key_value>().apply(bytes).error);
+  CHECK(kv::explained({replied.code, replied.error, {}}).message.find("level 2") !=
+        std::string::npos);
+  CHECK(r.state->keys().empty());
+}
+
+TEST_CASE("the formats of transactions, events and expiring records are stable") {
+  using test::hex;
+  const kv::transaction sent{{check::absent("a")}, {step::put("a", "v", 5ms)}};
+  CHECK(hex(kv::encode(sent)) == "96010105919400c4016100c400919400c40161c40176910590");
+  rig r;
+  CHECK(hex(kv::encode(r.run(sent))) == "97010305c301009194c4016101c400cd03ed");
+  CHECK(hex(r.state->keys().at("ka")) == "02000000000000000100000000000003ed76");
+  const kv::event event{raft::log_index{1}, {{kv::change_kind::put, "a", "v", 9}}};
+  CHECK(hex(kv::encode(event)) == "9501030701919400c4016191c4017609");
+  CHECK(hex(kv::encode(kv::range{"a", "b", 3})) == "97010206c2c40161c4016203");
+  CHECK(hex(kv::encode(kv::page{{r.get("a")}})) == "950103069194c4016101c40176cd03ed90");
+}
+
+}  // namespace kv_store_test
