@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "http/kv/store_requests.hpp"
 #include "http/query_string.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
@@ -128,8 +129,8 @@ or_refusal<write_condition> read_condition(const request& r, bool may_require_ab
   return c;
 }
 
-response unreadable(const codec::decode_error& e) {
-  return answer_of(500, "internal", "cannot decode the processor's reply: " + e.what);
+response unreadable(const std::string& why) {
+  return answer_of(500, "internal", "cannot decode the processor's reply: " + why);
 }
 
 response mismatch(const kv::write_reply& r) {
@@ -140,11 +141,13 @@ response mismatch(const kv::write_reply& r) {
   return answer;
 }
 
-response written(const kv::write_reply& r, bool is_put) {
+response written(const kv::write_reply& r, bool is_put, std::uint64_t expires_ms) {
   if (!r.swapped) return mismatch(r);
   if (!is_put) return json_answer({{"deleted", r.existed}});
   // Not by way of a JSON value: every write is answered with it.
-  response answer{200, "{\"version\":" + to_string(r.version) + '}', std::string(json_type), {}};
+  response answer{200, "{\"version\":" + to_string(r.version), std::string(json_type), {}};
+  if (expires_ms != 0) answer.body += ",\"expires_ms\":" + std::to_string(expires_ms);
+  answer.body += '}';
   answer.headers.emplace_back("ETag", etag_of(r.version));
   return answer;
 }
@@ -157,9 +160,45 @@ struct wanted_write {
   bool is_put = false;
   write_condition when;
   propose_options options;
+  std::optional<std::uint64_t> ttl_ms;
+  bool has_idempotency_key = false;
 };
 
+void propose(const std::shared_ptr<wanted_write>& w);
+
+void conclude(const std::shared_ptr<wanted_write>& w, const kv::write_reply& r,
+              std::uint64_t expires_ms = 0) {
+  // Versions never come back: each of the others is tried once.
+  const auto stands = std::find(w->when.others.begin(), w->when.others.end(), r.version);
+  if (r.swapped || !r.existed || stands == w->when.others.end()) {
+    return w->call->respond(written(r, w->is_put, expires_ms));
+  }
+  w->when.condition.version = *stands;
+  w->when.others.erase(stands);
+  propose(w);
+}
+
+/// Only a transaction can have a TTL or an idempotency key.
+void propose_as_transaction(const std::shared_ptr<wanted_write>& w) {
+  kv::transaction wanted;
+  const auto [kind, version] = w->when.condition;
+  if (kind == kv::condition_kind::absent) wanted.conditions = {kv::check::absent(w->key)};
+  if (kind == kv::condition_kind::exists) wanted.conditions = {kv::check::exists(w->key)};
+  if (kind == kv::condition_kind::version) {
+    wanted.conditions = {kv::check::has_version(w->key, version)};
+  }
+  wanted.then.push_back(w->is_put ? kv::step::put(w->key, std::string(w->call->request().body))
+                                  : kv::step::erase(w->key));
+  wanted.then.back().ttl_ms = w->ttl_ms;
+  transact(w->call, *w->view, wanted, w->options.timeout, [w](const kv::transaction_result& r) {
+    if (!r.succeeded) return conclude(w, {false, !r.found_version.is_none(), r.found_version});
+    const auto& entry = r.results.at(0);
+    conclude(w, {true, entry.exists(), entry.version}, entry.expires_ms);
+  });
+}
+
 void propose(const std::shared_ptr<wanted_write>& w) {
+  if (w->ttl_ms || w->has_idempotency_key) return propose_as_transaction(w);
   auto command = w->is_put ? kv::encode(kv::put{w->key, w->call->request().body, w->when.condition})
                            : kv::encode(kv::erase{w->key, w->when.condition});
   w->view->group(std::string(processors::key_value::group_name))
@@ -168,16 +207,7 @@ void propose(const std::shared_ptr<wanted_write>& w) {
                    w->call,
                    [w](const troupe::response& applied) {
                      const auto r = kv::decode_write_reply(applied.data.view());
-                     if (!r) return w->call->respond(unreadable(r.error()));
-                     // Versions never come back: each of the others is tried once.
-                     const auto stands =
-                         std::find(w->when.others.begin(), w->when.others.end(), r->version);
-                     if (r->swapped || !r->existed || stands == w->when.others.end()) {
-                       return w->call->respond(written(*r, w->is_put));
-                     }
-                     w->when.condition.version = *stands;
-                     w->when.others.erase(stands);
-                     propose(w);
+                     r ? conclude(w, *r) : w->call->respond(unreadable(r.error().what));
                    },
                    [](const error& e) { return answer_of(e); }));
 }
@@ -197,8 +227,20 @@ void write(const exchange_ptr& call, const view_ptr& view, const std::string& ke
   if (!query) return call->respond(query.error());
   propose_options options;
   options.timeout = query->timeout;
-  propose(
-      std::make_shared<wanted_write>(wanted_write{call, view, key, is_put, *condition, options}));
+  std::optional<std::uint64_t> ttl_ms;
+  if (const auto text = query->values.find("ttl_ms")) {
+    ttl_ms = parse_number(*text, 1, kv::ttl_ms_max);
+    if (!ttl_ms) {
+      return call->respond(
+          invalid_argument("ttl_ms: is not a number from 1 to " + std::to_string(kv::ttl_ms_max)));
+    }
+  }
+  const bool has_idempotency_key = r.header("Idempotency-Key").has_value();
+  if (has_idempotency_key && !condition->others.empty()) {
+    return call->respond(invalid_argument("If-Match: may name one version with Idempotency-Key"));
+  }
+  propose(std::make_shared<wanted_write>(
+      wanted_write{call, view, key, is_put, *condition, options, ttl_ms, has_idempotency_key}));
 }
 
 /// What a reader makes depend on the version that stands.
@@ -208,20 +250,24 @@ struct reader_tags {
 };
 
 response found(const troupe::response& answered, const reader_tags& when) {
-  const auto r = kv::decode_get_reply(answered.data.view());
-  if (!r) return unreadable(r.error());
-  if (!r->found) return answer_of(404, "not_found", "the key is absent");
+  auto page = kv::decode_page(answered.data.view());
+  if (!page) return unreadable(page.error().message);
+  if (page->entries.empty()) return answer_of(404, "not_found", "the key is absent");
+  auto* const r = &page->entries.front();
   if (when.match && !when.match->names(r->version, false)) {
     return mismatch({false, true, r->version});
   }
   response answer;
   answer.headers.emplace_back("ETag", etag_of(r->version));
+  if (r->expires_ms != 0) {
+    answer.headers.emplace_back("Troupe-Expires-Ms", std::to_string(r->expires_ms));
+  }
   if (when.none_match && when.none_match->names(r->version, true)) {
     answer.status = 304;
     return answer;
   }
   answer.content_type = "application/octet-stream";
-  answer.body = std::string(r->value);
+  answer.body = std::move(r->value);
   return answer;
 }
 
@@ -248,31 +294,40 @@ void read(const exchange_ptr& call, cluster_view& view, const std::string& key) 
   if (!match) return call->respond(match.error());
   // One that cannot be read only costs the value once more.
   const auto none_match = tags_in(r, "If-None-Match");
-  ask(call, view, kv::encode(kv::get{key}), *options,
+  ask(call, view, kv::encode(kv::range{.prefix = key, .is_key = true}), *options,
       [when = reader_tags{*match, none_match ? *none_match : std::nullopt}](
           const troupe::response& answered) { return found(answered, when); });
 }
 
 response page(const troupe::response& answered) {
-  const auto r = kv::decode_list_reply(answered.data.view());
-  if (!r) return unreadable(r.error());
+  const auto r = kv::decode_page(answered.data.view());
+  if (!r) return unreadable(r.error().message);
   json items = json::array();
-  for (const auto& i : r->items) {
+  for (const auto& i : r->entries) {
     items.push_back({{"key", percent_encode(i.key)},
                      {"version", i.version.value()},
                      {"value", base64_encode(i.value)}});
+    if (i.expires_ms != 0) items.back()["expires_ms"] = i.expires_ms;
   }
   json body{{"items", std::move(items)}};
   body["next"] = r->next ? json(percent_encode(*r->next)) : json(nullptr);
   return json_answer(body);
 }
 
-void list(const exchange_ptr& call, cluster_view& view) {
+void list(const exchange_ptr& call, cluster_view& view, const guard& door) {
   const auto query = read_query(call->request(), query_options{}.timeout);
   if (!query) return call->respond(query.error());
+  const auto watch = query->values.find("watch").value_or("false");
+  if (equal_ignoring_case(watch, "true")) return watch_keys(call, view, *query, door);
+  if (!equal_ignoring_case(watch, "false")) {
+    return call->respond(invalid_argument("watch: is neither true nor false"));
+  }
+  if (query->values.find("cursor")) {
+    return call->respond(invalid_argument("cursor: needs watch=true; a list continues at `from`"));
+  }
   const auto options = read_options(*query);
   if (!options) return call->respond(options.error());
-  kv::list q;
+  kv::range q;
   q.prefix = query->values.find("prefix").value_or("");
   q.from = query->values.find("from").value_or("");
   if (q.prefix.size() > kv::key_bytes_max || q.from.size() > kv::key_bytes_max) {
@@ -288,7 +343,7 @@ void list(const exchange_ptr& call, cluster_view& view) {
 
 }  // namespace
 
-void add_key_value_routes(router& routes, const view_ptr& view) {
+void add_key_value_routes(router& routes, const view_ptr& view, const guard& door) {
   const std::string one = "/kv/v1/{key...}";
   routes.add("PUT", one, [view](const exchange_ptr& call, const std::string& key) {
     write(call, view, key, true);
@@ -298,8 +353,12 @@ void add_key_value_routes(router& routes, const view_ptr& view) {
   });
   routes.add("GET", one,
              [view](const exchange_ptr& call, const std::string& key) { read(call, *view, key); });
-  routes.add("GET", "/kv/v1",
-             [view](const exchange_ptr& call, const std::string&) { list(call, *view); });
+  routes.add("GET", "/kv/v1", [view, &door](const exchange_ptr& call, const std::string&) {
+    list(call, *view, door);
+  });
+  routes.add("POST", "/kv/v1", [view](const exchange_ptr& call, const std::string&) {
+    post_transaction(call, view);
+  });
 }
 
 }  // namespace troupe::http

@@ -14,7 +14,7 @@ class account_table;
 struct access_services;
 struct metrics_sources;
 
-void add_key_value_routes(router& routes, const view_ptr& view);
+void add_key_value_routes(router& routes, const view_ptr& view, const guard& door);
 void add_admin_routes(router& routes, const view_ptr& view);
 void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sources& from);
 void add_settings_routes(router& routes, const view_ptr& view, const access_services& access,

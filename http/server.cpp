@@ -13,8 +13,10 @@
 #include "http/admin/call_routes.hpp"
 #include "http/admin/conflict_routes.hpp"
 #include "http/cluster/member_routes.hpp"
+#include "http/kv/store_requests.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/routes.hpp"
+#include "http/unsupported_guarantees.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/session.hpp"
 #include "persistence/descriptor_share.hpp"
@@ -35,6 +37,7 @@ void admit(const guard& door, const std::vector<extension>& extensions, const ex
            std::function<void()> pass) {
   const auto& r = call->request();
   if (is_sent_by_foreign_page(r)) return call->respond(refuse_page(r));
+  if (auto rejected = reject_unsupported_guarantee(r)) return call->respond(std::move(*rejected));
   for (const auto& e : extensions) {
     if (auto closed = e.reject ? e.reject(r) : std::nullopt) {
       return call->respond(std::move(*closed));
@@ -56,6 +59,7 @@ class server::core {
   core(asio::io_context& io, server_options options, const view_ptr& view,
        const server_parts& parts)
       : io_(io),
+        view_(view),
         shared_(std::make_shared<serving>(std::move(options))),
         connections_max_(
             std::min(shared_->options.connections_max,
@@ -72,7 +76,7 @@ class server::core {
           admit(*door, *extensions, call, std::move(pass));
         });
     add_account_routes(shared_->routes, view, access_);
-    add_key_value_routes(shared_->routes, view);
+    add_key_value_routes(shared_->routes, view, *door);
     add_admin_routes(shared_->routes, view);
     add_call_routes(shared_->routes, view, parts.forms);
     add_conflict_routes(shared_->routes, parts.conflicts, parts.rejections);
@@ -117,6 +121,7 @@ class server::core {
   void drain() {
     if (port_) port_->close();
     shared_->drain();
+    release_key_watches(*view_);
     for (const auto& e : *extensions_) {
       if (e.drain) e.drain();
     }
@@ -141,6 +146,7 @@ class server::core {
 
  private:
   asio::io_context& io_;
+  view_ptr view_;
   /// No job of it holds this core, which waits for them when it ends.
   const std::shared_ptr<actors::blocking_work> aside_ =
       std::make_shared<actors::blocking_work>(long_answers_made, long_answers_max);

@@ -1,0 +1,126 @@
+#include "http/kv/store_requests.hpp"
+
+#include <array>
+#include <stdexcept>
+
+#include "durable/host/hosted_store.hpp"
+#include "groups/node.hpp"
+#include "http/actors/event_feed.hpp"
+#include "http/kv/transaction_json.hpp"
+#include "processors/key_value.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+namespace kv = processors::kv;
+
+std::shared_ptr<durable::hosted_store> store_of(cluster_view& view) {
+  auto* const running = dynamic_cast<node*>(&view);
+  if (running == nullptr) return nullptr;
+  return durable::find_store(*running, std::string(processors::key_value::group_name));
+}
+
+response store_missing() {
+  return answer_of(kv::explained({error_code::refused, "kv: has only plain operations", {}}));
+}
+
+template <class T>
+T value_or_throw(outcome<T> decoded) {
+  if (!decoded) throw std::runtime_error(decoded.error().message);
+  return *std::move(decoded);
+}
+
+raft::expected<std::string, error> json_of_event(std::string_view bytes) {
+  constexpr std::array<const char*, 3> kinds{"put", "delete", "expire"};
+  const auto event = value_or_throw(kv::decode_event(bytes));
+  auto changes = nlohmann::ordered_json::array();
+  for (const auto& change : event.changes) {
+    auto& one = changes.emplace_back();
+    one["kind"] = kinds.at(static_cast<std::size_t>(change.kind));
+    one["key"] = percent_encode(change.key);
+    if (change.kind == kv::change_kind::put) one["value"] = nullptr;
+    if (change.value) one["value"] = base64_encode(*change.value);
+    if (change.expires_ms != 0) one["expires_ms"] = change.expires_ms;
+  }
+  return json_answer({{"version", event.version.value()}, {"changes", std::move(changes)}}).body;
+}
+
+}  // namespace
+
+void transact(const exchange_ptr& call, cluster_view& view, const kv::transaction& wanted,
+              std::chrono::milliseconds timeout,
+              std::function<void(const kv::transaction_result&)> then) {
+  const auto key = call->request().header("Idempotency-Key");
+  if (auto problem = key ? durable::check_key("Idempotency-Key", *key) : error{};
+      problem.code != error_code::ok) {
+    return call->respond(answer_of(problem));
+  }
+  const auto store = store_of(view);
+  if (!store) return call->respond(store_missing());
+  propose_options options;
+  options.timeout = timeout;
+  store->call({.name = std::string(kv::transaction_call),
+               .message = kv::encode(wanted),
+               .caller = call->user(),
+               .idempotency_key = std::string(key.value_or(""))},
+              with_trace(call, options),
+              on_strand(
+                  call,
+                  [then = std::move(then)](const troupe::response& applied) {
+                    const auto reply = reply_in<durable::call_reply>(applied);
+                    then(value_or_throw(kv::decode_transaction_result(reply.value)));
+                  },
+                  [](const error& e) { return answer_of(kv::explained(e)); }));
+}
+
+void post_transaction(const exchange_ptr& call, const view_ptr& view) {
+  const auto query = read_query(call->request(), propose_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  auto parse = [call, view, timeout = query->timeout] {
+    auto parsed = transaction_from_json(call->request().body);
+    if (!parsed) return call->respond(answer_of(parsed.error()));
+    const auto wanted = std::make_shared<const kv::transaction>(*std::move(parsed));
+    call->post([call, view, timeout, wanted] {
+      transact(call, *view, *wanted, timeout, [call, wanted](const auto& result) {
+        call->respond(json_text_response(json_of_result(*wanted, result)));
+      });
+    });
+  };
+  call->request().body.size() > inline_json_bytes_max ? post_aside(call, parse) : parse();
+}
+
+void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string& query,
+                const guard& door) {
+  const auto key = query.values.find("key");
+  const auto prefix = query.values.find("prefix");
+  if (key && prefix) return call->respond(invalid_argument("key and prefix exclude each other"));
+  if (query.values.find("from")) {
+    return call->respond(invalid_argument("from: a watch takes a cursor in its place"));
+  }
+  const auto watched = key ? *key : prefix.value_or("");
+  if (watched.size() > kv::key_bytes_max || (key && key->empty())) {
+    return call->respond(invalid_argument(key ? "key: must have 1 to 4096 bytes"
+                                              : "prefix: has more than 4096 bytes"));
+  }
+  const auto store = store_of(view);
+  if (!store) return call->respond(store_missing());
+  const auto poll = [store](const durable::poll_query& sent, const query_options& options,
+                            completion done) {
+    return store->watch(sent, options, std::move(done));
+  };
+  serve_events(call,
+               {.actor = {std::string(key ? durable::key_watch : durable::prefix_watch),
+                          std::string(watched)},
+                .poll = poll,
+                .to_json = json_of_event,
+                .recovery = "get a new cursor, read the keys again, and watch from that cursor",
+                .need = need_of(call->request())},
+               door);
+}
+
+void release_key_watches(cluster_view& view) {
+  if (const auto store = store_of(view)) store->release_polls();
+}
+
+}  // namespace troupe::http

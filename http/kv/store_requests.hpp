@@ -1,0 +1,30 @@
+// store_requests: the requests to the key-value store that need feature level 2: transactions and
+// watches (docs/reference/http.md). Independent of the routes of single keys.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "http/query_string.hpp"
+#include "http/wire/on_strand.hpp"
+#include "processors/kv/messages.hpp"
+
+namespace troupe::http {
+
+class guard;
+
+/// Proposes it under the request's Idempotency-Key. Calls `then` on the connection's strand, or
+/// responds with the error.
+void transact(const exchange_ptr& call, cluster_view& view,
+              const processors::kv::transaction& wanted, std::chrono::milliseconds timeout,
+              std::function<void(const processors::kv::transaction_result&)> then);
+
+/// POST /kv/v1.
+void post_transaction(const exchange_ptr& call, const view_ptr& view);
+/// GET /kv/v1?watch=true.
+void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string& query,
+                const guard& door);
+/// For a graceful shutdown.
+void release_key_watches(cluster_view& view);
+
+}  // namespace troupe::http

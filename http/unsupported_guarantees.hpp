@@ -1,0 +1,15 @@
+// unsupported_guarantees: the parameters and headers with which clients of Troupe, etcd, Consul or
+// Redis ask for a condition or guarantee, and the routes that implement each. Ignoring one would
+// report a success that did not happen. Independent of handlers; Nacos routes are not its concern.
+#pragma once
+
+#include <optional>
+
+#include "http/wire/exchange.hpp"
+
+namespace troupe::http {
+
+/// A 400 that names the right form, if the request asks for something that its route lacks.
+std::optional<response> reject_unsupported_guarantee(const request& r);
+
+}  // namespace troupe::http
