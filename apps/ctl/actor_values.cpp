@@ -1,8 +1,11 @@
 #include "apps/ctl/actor_values.hpp"
 
+#include <algorithm>
 #include <ctime>
+#include <iostream>
 
 #include "codec/bounded_json.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 
@@ -15,6 +18,27 @@ raft::expected<nlohmann::json, failure> send_for_values(session& s, const http_r
   if (!body.is_discarded()) return body;
   return raft::unexpected<failure>(
       {exit_refused, "the response to " + request.target + " is not JSON; is this a Troupe node?"});
+}
+
+outcome follow_events(session& s, const std::string& target, std::string cursor,
+                      std::uint64_t limit, const std::function<void(const nlohmann::json&)>& each) {
+  // The client gives each endpoint an equal share of its timeout. A poll waits for half of that.
+  const auto share_ms = s.client.timeout().count() / std::ssize(s.client.endpoints());
+  const auto wait_ms = std::clamp<std::int64_t>(share_ms / 2, 1, 30'000);
+  for (auto left = limit; left > 0 && std::cout.good();) {
+    auto next = target + "wait_ms=" + std::to_string(wait_ms) +
+                "&limit=" + std::to_string(std::min<std::uint64_t>(left, 1'000));
+    if (!cursor.empty()) next += "&cursor=" + http::percent_encode(cursor);
+    const auto page = send_for_values(s, {"GET", next, {}, {}, true});
+    if (!page) return raft::unexpected<failure>(page.error());
+    for (const auto& event : page->at("events")) {
+      each(event);
+      --left;
+    }
+    std::cout.flush();
+    cursor = page->at("cursor").get<std::string>();
+  }
+  return {};
 }
 
 std::string actor_cell(const nlohmann::json& address) {

@@ -11,6 +11,11 @@ namespace troupe::apps {
 /// Like send_for_json().
 raft::expected<nlohmann::json, failure> send_for_values(session& s, const http_request& request);
 
+/// Polls `target`, which ends with '?' or '&', and calls `each` for up to `limit` events after
+/// `cursor`. An empty cursor means now.
+outcome follow_events(session& s, const std::string& target, std::string cursor,
+                      std::uint64_t limit, const std::function<void(const nlohmann::json&)>& each);
+
 /// "type/key", or "-" for null.
 std::string actor_cell(const nlohmann::json& address);
 /// Milliseconds since 1970 as UTC, such as "2025-01-31T12:00:00Z".

@@ -67,24 +67,10 @@ outcome call_actor(session& s, const actor_arguments& given) {
 }
 
 outcome watch_actor(session& s, const actor_arguments& given) {
-  // The client gives each endpoint an equal share of its timeout. A poll waits for half of that.
-  const auto share_ms = s.client.timeout().count() / std::ssize(s.client.endpoints());
-  const auto wait_ms = std::clamp<std::int64_t>(share_ms / 2, 1, 30'000);
-  const auto target = given.target() + "/events?wait_ms=" + std::to_string(wait_ms) + '&';
-  auto cursor = given.cursor;
-  for (auto left = given.limit; left > 0 && std::cout.good();) {
-    auto next = target + limit_parameter(left);
-    if (!cursor.empty()) next += "&cursor=" + http::percent_encode(cursor);
-    const auto page = send_for_values(s, {"GET", next, {}, {}, true});
-    if (!page) return raft::unexpected<failure>(page.error());
-    for (const auto& event : page->at("events")) {
-      static_cast<void>(report(s, event, printable(event.at("value").dump())));
-      --left;
-    }
-    std::cout.flush();
-    cursor = page->at("cursor").get<std::string>();
-  }
-  return {};
+  return follow_events(s, given.target() + "/events?", given.cursor, given.limit,
+                       [&s](const json& event) {
+                         static_cast<void>(report(s, event, printable(event.at("value").dump())));
+                       });
 }
 
 outcome list_actors(session& s, const actor_arguments& given) {
