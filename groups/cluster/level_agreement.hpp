@@ -19,7 +19,12 @@ class level_agreement {
   using time_point = std::chrono::steady_clock::time_point;
 
   /// The group is at this level.
-  void agreed(codec::group_level level) { agreed_ = std::max(agreed_, level); }
+  void agreed(codec::group_level level) {
+    if (level <= agreed_) return;
+    agreed_ = level;
+    // The same leader may have to raise the level again, when the last older node is upgraded.
+    proposed_in_ = {};
+  }
   [[nodiscard]] codec::group_level level() const { return agreed_; }
 
   /// A node connected or disconnected, or this replica became leader: check again at once.

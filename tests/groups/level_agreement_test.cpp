@@ -22,6 +22,14 @@ TEST_CASE("a leader proposes the common level once per term until the group reac
   CHECK_FALSE(level.wanted(term{3}, start + 2h, all));
 }
 
+TEST_CASE("a leader raises the level a second time in the same term") {
+  groups::level_agreement level;
+  const auto all = [] { return group_level::third; };
+  level.proposed(term{1});
+  level.agreed(group_level::second);
+  CHECK(level.wanted(term{1}, {}, all) == group_level::third);
+}
+
 TEST_CASE("a lower common level is rechecked once a second, and when a node connects") {
   groups::level_agreement level;
   int looked = 0;
