@@ -5,6 +5,7 @@
 #include "actors/system_clock.hpp"
 #include "groups/node_internals.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
+#include "nacos/operations/naming_services.hpp"
 
 namespace troupe::apps {
 
@@ -45,6 +46,11 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
   };
   o.ask = [others](raft::node_id to, raft::bytes question, completion done) {
     others->ask(to, naming::copies_part, std::move(question), share_timeout, std::move(done));
+  };
+  // A group activates a level only when every node supports it.
+  o.has_level_2 = [groups = on->inside().groups] {
+    const auto naming = groups->find(std::string(http::instances_group));
+    return naming && naming->level() >= codec::group_level::third;
   };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.

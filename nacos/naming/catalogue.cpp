@@ -117,7 +117,9 @@ std::vector<service_key> catalogue::published_by(std::string_view client) const 
 std::vector<std::string> catalogue::clients() const {
   std::vector<std::string> out;
   each_slot([&](const slot& s) {
-    for (const auto& [client, e] : s.entries) out.push_back(client);
+    for (const auto& [client, e] : s.entries) {
+      if (e.registered->ordinal == 0) out.push_back(client);
+    }
   });
   std::sort(out.begin(), out.end());
   out.erase(std::unique(out.begin(), out.end()), out.end());

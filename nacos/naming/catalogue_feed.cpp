@@ -138,9 +138,10 @@ void catalogue::overlays_begin() {
 void catalogue::show_again(change& in, std::string_view tag) {
   // Names of clusters hold no colon.
   const std::string address(tag.substr(0, tag.rfind(':')));
-  for (const auto* kind : {"#false", "#true"}) {
-    const auto at = in->entries.find(address + kind);
-    if (at == in->entries.end() || at->second.registered->tag() != tag) continue;
+  // '#' and '/', which follow the address in a client's name, sort before the digits.
+  const auto end = in->entries.lower_bound(address + '0');
+  for (auto at = in->entries.lower_bound(address); at != end; ++at) {
+    if (at->second.registered->tag() != tag) continue;
     at->second.shown = shown_of(*in, at->second.registered);
     in.touch();
   }

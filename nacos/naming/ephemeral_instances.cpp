@@ -1,6 +1,7 @@
 #include "nacos/naming/ephemeral_instances.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "nacos/naming/beat_times.hpp"
@@ -22,6 +23,25 @@ bool shows(const service& s, const std::string& client) {
       std::lower_bound(s.hosts.begin(), s.hosts.end(), client,
                        [](const host_ptr& h, const std::string& c) { return h->client() < c; });
   return found != s.hosts.end() && (*found)->client() == client;
+}
+
+/// Numbers the instances that share an address, and drops exact duplicates.
+std::map<std::string, host> by_address(std::vector<host> batch) {
+  const auto fields = [](const host* h) {
+    return std::tie(h->ip, h->port, h->cluster, h->healthy, h->enabled, h->weight, h->generated_id,
+                    h->metadata);
+  };
+  const auto less = [&](const host* a, const host* b) { return fields(a) < fields(b); };
+  std::set<const host*, decltype(less)> seen(less);
+  std::map<std::string, std::uint32_t> counts;
+  std::map<std::string, host> out;
+  for (auto h = batch.rbegin(); h != batch.rend(); ++h) {
+    if (seen.contains(&*h)) continue;
+    h->ordinal = counts[address_of(h->ip, h->port)]++;
+    auto address = h->address();
+    seen.insert(&(out[std::move(address)] = std::move(*h)));
+  }
+  return out;
 }
 
 }  // namespace
@@ -298,11 +318,7 @@ std::set<std::string> ephemeral_instances::take_doubted() {
 std::optional<ephemeral_failure> ephemeral_instances::publish(const std::string& connection,
                                                               const service_key& service,
                                                               std::vector<host> hosts) {
-  std::map<std::string, host> wanted;
-  for (auto& h : hosts) {
-    auto address = address_of(h.ip, h.port);
-    wanted.insert_or_assign(std::move(address), std::move(h));
-  }
+  auto wanted = by_address(std::move(hosts));
   const std::lock_guard lock(mutex_);
   advance();
   if (const auto refused = refusal_of(service, wanted)) return refused;

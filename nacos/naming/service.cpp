@@ -8,8 +8,14 @@ service_key key_of(const processors::naming::service& s) {
   return {std::string(s.namespace_id), std::string(s.service_group), std::string(s.name)};
 }
 
+std::string host::address() const {
+  auto out = ip + ':' + std::to_string(port);
+  if (ordinal != 0) out.append("/").append(std::to_string(ordinal));
+  return out;
+}
+
 std::string host::client() const {
-  return ip + ':' + std::to_string(port) + (ephemeral ? "#true" : "#false");
+  return address() + (ephemeral ? "#true" : "#false");
 }
 
 std::string host::instance_id(const service_key& s) const {

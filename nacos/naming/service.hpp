@@ -46,7 +46,11 @@ struct host {
   /// When `healthy` last changed, ms since the epoch, and why; 0 and empty before it ever did.
   std::uint64_t health_since_ms = 0;
   std::string health_reason;
+  /// Distinguishes the instances that one batch registers at the same address. The last one has 0.
+  std::uint32_t ordinal = 0;
 
+  /// "ip:port", followed by "/ordinal" unless that is 0. Unique within a service.
+  [[nodiscard]] std::string address() const;
   /// "ip:port#false", "ip:port#true" for an ephemeral one: who publishes it.
   [[nodiscard]] std::string client() const;
   /// As clients see it: the generated one, else "ip#port#cluster#group@@name".

@@ -1,6 +1,7 @@
 #include "nacos/naming/copies/copies_codec.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "nacos/state/naming/naming_fields.hpp"
@@ -115,7 +116,7 @@ owner_status read_status(payload_reader& r, bool is_long) {
   return h;
 }
 
-host_ptr read_host(payload_reader& r) {
+host_ptr read_host(payload_reader& r, std::string_view address) {
   auto h = std::make_shared<host>();
   h->ephemeral = true;
   h->ip = r.text("ip", state::ip_bytes_max);
@@ -128,6 +129,12 @@ host_ptr read_host(payload_reader& r) {
   h->metadata = state::read_text_map(r, "metadata");
   h->health_since_ms = r.integer("health since");
   h->health_reason = r.text("health reason");
+  // A host name may contain '/', but no port does.
+  const auto slash = address.find('/', address.rfind(':'));
+  if (slash != std::string_view::npos) {
+    std::from_chars(address.data() + slash + 1, address.data() + address.size(), h->ordinal);
+    if (h->address() != address) r.fail("address: does not match the instance");
+  }
   return h;
 }
 
@@ -140,7 +147,7 @@ copied_instance read_copied(payload_reader& r) {
   c.beats = r.boolean("beats");
   const auto fields = r.array("instance", 10);
   if (fields == 10) {
-    c.instance = read_host(r);
+    c.instance = read_host(r, c.name.address);
   } else if (fields != 0) {
     r.fail("instance: must have 0 or 10 fields");
   }

@@ -26,7 +26,7 @@ struct instance_owner {
 
 struct instance_name {
   service_key service;
-  std::string address;  ///< "ip:port"
+  std::string address;  ///< see host::address()
   friend auto operator<=>(const instance_name&, const instance_name&) = default;
 };
 

@@ -66,6 +66,26 @@ void shared_instances::review() {
   for (const auto& name : copies_.next_names(reviewed_at_once)) show(name);
 }
 
+void shared_instances::publish_withheld() {
+  if (withheld_.empty()) return;
+  if (!options_.has_level_2()) {
+    if (std::exchange(has_warned_of_level_, true)) return;
+    actors::log_warning(
+        "service {} has several instances at one address, which needs feature level 2; only the "
+        "last is listed until all nodes are upgraded",
+        withheld_.begin()->first.service.grouped());
+    return;
+  }
+  for (std::size_t i = 0; i < reviewed_at_once && !withheld_.empty(); ++i) {
+    const auto first = withheld_.extract(withheld_.begin());
+    auto& r = first.mapped();
+    copies_.publish(first.key(), std::make_shared<const host>(std::move(r.instance)),
+                    r.registered_us, r.beats);
+    show(first.key());
+    ++changes_;
+  }
+}
+
 void shared_instances::warn_about_clocks() {
   const auto behind = behind_ms();
   if (behind < warned_ms_ + lead_ms_max) return;
@@ -82,6 +102,14 @@ std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_k
                                                                  ephemeral_registration r) {
   const auto client = r.instance.client();
   const auto name = name_of(key, client);
+  if (r.instance.ordinal != 0) {
+    const std::lock_guard lock(mutex_);
+    if (!options_.has_level_2()) {
+      withheld_.insert_or_assign(name, std::move(r));
+      return std::nullopt;
+    }
+    withheld_.erase(name);
+  }
   auto h = std::make_shared<const host>(std::move(r.instance));
   ready_answers ready;
   std::optional<ephemeral_refusal> refused;
@@ -106,7 +134,8 @@ bool shared_instances::erase_ephemeral(const service_key& key, std::string_view 
   ready_answers ready;
   {
     const auto lock = at_this_moment();
-    if (!copies_.withdraw(name)) return false;
+    const bool was_withheld = withheld_.erase(name) != 0;
+    if (!copies_.withdraw(name)) return was_withheld;
     show(name);
     ++changes_;
     ready = answers(false);
@@ -251,6 +280,7 @@ void shared_instances::tick() {
   copies_.expire();
   show_changed();
   review();
+  publish_withheld();
   warn_about_clocks();
   for (int i = 0; i < start_steps_at_once && copies_.catch_up(); ++i) show_changed();
   if (copies_.has_caught_up()) catalogue_->copies_loaded();

@@ -31,6 +31,8 @@ struct shared_instances_options {
   std::function<std::vector<raft::node_id>()> others;
   /// Sends a request to the same component on another node.
   std::function<void(raft::node_id, raft::bytes question, completion done)> ask;
+  /// Whether all nodes support feature level 2, which allows several instances at one address.
+  std::function<bool()> has_level_2 = [] { return true; };
 };
 
 class shared_instances final : public ephemeral_display,
@@ -94,6 +96,7 @@ class shared_instances final : public ephemeral_display,
   void show(const instance_name& name);
   void show_changed();
   void review();
+  void publish_withheld();
   void warn_about_clocks();
   [[nodiscard]] ready_answers answers(bool all);
   void ask_due(std::unique_lock<std::mutex> lock);
@@ -110,6 +113,10 @@ class shared_instances final : public ephemeral_display,
   mutable std::mutex mutex_;  ///< taken before the catalogue's
   mutable copies copies_;     ///< mutable because reads advance its time
   std::map<raft::node_id, waiting> waiting_;
+  /// Instances with an ordinal, until the cluster has the level for them. Older nodes would confuse
+  /// them with the other instance at their address. Bounded by the instances of this node.
+  std::map<instance_name, ephemeral_registration> withheld_;
+  bool has_warned_of_level_ = false;
   std::uint64_t warned_ms_ = 0;  ///< the clock difference that was last logged
 };
 

@@ -46,6 +46,36 @@ std::string ip_of(int i) {
 
 }  // namespace
 
+TEST_CASE("instances that share an address reach every node once the cluster has level 2") {
+  world w(3);
+  w.set_level_2(false);
+  const auto publish = [&](const char* connection, const char* ip) {
+    std::vector<naming::host> batch(2);
+    for (auto& h : batch) h.ip = ip;
+    batch[0].metadata["says"] = "dubbo";
+    batch[1].metadata["says"] = "tri";
+    REQUIRE_FALSE(w.own(0).publish(connection, orders, batch));
+  };
+  publish("stays", "10.0.0.1");
+  publish("ends", "10.0.0.2");
+  w.run_for(20 * second);
+  CHECK(w.all_show("10.0.0.1=tri 10.0.0.2=tri"));
+  w.own(0).end("ends");
+  w.set_level_2(true);
+  w.run_for(second);
+  CHECK(w.all_show("10.0.0.1=tri 10.0.0.1=dubbo"));
+  w.own(0).end("stays");
+  w.run_for(second);
+  CHECK(w.all_show(""));
+  publish("again", "host/name");
+  w.run_for(second);
+  w.save(1);
+  kill_all(w);
+  start_all(w);
+  w.run_for(20 * second);
+  CHECK(w.all_show("host/name=tri host/name=dubbo"));
+}
+
 TEST_CASE("a registration and its removal reach every node within a second") {
   world w(3);
   w.run_for(2 * second);

@@ -72,6 +72,7 @@ void world::start(std::size_t n) {
   s.copies.grace_ms = grace_ms_;
   s.wall_ms = [this, n] { return epoch_ms + now_ms_ + nodes_[n].ahead_ms; };
   s.steady_ms = [this] { return now_ms_; };
+  s.has_level_2 = [this] { return has_level_2_; };
   s.others = [this, n] {
     std::vector<raft::node_id> all;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
