@@ -1,9 +1,11 @@
 #include "nacos/state/locks/locks.hpp"
 
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "nacos/state/locks/owned_lock.hpp"
 #include "processors/fixed_width.hpp"
 
 namespace troupe::processors {
@@ -14,6 +16,8 @@ namespace {
 //   'c'              → locks held, last fence
 //   'l' name         → expiry in ms since the epoch, connection, NUL, address
 //   'u' until, name  → empty; an index of the locks by expiry
+// The name of an owned lock begins with NUL and 'r' (reentrant) or 'n'; its expiry is followed by
+// the record of owned_lock.hpp.
 constexpr std::string_view counters_key = "c";
 constexpr char lock_space = 'l';
 constexpr char until_space = 'u';
@@ -69,6 +73,30 @@ std::optional<held_lock> read_lock(const persistence::state_view& view, std::str
                    std::string(texts.substr(end + 1))};
 }
 
+std::string stored_name(const locks::owned_name& lock) {
+  return std::string{text_end, lock.is_reentrant ? 'r' : 'n'} + lock.name;
+}
+
+/// The result points into `stored`.
+locks::owned_lock owned_lock_in(const std::optional<std::string>& stored) {
+  if (!stored || stored->size() <= fixed_bytes) return {};
+  return locks::decode_owned_lock(read_fixed(*stored),
+                                  std::string_view(*stored).substr(fixed_bytes));
+}
+
+void store_lock(persistence::state_batch& batch, lock_counters& c, std::uint64_t until_ms,
+                std::string_view name, std::string_view rest) {
+  std::string record;
+  append_fixed(record, until_ms);
+  batch.put(lock_key(name), record.append(rest));
+  batch.put(until_key(until_ms, name), {});
+  ++c.held;
+}
+
+std::string holder_record(const locks::holder& by) {
+  return std::string(by.connection).append(1, text_end).append(by.address);
+}
+
 void free_lock(persistence::state_batch& batch, lock_counters& c, std::uint64_t until_ms,
                std::string_view name) {
   batch.erase(lock_key(name));
@@ -100,13 +128,7 @@ locks::reply lock_table::perform(const locks::acquire& c, persistence::state_bat
     write_lock_counters(batch, counters);
     return {};
   }
-  const auto until_ms = now_ms + c.held_ms;
-  std::string record;
-  append_fixed(record, until_ms);
-  record.append(c.by.connection).append(1, text_end).append(c.by.address);
-  batch.put(lock_key(c.name), record);
-  batch.put(until_key(until_ms, c.name), {});
-  ++counters.held;
+  store_lock(batch, counters, now_ms + c.held_ms, c.name, holder_record(c.by));
   ++counters.last_fence;
   write_lock_counters(batch, counters);
   return {true, counters.last_fence};
@@ -124,6 +146,40 @@ locks::reply lock_table::perform(const locks::release& c, persistence::state_bat
   return {!is_expired, 0};
 }
 
+locks::reply lock_table::perform(const locks::renew& c, persistence::state_batch& batch) {
+  const auto now_ms = c.stamp.proposer_ms;
+  const auto current = read_lock(batch, c.name);
+  if (!current || current->until_ms <= now_ms || !current->is_of(c.by)) return {};
+  auto counters = read_lock_counters(batch);
+  free_lock(batch, counters, current->until_ms, c.name);
+  store_lock(batch, counters, now_ms + c.held_ms, c.name,
+             holder_record({current->connection, current->address}));
+  return {true, 0};
+}
+
+locks::owned_reply lock_table::perform(const locks::owned_command& c,
+                                       persistence::state_batch& batch) {
+  auto counters = read_lock_counters(batch);
+  forget_some(batch, counters, c.stamp.proposer_ms);
+  const auto name = stored_name(c.lock);
+  const auto stored = batch.get(lock_key(name));
+  auto lock = owned_lock_in(stored);
+  locks::owned_reply out;
+  if (stored || counters.held < locks_max_) {
+    if (stored) free_lock(batch, counters, lock.until_ms, name);
+    const auto owner_before = lock.owner;
+    out = lock.perform(c, counters.last_fence);
+    if (!lock.owner.empty()) store_lock(batch, counters, lock.until_ms, name, locks::encode(lock));
+    if (lock.is_reserved() && lock.owner != owner_before) has_passed_on_ = true;
+  }
+  write_lock_counters(batch, counters);
+  return out;
+}
+
+void lock_table::committed() {
+  if (has_passed_on_.exchange(false) && passed_on_) passed_on_();
+}
+
 troupe::reply lock_table::apply(const command& entry, persistence::state_batch& batch) {
   const auto decoded = locks::decode_command(entry.data.view());
   if (!decoded) return troupe::reply::refused("locks: " + decoded.error().what);
@@ -139,8 +195,17 @@ troupe::reply lock_table::apply(const command& entry, persistence::state_batch& 
       *decoded);
 }
 
-troupe::reply lock_table::query(std::string_view, const persistence::state_view&) const {
-  return troupe::reply::refused("locks: queries are not supported");
+troupe::reply lock_table::query(std::string_view request,
+                                const persistence::state_view& view) const {
+  const auto asked = locks::decode_query(request);
+  if (!asked) return troupe::reply::refused("locks: " + asked.error().what);
+  std::deque<std::optional<std::string>> records;  // the reply points into them
+  locks::availability_reply out;
+  for (const auto& name : asked->locks) {
+    const auto& stored = records.emplace_back(view.get(lock_key(stored_name(name))));
+    out.locks.push_back(owned_lock_in(stored).availability_at(asked->now_ms));
+  }
+  return troupe::reply::ok(locks::encode(out));
 }
 
 }  // namespace troupe::processors

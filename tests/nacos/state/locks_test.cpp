@@ -9,6 +9,7 @@ namespace locks_test {
 
 using namespace troupe;
 using namespace troupe::processors;
+using locks::owned_action;
 using test::hex;
 
 namespace {
@@ -20,6 +21,7 @@ struct rig {
   test::applied_group<lock_table> group;
   std::uint64_t now_ms = 1'000'000;
   std::uint64_t requests = 0;
+  locks::owned_name name{"l", true};
 
   explicit rig(std::uint64_t locks_max = 100) : group(locks_max) {}
 
@@ -35,6 +37,18 @@ struct rig {
   }
   bool free(std::string_view name, const locks::holder& by) {
     return send(locks::release{name, by, next()}).done;
+  }
+  locks::owned_reply owned(owned_action action, std::string_view owner, std::uint64_t wait_ms = 0) {
+    const auto r = group.apply(
+        locks::encode(locks::owned_command{action, name, owner, 1'000, wait_ms, next()}));
+    REQUIRE(r.success);
+    return locks::decode_owned_reply(r.data).value();
+  }
+  /// "anyone", the owner for which the lock is reserved, or empty.
+  [[nodiscard]] std::string available_to() const {
+    const auto r = group.ask(locks::encode(locks::availability_query{now_ms, {name}}));
+    const auto found = locks::decode_availability(r.data).value().locks.at(0);
+    return std::string(found.is_free ? "anyone" : found.reserved_for);
   }
 };
 
@@ -97,6 +111,103 @@ TEST_CASE("the number of held locks is limited, and expired locks leave no recor
     if (key[0] != 'r') left += key;
   }
   CHECK(left == "c");
+}
+
+TEST_CASE("only the holder renews a lock, and only before it expires") {
+  rig r;
+  const auto renew = [&](const locks::holder& by) {
+    return r.send(locks::renew{{"l", by, 1'000, r.next()}}).done;
+  };
+  r.take("l", alice);
+  r.owned(owned_action::acquire, "a");
+  for (int round = 0; round < 2; ++round) {
+    r.now_ms += 999;
+    CHECK_FALSE(renew(bob));
+    CHECK_FALSE(r.owned(owned_action::renew, "b").done);
+    CHECK(renew(alice));
+    CHECK(r.owned(owned_action::renew, "a").done);
+  }
+  r.now_ms += 1'000;
+  CHECK_FALSE(renew(alice));
+  CHECK_FALSE(r.owned(owned_action::renew, "a").done);
+}
+
+TEST_CASE("a reentrant lock is free after as many releases as acquisitions") {
+  rig r;
+  CHECK(r.owned(owned_action::acquire, "a") == locks::owned_reply{true, 1, 1, 0});
+  CHECK(r.owned(owned_action::acquire, "a") == locks::owned_reply{true, 1, 2, 0});
+  CHECK_FALSE(r.owned(owned_action::release, "b").done);
+  CHECK(r.owned(owned_action::release, "a").holds == 1);
+  CHECK_FALSE(r.owned(owned_action::acquire, "b").done);
+  CHECK(r.owned(owned_action::release, "a").done);
+  CHECK(r.owned(owned_action::acquire, "b") == locks::owned_reply{true, 2, 1, 0});
+  r.name.is_reentrant = false;
+  CHECK(r.owned(owned_action::acquire, "a").done);
+  CHECK_FALSE(r.owned(owned_action::acquire, "a").done);
+}
+
+TEST_CASE("waiting owners get a lock in order, unless they cancel or time out") {
+  rig r;
+  int handovers = 0;
+  r.group.processor().observe([&] { ++handovers; });
+  r.owned(owned_action::acquire, "a");
+  r.owned(owned_action::acquire, "impatient", 10);
+  for (const auto* owner : {"b", "c", "d", "e"}) r.owned(owned_action::acquire, owner, 9'000);
+  r.now_ms += 10;
+  CHECK(r.owned(owned_action::acquire, "c", 9'000).position == 2);
+  r.owned(owned_action::cancel_wait, "b");
+  CHECK(r.available_to().empty());
+  r.owned(owned_action::release, "a");
+  CHECK(r.available_to() == "c");
+  CHECK(handovers == 1);
+  CHECK_FALSE(r.owned(owned_action::acquire, "a").done);
+  CHECK_FALSE(r.owned(owned_action::release, "c").done);
+  r.owned(owned_action::cancel_wait, "c");
+  CHECK(r.owned(owned_action::acquire, "d").done);
+  r.owned(owned_action::release, "d");
+  CHECK(r.available_to() == "e");
+}
+
+TEST_CASE("dead waiters delay a lock by one reservation, and the queue is limited") {
+  rig r;
+  r.owned(owned_action::acquire, "a");
+  for (std::uint32_t i = 1; i <= 257; ++i) {
+    REQUIRE(r.owned(owned_action::acquire, std::to_string(i), 9'000).position == i % 257);
+  }
+  r.owned(owned_action::release, "a");
+  r.now_ms += 1'999;
+  CHECK(r.available_to() == "1");
+  r.now_ms += 1;
+  CHECK(r.available_to() == "anyone");
+  CHECK(r.owned(owned_action::acquire, "b").done);
+  r.owned(owned_action::release, "b");
+  CHECK(r.available_to() == "anyone");
+}
+
+TEST_CASE("owned locks count towards the limit") {
+  rig r(1);
+  r.owned(owned_action::acquire, "a");
+  CHECK_FALSE(r.take("plain", alice).done);
+  r.now_ms += 1'000;
+  CHECK(r.take("plain", alice).done);
+  CHECK_FALSE(r.owned(owned_action::acquire, "a").done);
+}
+
+TEST_CASE("the bytes of renewals and owned locks do not change") {
+  const stamp s{1, 2, raft::node_id{3}};
+  CHECK(hex(locks::encode(locks::renew{{"a", {"c", "1"}, 5, s}})) ==
+        "98010103a161a163a1310593010203");
+  const locks::owned_command c{owned_action::renew, {"a", true}, "o", 5, 6, s};
+  CHECK(hex(locks::encode(c)) == "9a01010402a161c3a16f050693010203");
+  CHECK(hex(locks::encode(locks::owned_reply{true, 7, 2, 0})) == "97010304c3070200");
+  CHECK(hex(locks::encode(locks::availability_query{1, {c.lock}})) == "95010205019192a161c3");
+  CHECK(hex(locks::encode(locks::availability_reply{{{false, "o"}}})) == "940103059192c2a16f");
+  rig r;
+  r.now_ms = 1;
+  r.owned(owned_action::acquire, "a");
+  r.owned(owned_action::acquire, "b", 4);
+  CHECK(hex(r.group.keys().at(std::string("l\0rl", 4))) ==
+        "00000000000003e9960104a16101019192a16205");
 }
 
 TEST_CASE("the log bytes of lock commands do not change") {
