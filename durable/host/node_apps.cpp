@@ -27,6 +27,7 @@ error node::add(const app& added) {
   failed = parts.add({.name = name,
                       .id = codec::group_id_of(name),
                       .make_processor = groups::host_maker(host->shard_processor(), parts.queries),
+                      .followers_may_lag = true,  // see docs/internals/actor-host.md
                       .gate = host});
   if (failed.code == error_code::ok) host->start(parts.system());
   return failed;
