@@ -45,8 +45,8 @@ def build_etcd_load(root, output):
 
 def build_troupe(root, preset):
     """The server and every program that loads or watches it: bench/programs/troupe_bench.cpp, …"""
-    mains = (root / "apps").glob("troupe_bench*_main.cpp")
-    loads = sorted(main.name.removesuffix("_main.cpp").replace("_", "-") for main in mains)
+    mains = (root / "bench" / "programs").glob("troupe_bench*.cpp")
+    loads = sorted(main.stem.replace("_", "-") for main in mains if "actors" not in main.stem)
     shell(root, f"build {preset} trouped {' '.join(loads)}")
 
 
