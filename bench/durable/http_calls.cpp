@@ -1,0 +1,112 @@
+// Implements call_http() of scenarios.hpp: one HTTP/1.1 connection per client, on one thread.
+#include <boost/asio/connect.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/write.hpp>
+#include <boost/beast/core/flat_buffer.hpp>
+#include <charconv>
+#include <deque>
+#include <stdexcept>
+
+#include "bench/durable/closed_loop.hpp"
+#include "bench/http_answer_reader.hpp"
+#include "codec/address.hpp"
+
+namespace troupe::bench {
+namespace {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+
+/// A request is `before_key`, the key and `after_key`. The response has a number after `prefix`.
+struct request_form {
+  std::string before_key;
+  std::string after_key;
+  std::string prefix;
+};
+
+request_form form_of(const call_settings& settings) {
+  const auto with_body = [&](const std::string& body) {
+    return " HTTP/1.1\r\nHost: " + settings.endpoints.front() +
+           "\r\nContent-Type: application/json\r\nContent-Length: " + std::to_string(body.size()) +
+           "\r\n\r\n" + body;
+  };
+  const auto increment = "/increment" + with_body(R"({"by":1})");
+  if (settings.operation == "call") return {"POST /actors/v1/bench/counter/", increment, ""};
+  if (settings.operation == "restate") return {"POST /counter/", increment, ""};
+  if (settings.operation == "put") return {"PUT /kv/v1/", with_body("12345678"), R"({"version":)"};
+  throw std::runtime_error(settings.operation + " does not work with --http");
+}
+
+class http_caller {
+ public:
+  http_caller(tcp::socket socket, const request_form& form, closed_loop& loop, std::size_t number)
+      : socket_(std::move(socket)), form_(form), loop_(loop), number_(number) {}
+
+  void send_next() {
+    const auto key = loop_.begin(number_);
+    if (!key) return;
+    request_.assign(form_.before_key).append(std::to_string(*key)).append(form_.after_key);
+    asio::write(socket_, asio::buffer(request_));  // the socket's buffer is empty, so it fits
+    response_.emplace();
+    read();
+  }
+
+ private:
+  void read() {
+    socket_.async_read_some(buffer_.prepare(4096), [this](auto failed, std::size_t bytes) {
+      buffer_.commit(bytes);
+      if (!failed) buffer_.consume(response_->put(buffer_.data(), failed));
+      if (failed && failed != boost::beast::http::error::need_more) {
+        return loop_.fail(failed.message());
+      }
+      response_->is_done() ? complete() : read();
+    });
+  }
+
+  void complete() {
+    const auto body = response_->body_start();
+    std::uint64_t number = 0;
+    if (response_->status() != 200 || !body.starts_with(form_.prefix) ||
+        std::from_chars(body.data() + form_.prefix.size(), body.data() + body.size(), number).ec !=
+            std::errc{}) {
+      return loop_.fail("status " + std::to_string(response_->status()) + ": " + std::string(body));
+    }
+    loop_.complete(number_, number);
+    send_next();
+  }
+
+  tcp::socket socket_;
+  const request_form& form_;
+  closed_loop& loop_;
+  const std::size_t number_;
+  std::string request_;
+  boost::beast::flat_buffer buffer_;
+  std::optional<http_answer_reader> response_;
+};
+
+}  // namespace
+
+measurements call_http(const call_settings& settings) {
+  const auto form = form_of(settings);
+  const auto address = codec::split_address(settings.endpoints.front());
+  if (!address) throw std::runtime_error("--endpoints: expected host:port");
+  asio::io_context io(1);
+  const auto resolved = tcp::resolver(io).resolve(address->host, address->port);
+  std::vector<tcp::socket> sockets;
+  for (std::size_t i = 0; i < settings.clients; ++i) {
+    asio::connect(sockets.emplace_back(io), resolved);
+    sockets.back().set_option(tcp::no_delay(true));
+  }
+  closed_loop loop(settings);
+  std::deque<http_caller> callers;
+  for (auto& socket : sockets) {
+    callers.emplace_back(std::move(socket), form, loop, callers.size()).send_next();
+  }
+  while (io.run_one_for(std::chrono::minutes(1)) > 0) {
+  }
+  if (!io.stopped()) loop.fail("no response within a minute");
+  return loop.finish();
+}
+
+}  // namespace troupe::bench

@@ -1,0 +1,100 @@
+// Implements call_native() of scenarios.hpp.
+#include <latch>
+#include <stdexcept>
+
+#include "bench/durable/bench_app.hpp"
+#include "bench/durable/closed_loop.hpp"
+#include "durable/protocol.hpp"
+#include "processors/key_value.hpp"
+#include "processors/key_value_messages.hpp"
+#include "troupe/client.hpp"
+
+namespace troupe::bench {
+namespace {
+
+namespace kv = processors::kv;
+
+std::string receiver_of(std::uint64_t key, const call_settings& settings) {
+  return std::to_string((key + settings.keys / 2) % settings.keys);
+}
+
+class native_callers {
+ public:
+  native_callers(client& through, const call_settings& settings)
+      : through_(through),
+        settings_(settings),
+        store_(through.group(std::string(processors::key_value::group_name))),
+        running_(static_cast<std::ptrdiff_t>(settings.clients)),
+        loop_(settings) {}
+
+  measurements run() {
+    for (std::size_t i = 0; i < settings_.clients; ++i) send_next(i);
+    running_.wait();
+    return loop_.finish();
+  }
+
+ private:
+  void send_next(std::size_t caller) {
+    const auto key = loop_.begin(caller);
+    if (!key) return running_.count_down();
+    if (settings_.operation == "put") return put(caller, std::to_string(*key));
+    const auto done = [this, caller](const outcome<std::uint64_t>& total) {
+      total ? loop_.complete(caller, *total) : loop_.fail(total.error().message);
+      send_next(caller);
+    };
+    const ref<counter> actor(through_, app_name, std::to_string(*key));
+    if (settings_.operation == "call") return actor.call(increment{1}, {}, done);
+    actor.call(forward{receiver_of(*key, settings_)}, {}, done);
+  }
+
+  void put(std::size_t caller, const std::string& key) {
+    const auto done = [this, caller](const result& r) {
+      if (!r) {
+        loop_.fail(r.error().message);
+      } else if (const auto reply = kv::decode_write_reply(r->data.view())) {
+        loop_.complete(caller, reply->version.value());
+      } else {
+        loop_.fail(reply.error().what);
+      }
+      send_next(caller);
+    };
+    store_.propose(raft::bytes(kv::encode(kv::put{key, "12345678", {}})), {}, done);
+  }
+
+  client& through_;
+  const call_settings& settings_;
+  const group store_;
+  std::latch running_;
+  closed_loop loop_;
+};
+
+/// No message may be queued or rejected, and a sample of the senders must agree with its receivers.
+void check_messages(client& through, const call_settings& settings) {
+  const auto reply = through.group(app_name).query(durable::encode(durable::status_query{})).get();
+  if (!reply) throw std::runtime_error(reply.error().message);
+  const auto status = durable::decode_reply<durable::shard_status>(reply->data.view());
+  if (!status || status->messages.count != 0 || status->dead_letters.count != 0) {
+    throw std::runtime_error("messages are still queued, or have become dead letters");
+  }
+  for (std::uint64_t key = 0; key < settings.keys; key += 1 + settings.keys / 100) {
+    const auto from = ref<counter>(through, app_name, std::to_string(key)).call(show{}).get();
+    const auto to = ref<counter>(through, app_name, receiver_of(key, settings)).call(show{}).get();
+    if (from && to && from->sent == to->received) continue;
+    throw std::runtime_error("the messages of actor " + std::to_string(key) + " did not arrive");
+  }
+}
+
+}  // namespace
+
+measurements call_native(const call_settings& settings) {
+  if (settings.operation == "restate") throw std::runtime_error("restate needs --http");
+  client_options options;
+  options.endpoints = settings.endpoints;
+  const auto through = client::connect(options);
+  if (!through) throw std::runtime_error(through.error().message);
+  auto measured = native_callers(**through, settings).run();
+  if (settings.operation == "send") check_messages(**through, settings);
+  return measured;
+}
+
+}  // namespace troupe::bench
