@@ -173,7 +173,7 @@ class app_client::event_watch final : public poller, public subscription::watch 
   void updated(poll_reply reply) override {
     if (reply.is_expired) {
       return failed({error_code::cursor_expired,
-                     "the events after this cursor are no longer available; read the actor again "
+                     "the events after this cursor are no longer available; read the state again "
                      "and watch from the new cursor",
                      {}});
     }

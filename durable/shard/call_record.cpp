@@ -95,12 +95,12 @@ std::optional<reply> call_record::find_by_key() {
       return repeat_reply(w_, decode_row<call_reply>(stored->response));
     }
     return failed_reply(error_code::invalid_argument,
-                        "idempotency key: was already used for a different command to this actor");
+                        "idempotency key: was already used for a different request");
   }
   if (w_.record.status.idempotency_keys.bytes < w_.limits.idempotency_bytes_max) {
     return std::nullopt;
   }
-  return failed_reply(error_code::overloaded, "the app's idempotency keys take their limit of " +
+  return failed_reply(error_code::overloaded, "idempotency keys take their limit of " +
                                                   std::to_string(w_.limits.idempotency_bytes_max) +
                                                   " bytes; retry when some have expired");
 }
@@ -126,7 +126,7 @@ std::optional<reply> call_record::find_by_lane() {
     return repeat_reply(w_, {.is_stale = true});
   }
   if (lane_ || w_.record.status.lanes < w_.limits.lanes_max) return std::nullopt;
-  return failed_reply(error_code::overloaded, "the app has its limit of " +
+  return failed_reply(error_code::overloaded, "the group has its limit of " +
                                                   std::to_string(w_.limits.lanes_max) +
                                                   " recent callers; retry later or reuse a client");
 }
