@@ -50,11 +50,11 @@ TEST_CASE("a repeat of a failed call fails although it would now succeed") {
   CHECK(s.notes("a").empty());
 }
 
-TEST_CASE("a call on a known lane reads three rows and writes three and does not scan") {
+TEST_CASE("a call on a known lane reads two rows and writes three and does not scan") {
   test_shard s;
   s.call(lane_call(s, 'l', 1, {{verb::note, "1"}}));
   s.call(lane_call(s, 'l', 2, {{verb::note, "2"}}));
-  CHECK(s.reads == 3);
+  CHECK(s.reads == 2);
   CHECK(s.writes == 3);
   CHECK(s.scans == 0);
 }
@@ -130,23 +130,34 @@ TEST_CASE("a full lane table rejects only new lanes") {
   CHECK(s.apply(lane_call(s, '1', 2, {})).success);
 }
 
-TEST_CASE("an hour of short-lived clients leaves only the lanes of the last 15 minutes") {
+/// Every 1,000th client gets a response of almost 1 MiB, and repeats its call.
+static void serve_clients_for_an_hour(std::uint64_t clients) {
   test_shard s;
   std::uint64_t counter = 0;
   std::uint64_t lanes_most = 0;
-  for (int client = 0; client < 2000; ++client) {
+  for (std::uint64_t client = 0; client < clients; ++client) {
     call_lanes lanes([&] { return ++counter; });
-    auto call = test_shard::call_of("a", {});
+    const bool is_large = client % 1000 == 0;
+    auto call = test_shard::call_of("a", {{verb::respond, "", is_large ? 1'048'000 : 1}});
     call.id = lanes.begin(0);
     call.id.position = s.summary.status.position;
-    s.stamp.time_ms += 1800;
+    s.stamp.time_ms += 3'600'000 / clients;
     if (s.call(call).is_stale) FAIL("client " << client << " is stale");
+    if (is_large) CHECK(s.call(call).value.size() > 1'048'000);
     if (s.summary.status.next_tick_ms <= s.stamp.time_ms) s.tick(0);
     lanes_most = std::max(lanes_most, s.summary.status.lanes);
   }
-  CHECK(lanes_most >= 500);
-  CHECK(lanes_most <= 510);
+  CHECK(lanes_most >= clients / 4);
+  CHECK(lanes_most <= clients / 4 + clients / 200);
   CHECK(s.rows('c') == s.status().lanes);
+}
+
+TEST_CASE("an hour of short-lived clients leaves only the lanes of the last 15 minutes") {
+  serve_clients_for_an_hour(2'000);
+}
+
+TEST_CASE("a shard serves 100,000 short-lived clients in an hour", "[.long]") {
+  serve_clients_for_an_hour(100'000);
 }
 
 TEST_CASE("calls run at most once when attempts are lost and delayed and lanes expire") {
