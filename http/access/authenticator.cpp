@@ -12,7 +12,6 @@ namespace troupe::http {
 
 namespace {
 
-constexpr std::string_view bearer = "Bearer ";
 /// Compared with when the user is unknown, so that the time tells nobody which users there are.
 const std::string nobodys_hash = "$2b$10$TcPDXGy606SiBSf7LHDIBuo0nqxsl1fP7q/m7MuG2T2m4iIvxMQSe";
 
@@ -31,21 +30,41 @@ std::string unknown_user() {
   return "user not found!";
 }
 
+/// What follows `scheme` in the value of Authorization; empty for another scheme.
+std::string_view after_scheme(std::string_view scheme, std::string_view authorization) {
+  const bool fits = equal_ignoring_case(authorization.substr(0, scheme.size()), scheme);
+  return fits ? trimmed(authorization.substr(scheme.size())) : std::string_view();
+}
+
 /// nacos/behaviour#authentication: every place where clients put it.
 std::string token_in(const request& r, const parameters& form) {
-  const auto authorization = r.header("Authorization").value_or("");
-  if (equal_ignoring_case(authorization.substr(0, bearer.size()), bearer)) {
-    return std::string(trimmed(authorization.substr(bearer.size())));
+  for (const auto authorization : {r.header("Authorization"), form.find("Authorization")}) {
+    const auto token = after_scheme("Bearer ", authorization.value_or(""));
+    if (!token.empty()) return std::string(token);
   }
   const auto header = trimmed(r.header("accessToken").value_or(""));
   if (!header.empty()) return join_token(header, r.header("Cookie").value_or(""));
   return std::string(trimmed(form.find("accessToken").value_or("")));
 }
 
+/// User and password: as parameters or headers, or else as HTTP Basic, which may be a proxy's own.
+std::pair<std::string, std::string> password_in(const request& r, const parameters& form) {
+  const auto sent = [&](std::string_view name) {
+    return std::string(form.find(name).value_or(r.header(name).value_or("")));
+  };
+  if (!sent("password").empty()) return {sent("username"), sent("password")};
+  const auto encoded = after_scheme("Basic ", r.header("Authorization").value_or(""));
+  const auto pair = base64_decode(encoded).value_or("");
+  const auto colon = pair.find(':');
+  if (colon == std::string::npos) return {};
+  return {pair.substr(0, colon), pair.substr(colon + 1)};
+}
+
 }  // namespace
 
 form_ptr credentials_in(const request& r) {
-  return pick_from_form(r, {"accessToken", "username", "password"}, stranger_bytes_max);
+  return pick_from_form(r, {"accessToken", "Authorization", "username", "password"},
+                        stranger_bytes_max);
 }
 
 authenticator::authenticator(auth_settings settings, std::shared_ptr<const account_table> accounts,
@@ -63,10 +82,9 @@ authenticator::authenticator(auth_settings settings, std::shared_ptr<const accou
 void authenticator::recognise(const request& r, const parameters& form, const completion& done) {
   const auto token = token_in(r, form);
   if (!token.empty()) return done(by_token(token));
-  const auto user = form.find("username").value_or("");
-  const auto password = form.find("password").value_or("");
+  const auto [user, password] = password_in(r, form);
   if (user.empty() || password.empty()) return done(deny(unknown_user()));
-  by_password(std::string(user), std::string(password), done, r.remote);
+  by_password(user, password, done, r.remote);
 }
 
 authenticator::user_or_denial authenticator::by_token(const std::string& token) const {
