@@ -34,10 +34,11 @@ response plain_text(unsigned status, std::string body) {
 
 naming_read<naming_parameters> naming_parameters::of(form_ptr form) {
   if (!form) return raft::unexpected(plain_text(400, std::string(bad_escape)));
-  if (auto wrong = wrong_boolean(
-          *form, {"ephemeral", "enabled", "enable", "healthy", "valid", "healthyOnly", "heartBeat",
-                  "withInstances", "hasIpCount", "useInstancePort4Check", "enabledOnly",
-                  "ignoreEmptyService", "onlyStatus", "debug", "checkNamespaceIdExist"})) {
+  if (auto wrong =
+          wrong_boolean(*form, {"ephemeral", "enabled", "enable", "healthy", "valid", "healthyOnly",
+                                "heartBeat", "withInstances", "hasIpCount", "useInstancePort4Check",
+                                "enabledOnly", "ignoreEmptyService", "onlyStatus", "debug",
+                                "checkNamespaceIdExist", "aggregation"})) {
     return raft::unexpected(plain_text(400, std::move(*wrong)));
   }
   naming_parameters p(std::move(form));

@@ -92,6 +92,37 @@ void publish_config(config_centre& centre, const caller& by, const publish_reque
                               codec::group_level level) { publish_at(level, *centre, p, then); });
 }
 
+void describe_config(config_centre& centre, const caller& by, const publish_request& r,
+                     publish_callback then) {
+  const auto key = validate_key(r.name);
+  if (!key) return by.refuse(key.error());
+  centre.get(
+      by, consistency::linearizable, *key,
+      [centre = centre.shared_from_this(), by, r, then = std::move(then)](
+          const cfg::get_reply& found, bool) {
+        if (!found.item) {
+          return by.refuse({404, nacos_code::resource_not_found, std::string(config_not_found)});
+        }
+        publish_request same;
+        same.name = r.name;
+        same.description = r.description;
+        same.tags = r.tags;
+        same.user = r.user;
+        same.client_address = r.client_address;
+        same.content = found.content;
+        same.encrypted_key = found.item->encrypted_key;
+        same.expected_md5 = found.item->md5;
+        auto what = validate_publication(same);
+        if (!what) return by.refuse(what.error());
+        what->type = found.item->type;
+        what->md5 = found.item->md5;
+        what->source = config_source_of(*by.call, r.user);
+        what->stamp = centre->next_stamp();
+        centre->propose(by, cfg::encode(*what),
+                        [then](const cfg::write_reply& done) { then(done.done); });
+      });
+}
+
 void remove_config(config_centre& centre, const caller& by, const remove_request& r,
                    std::function<void()> then) {
   const auto source = config_source_of(*by.call, r.user);

@@ -40,4 +40,9 @@ void read_config_of(config_centre& centre, const caller& by, const read_request&
 /// The author of a change: the signed-in user, or else `claimed_user`.
 processors::config::source config_source_of(const exchange& call, std::string_view claimed_user);
 
+/// Changes the description and tags in `r` and keeps everything else. Calls `then` with false if
+/// the configuration changed in the meantime; rejects the request if it does not exist.
+void describe_config(config_centre& centre, const caller& by, const publish_request& r,
+                     std::function<void(bool changed)> then);
+
 }  // namespace troupe::http

@@ -49,9 +49,7 @@ class detail_check {
   }
   void content(std::string_view text) {
     if (wrong_) return;
-    if (is_blank(text)) {
-      wrong_ = "content is blank : " + std::string(text);
-    } else if (text.size() > cfg::content_bytes_max) {
+    if (text.size() > cfg::content_bytes_max) {
       wrong_ = "invalid content, over " + std::to_string(cfg::content_bytes_max);
     } else if (!examine(text).valid) {
       wrong_ = "invalid content, it is not UTF-8";
@@ -105,7 +103,7 @@ std::optional<refusal> check_limits(const config_name& name, bool has_patterns) 
 checked<cfg::item_key> validate_key(const config_name& name) {
   const auto blank = [](std::string_view parameter, std::string_view value) {
     return raft::unexpected(
-        invalid("invalid " + std::string(parameter) + " : " + std::string(value)));
+        absent(parameter, "invalid " + std::string(parameter) + " : " + std::string(value)));
   };
   if (!name.data_id) return raft::unexpected(config_missing("dataId"));
   if (!name.group) return raft::unexpected(config_missing(name.group_parameter));
@@ -118,6 +116,9 @@ checked<cfg::publish> validate_publication(const publish_request& r) {
   const auto key = validate_key(r.name);
   if (!key) return raft::unexpected(key.error());
   if (!r.content) return raft::unexpected(config_missing("content"));
+  if (is_blank(*r.content)) {
+    return raft::unexpected(absent("content", "content is blank : " + std::string(*r.content)));
+  }
 
   cfg::publish c;
   c.key = *key;
@@ -127,7 +128,7 @@ checked<cfg::publish> validate_publication(const publish_request& r) {
                    [&r](std::string_view t) { return equal_ignoring_case(t, trimmed(r.type)); });
   if (!is_blank(r.type)) c.type = known == std::end(types) ? cfg::type_default : *known;
   c.encrypted_key = r.encrypted_key;
-  if (!is_blank(r.app_name)) c.app_name = r.app_name;
+  c.app_name = r.app_name;
   c.description = r.description;
   c.use = r.use;
   c.effect = r.effect;

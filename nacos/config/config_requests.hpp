@@ -28,8 +28,8 @@ struct config_name {
 struct publish_request {
   config_name name;
   std::optional<std::string_view> content;
-  std::string_view type;      ///< blank: keep
-  std::string_view app_name;  ///< blank: keep, because SDKs always send it
+  std::string_view type;  ///< blank: keep
+  std::optional<std::string_view> app_name;
   std::string_view encrypted_key;
   std::optional<std::string_view> description;
   std::optional<std::string_view> use;

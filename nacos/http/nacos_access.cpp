@@ -15,6 +15,7 @@ constexpr access_rule module_rules[] = {
     {"", "/console/health", access_class::open},
     {"GET", "/console/namespaces", access_class::signed_in},
     {"GET", "/console/namespace", access_class::signed_in},
+    {"GET", "/prometheus", access_class::signed_in},  // lists only the permitted services
     {"", "/actuator", access_class::open},
     {"GET", "/core/state", access_class::open},
     // Clients check whether a server is up before they have a token.
@@ -51,6 +52,9 @@ constexpr std::string_view every = "*";
 resource services_of(const request& r, const naming_parameters& p) {
   const auto named = service_in(p);
   const bool is_list = r.path.ends_with("/service/list");
+  if (r.path.ends_with("/service/names") && named.namespace_id.empty()) {
+    return service_resource(every);
+  }
   // Nacos 3 lists the services of all groups.
   if ((is_list && r.path.starts_with(v3_path)) || r.path.ends_with("/service/names") ||
       r.path.ends_with("/catalog/services")) {
@@ -77,8 +81,8 @@ std::vector<resource> configurations_of(const request& r, const config_parameter
   switch (task_of(r, p)) {
     case config_task::await:
       return listened_configurations(p);
-    case config_task::by_address:  // without a namespace: in all
-      return {config_resource(p.given(tenant_parameter(p.dialect())) ? p.tenant() : every)};
+    case config_task::by_address:
+      return {config_resource(p.is_on("all") ? every : p.tenant())};
     case config_task::list:
     case config_task::import:
       return {config_resource(p.tenant())};

@@ -18,7 +18,7 @@ void add_naming_routes(router& routes, const view_ptr& view, const server_option
   add_naming_service_routes(routes, view, parts.naming, options);
   add_naming_cluster_routes(routes, view, parts.naming, options);
   add_naming_catalog_routes(routes, parts.naming);
-  add_naming_target_routes(routes, parts.naming);
+  add_naming_target_routes(routes, parts.naming, parts.access.accounts);
   add_naming_client_routes(routes, parts.naming, options);
   add_naming_operator_routes(routes, view, parts.naming, options);
   add_naming_server_routes(routes, view, parts.naming, parts.cluster);
@@ -45,7 +45,8 @@ extension nacos_extension(boost::asio::io_context& io, const view_ptr& view,
   e.name = "nacos";
   e.add_routes = [&io, view, options, parts, polls](router& routes, const guard&) {
     add_naming_routes(routes, view, options, parts);
-    *polls = add_config_routes(routes, view, options, io, parts.configs, parts.naming.clients);
+    add_naming_subscriber_routes(routes, parts.naming, nodes_other_than(options.node, io, parts));
+    *polls = add_config_routes(routes, view, options, io, parts);
     add_loader_routes(routes, view, io, parts);
     add_raft_operation_routes(routes, view, io, parts.cluster, parts.access);
     add_namespace_routes(routes, view, parts);

@@ -53,12 +53,25 @@ operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_ser
   };
 }
 
+/// The request as JSON. The maintainer client sends the same fields as a form.
+std::string operation_text(const exchange& call) {
+  const auto form = call.form();
+  if (!form || !form->find("command") || parse_json<json>(call.request().body).is_object()) {
+    return std::string(call.request().body);
+  }
+  json fields = json::object();
+  for (const auto* name : {"groupId", "command", "value"}) {
+    fields[name] = form->find(name).value_or("");
+  }
+  return json_answer(fields).body;
+}
+
 handler carried_out(const view_ptr& view, operation_forwarder forward, const node_poller& poll) {
   return [view, poll, forward = std::move(forward)](const exchange_ptr& call, const std::string&) {
     if (nests_too_deep(call->request().body)) {
       return call->respond(plain_text(400, too_deep_text("body")));
     }
-    const auto operation = read_operation(call->request().body);
+    const auto operation = read_operation(operation_text(*call));
     if (!operation) return call->respond(told(operation.error()));
     perform(
         view, *operation, forward,

@@ -205,7 +205,7 @@ TEST_CASE("what a handler of configurations ignores does not stand for what it a
   CHECK(configuration("dataId=d&group=g&tenant=null") == all{"public g config/d"});
   CHECK(touched(touched_configurations, "/nacos/v2/cs/config",
                 "dataId=d&group=g&namespaceId=dev&tenant=mine") == all{"dev g config/d"});
-  CHECK(touched(touched_configurations, "/nacos/v1/cs/listener", "ip=127.0.0.1") ==
+  CHECK(touched(touched_configurations, "/nacos/v1/cs/listener", "ip=127.0.0.1&all=true") ==
         all{"* * config/*"});
   for (const auto* list : {"/nacos/v1/cs/listener", "/nacos/v1/cs/history/configs"}) {
     INFO(list);

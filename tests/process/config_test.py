@@ -71,7 +71,8 @@ def compare(node, data_id, digest):
 
 
 def listeners(node, data_id):
-    return node.get_json(LISTENER + "?" + form(dataId=data_id, group="g")) or {}
+    return node.get_json(LISTENER + "?" + form(dataId=data_id, group="g",
+                                               aggregation="false")) or {}
 
 
 def add_one(node):

@@ -40,9 +40,10 @@ response in_result(response r, const parameters&) {
   if (r.status >= 300) {
     const bool is_result = is_json(r) && r.body.starts_with(R"({"code":)");
     if (is_result) return r;
-    return result_error(
-        r.status, r.status >= 500 ? nacos_code::server_error : nacos_code::parameter_validate_error,
-        r.body);
+    const auto code = r.status >= 500   ? nacos_code::server_error
+                      : r.status == 404 ? nacos_code::resource_not_found
+                                        : nacos_code::parameter_validate_error;
+    return result_error(r.status, code, r.body);
   }
   if (!is_json(r)) return result_ok(r.body);
   // Lists may be long, so they are wrapped as text without parsing.
@@ -50,38 +51,47 @@ response in_result(response r, const parameters&) {
   return r;
 }
 
-std::uint64_t number_in(const parameters& sent, std::string_view name) {
-  return parse_number(trimmed(sent.find(name).value_or("")), 1, UINT32_MAX).value_or(1);
+/// Like in_result(), and lets `Reshape` change the data of a success.
+template <void (*Reshape)(json& data)>
+response reshaped(response r, const parameters& sent) {
+  r = in_result(std::move(r), sent);
+  if (r.status >= 300) return r;
+  auto data = parse_json<json>(r.body).value("data", json());
+  Reshape(data);
+  return result_ok(std::move(data));
 }
 
-/// Converts {"count":…, NAME:[…]} to a page.
-response as_page(response r, const parameters& sent, const char* list) {
-  if (r.status >= 300) return in_result(std::move(r), sent);
-  auto found = parse_json<json>(r.body);
-  if (found.contains("data")) found = json(found["data"]);
-  const auto total = found.value("count", std::uint64_t{0});
-  const auto size = number_in(sent, "pageSize");
-  json page = json::object();
-  page["totalCount"] = total;
-  page["pageNumber"] = number_in(sent, "pageNo");
-  page["pagesAvailable"] = (total + size - 1) / size;
-  page["pageItems"] = found.value(list, json::array());
-  return result_ok(std::move(page));
+/// Nacos 3 names the default namespace, and numbers the other type 1.
+void namespace_v3(json& shown) {
+  if (shown["type"] != 0) {
+    shown["type"] = 1;
+    return;
+  }
+  shown["namespace"] = "public";
+  shown["namespaceDesc"] = "Default Namespace";
 }
 
-response page_of_services(response r, const parameters& sent) {
-  return as_page(std::move(r), sent, "serviceList");
+void namespaces_v3(json& all) {
+  for (auto& each : all) namespace_v3(each);
 }
 
-response page_of_subscribers(response r, const parameters& sent) {
-  return as_page(std::move(r), sent, "subscribers");
+void switches_v3(json& all) {
+  for (const std::string language : {"Java", "Go", "Python", "C", "CSharp"}) {
+    auto version = all["push" + language + "Version"];
+    all["pushVersionOf" + (language == "CSharp" ? "Csharp" : language)] = std::move(version);
+  }
 }
 
-/// Extracts the hosts from a page.
-response hosts(response r, const parameters& sent) {
-  if (r.status >= 300) return in_result(std::move(r), sent);
-  auto found = parse_json<json>(r.body);
-  return result_ok(found["data"].value("instances", json::array()));
+void loads_v3(json& summary) {
+  for (auto& node : summary["detail"]) {
+    const auto count = parse_json<json>(node["metric"].value("conCount", "0"));
+    node = json{{"address", node["address"]}, {"sdkConCount", count}, {"conCount", count}};
+  }
+  summary["threshold"] = summary["threshold"].dump();
+}
+
+void no_data(json& data) {
+  data = nullptr;
 }
 
 response zero_or_one(response r, const parameters& sent) {
@@ -93,12 +103,11 @@ response zero_or_one(response r, const parameters& sent) {
 
 const translation as_it_is{};
 const translation as_result{{}, {}, {}, in_result};
-const translation all_hosts{{}, {}, {{"pageNo", "1"}, {"pageSize", "10000"}}, hosts};
-const translation as_service_list{{{"ignoreEmptyService", "hasIpCount"}},
-                                  {{"withInstances", "false"}},
-                                  {{"pageNo", "1"}, {"pageSize", "100"}},
-                                  page_of_services};
-const translation subscribers{{}, {}, {{"pageNo", "1"}, {"pageSize", "100"}}, page_of_subscribers};
+const translation as_namespace{{}, {}, {}, reshaped<namespace_v3>};
+const translation as_namespaces{{}, {}, {}, reshaped<namespaces_v3>};
+const translation as_switches{{}, {}, {}, reshaped<switches_v3>};
+const translation as_loads{{}, {}, {}, reshaped<loads_v3>};
+const translation as_done{{}, {}, {}, reshaped<no_data>};
 const translation existence{
     {{"namespaceId", "customNamespaceId"}}, {{"checkNamespaceIdExist", "true"}}, {}, zero_or_one};
 const translation accurate{{}, {}, {{"search", "accurate"}}, in_result};
@@ -115,8 +124,6 @@ const alias aliases[] = {
     {"POST", "/admin/ns/instance", "POST", "/v2/ns/instance", as_it_is},
     {"DELETE", "/admin/ns/instance", "DELETE", "/v2/ns/instance", as_it_is},
     {"PUT", "/admin/ns/instance", "PUT", "/v2/ns/instance", as_it_is},
-    {"GET", "/admin/ns/instance", "GET", "/v2/ns/instance", as_it_is},
-    {"GET", "/admin/ns/instance/list", "GET", "/v2/ns/catalog/instances", all_hosts},
     {"PUT", "/admin/ns/instance/partial", "PATCH", "/v1/ns/instance", as_result},
     {"PUT", "/admin/ns/instance/metadata/batch", "PUT", "/v2/ns/instance/metadata/batch", as_it_is},
     {"DELETE", "/admin/ns/instance/metadata/batch", "DELETE", "/v2/ns/instance/metadata/batch",
@@ -124,23 +131,11 @@ const alias aliases[] = {
     {"POST", "/admin/ns/service", "POST", "/v2/ns/service", as_it_is},
     {"PUT", "/admin/ns/service", "PUT", "/v2/ns/service", as_it_is},
     {"DELETE", "/admin/ns/service", "DELETE", "/v2/ns/service", as_it_is},
-    {"GET", "/admin/ns/service", "GET", "/v2/ns/service", as_it_is},
-    {"GET", "/admin/ns/service/list", "GET", "/v1/ns/catalog/services", as_service_list},
-    {"GET", "/admin/ns/service/subscribers", "GET", "/v1/ns/service/subscribers", subscribers},
     {"GET", "/admin/ns/service/selector/types", "GET", "/v1/ns/service/selector/types", as_result},
-    {"PUT", "/admin/ns/cluster", "PUT", "/v1/ns/cluster", as_result},
     {"PUT", "/admin/ns/health/instance", "PUT", "/v2/ns/health/instance", as_it_is},
     {"GET", "/admin/ns/health/checkers", "GET", "/v1/ns/health/checkers", as_result},
-    {"GET", "/admin/ns/client", "GET", "/v2/ns/client", as_it_is},
-    {"GET", "/admin/ns/client/list", "GET", "/v2/ns/client/list", as_it_is},
-    {"GET", "/admin/ns/client/publish/list", "GET", "/v2/ns/client/publish/list", as_it_is},
-    {"GET", "/admin/ns/client/subscribe/list", "GET", "/v2/ns/client/subscribe/list", as_it_is},
-    {"GET", "/admin/ns/client/service/publisher/list", "GET",
-     "/v2/ns/client/service/publisher/list", as_it_is},
-    {"GET", "/admin/ns/client/service/subscriber/list", "GET",
-     "/v2/ns/client/service/subscriber/list", as_it_is},
     {"GET", "/admin/ns/client/distro", "GET", "/v2/ns/ops/distro/client", as_it_is},
-    {"GET", "/admin/ns/ops/switches", "GET", "/v2/ns/ops/switches", as_it_is},
+    {"GET", "/admin/ns/ops/switches", "GET", "/v2/ns/ops/switches", as_switches},
     {"PUT", "/admin/ns/ops/switches", "PUT", "/v2/ns/ops/switches", as_it_is},
     {"GET", "/admin/ns/ops/metrics", "GET", "/v2/ns/ops/metrics", as_it_is},
     {"PUT", "/admin/ns/ops/log", "PUT", "/v2/ns/ops/log", as_it_is},
@@ -149,16 +144,24 @@ const alias aliases[] = {
     {"GET", "/admin/core/state", "GET", "/v1/console/server/state", as_result},
     {"GET", "/admin/core/state/liveness", "GET", "/v2/console/health/liveness", as_it_is},
     {"GET", "/admin/core/state/readiness", "GET", "/v2/console/health/readiness", as_it_is},
+    // Where the maintainer client 3.1 asks for it.
+    {"GET", "/admin/core/ops/readiness", "GET", "/v2/console/health/readiness", as_it_is},
     {"GET", "/admin/core/cluster/node/self", "GET", "/v2/core/cluster/node/self", as_it_is},
     {"GET", "/admin/core/cluster/node/list", "GET", "/v2/core/cluster/node/list", as_it_is},
     {"PUT", "/admin/core/cluster/node/list", "PUT", "/v2/core/cluster/node/list", as_it_is},
     {"PUT", "/admin/core/cluster/lookup", "PUT", "/v2/core/cluster/lookup", as_it_is},
+    {"GET", "/admin/core/loader/current", "GET", "/v2/core/loader/current", as_result},
+    {"GET", "/admin/core/loader/cluster", "GET", "/v2/core/loader/cluster", as_loads},
+    {"POST", "/admin/core/loader/reloadCurrent", "POST", "/v2/core/loader/reloadCurrent", as_done},
+    {"POST", "/admin/core/loader/reloadClient", "POST", "/v2/core/loader/reloadClient", as_done},
+    {"POST", "/admin/core/loader/smartReloadCluster", "POST", "/v2/core/loader/smartReloadCluster",
+     as_done},
     {"POST", "/admin/core/ops/raft", "POST", "/v1/core/ops/raft", as_result},
     {"GET", "/admin/core/ops/ids", "GET", "/v2/core/ops/ids", as_result},
     {"PUT", "/admin/core/ops/log", "PUT", "/v2/core/ops/log", as_result},
-    {"GET", "/admin/core/namespace/list", "GET", "/v2/console/namespace/list", as_it_is},
+    {"GET", "/admin/core/namespace/list", "GET", "/v2/console/namespace/list", as_namespaces},
     {"GET", "/admin/core/namespace/check", "GET", "/v1/console/namespaces", existence},
-    {"GET", "/admin/core/namespace", "GET", "/v2/console/namespace", as_it_is},
+    {"GET", "/admin/core/namespace", "GET", "/v2/console/namespace", as_namespace},
     {"POST", "/admin/core/namespace", "POST", "/v2/console/namespace", as_it_is},
     {"PUT", "/admin/core/namespace", "PUT", "/v2/console/namespace", as_it_is},
     {"DELETE", "/admin/core/namespace", "DELETE", "/v2/console/namespace", as_it_is},

@@ -1,6 +1,6 @@
 // admin_routes: the Nacos 3 administration API, /nacos/v3/admin and /nacos/v3/auth, as aliases of
-// routes of earlier versions. Independent of how those are implemented. Configurations have their
-// own routes under these paths.
+// routes of earlier versions. Independent of how those are implemented. Configurations, and the
+// naming routes whose fields differ, have their own handlers under these paths.
 #pragma once
 
 #include "http/wire/router.hpp"

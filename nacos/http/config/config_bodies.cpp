@@ -64,20 +64,33 @@ json listed(const cfg::item& i, json content) {
   return out;
 }
 
-/// The details that history keeps beside the content: a JSON text inside the JSON.
-std::string extra_of(const cfg::history_row& row) {
+/// The details that history keeps beside the content: a JSON text inside the JSON. Nacos prefixes
+/// three of the names with `c_`; earlier versions of Troupe did not.
+std::string extra_of(const cfg::item& i) {
   json out = json::object();
-  const auto put = [&](const char* name, const json& value) {
+  const auto put = [&](const std::string& name, const json& value) {
     if (!value.is_null()) out[name] = value;
   };
-  put("type", text_or_null(row.item.type));
-  put("src_user", text_or_null(row.source.user));
-  put("desc", text_or_null(row.item.description));
-  put("use", text_or_null(row.item.use));
-  put("effect", text_or_null(row.item.effect));
-  put("schema", text_or_null(row.item.schema));
-  put("config_tags", tags_of(row.item));
+  put("type", text_or_null(i.type));
+  put("src_user", text_or_null(i.created_by));
+  for (const std::string prefix : {"", "c_"}) {
+    put(prefix + "desc", text_or_null(i.description));
+    put(prefix + "use", text_or_null(i.use));
+    put(prefix + "schema", text_or_null(i.schema));
+  }
+  put("effect", text_or_null(i.effect));
+  put("config_tags", tags_of(i));
   return out.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+/// A configuration in the lists of Nacos 3.
+json summary_of(const cfg::item& i) {
+  auto out = v3_names(listed(i, nullptr));
+  out.erase("content");
+  out["md5"] = i.md5;
+  out["createTime"] = i.created_ms;
+  out["modifyTime"] = i.modified_ms;
+  return out;
 }
 
 json history_item(const cfg::history_row& row, json md5, json content) {
@@ -98,7 +111,7 @@ json history_item(const cfg::history_row& row, json md5, json content) {
   out["opType"] = operation;
   out["publishType"] = "formal";
   out["grayName"] = "";
-  out["extInfo"] = extra_of(row);
+  out["extInfo"] = extra_of(row.item);
   out["createdTime"] = iso_date(row.stamped_ms);
   out["lastModifiedTime"] = iso_date(row.stamped_ms);
   out["encryptedDataKey"] = row.item.encrypted_key;
@@ -148,6 +161,17 @@ json config_beta(const cfg::kept_release& r, std::string_view content) {
   return out;
 }
 
+json config_beta_v3(const cfg::kept_release& r, std::string_view content) {
+  const json rule{
+      {"type", "beta"}, {"version", "1.0.0"}, {"expr", r.to.who}, {"priority", INT32_MAX}};
+  auto out = summary_of(r.item);
+  out["content"] = content;
+  out["createUser"] = text_or_null(r.item.created_by);
+  out["grayName"] = "beta";
+  out["grayRule"] = rule.dump(-1, ' ', false, json::error_handler_t::replace);
+  return out;
+}
+
 json config_for_client(const cfg::item& i, std::string_view content, const cfg::audience& to) {
   json out = json::object();
   out["content"] = content;
@@ -157,6 +181,9 @@ json config_for_client(const cfg::item& i, std::string_view content, const cfg::
   out["encryptedDataKey"] = i.encrypted_key;
   out["beta"] = to.kind == cfg::audience_kind::beta;
   out["tag"] = to.kind == cfg::audience_kind::tag ? json(to.who) : json(nullptr);
+  out["resultCode"] = 200;
+  out["errorCode"] = 0;
+  out["success"] = true;
   return out;
 }
 
@@ -164,7 +191,6 @@ json v3_names(json shown) {
   constexpr std::pair<std::string_view, const char*> renamed[] = {
       {"group", "groupName"},
       {"tenant", "namespaceId"},
-      {"betaIps", "grayRule"},
       {"createdTime", "createTime"},
       {"lastModifiedTime", "modifyTime"}};
   json out = json::object();
@@ -179,14 +205,7 @@ json v3_names(json shown) {
 
 json config_summaries(const cfg::search_reply& found, const cfg::page_wanted& page) {
   json items = json::array();
-  for (const auto& f : found.items) {
-    auto one = v3_names(listed(f.item, nullptr));
-    one.erase("content");
-    one["md5"] = f.item.md5;
-    one["createTime"] = f.item.created_ms;
-    one["modifyTime"] = f.item.modified_ms;
-    items.push_back(std::move(one));
-  }
+  for (const auto& f : found.items) items.push_back(summary_of(f.item));
   return page_of(found.total, page, std::move(items));
 }
 
@@ -207,7 +226,16 @@ json config_page(const cfg::search_reply& found, const cfg::page_wanted& page) {
 
 json config_list(const cfg::list_reply& found) {
   json items = json::array();
-  for (const auto& i : found.items) items.push_back(listed(i, nullptr));
+  for (const auto& i : found.items) {
+    items.push_back(listed(i, nullptr));
+    items.back()["lastModified"] = i.modified_ms;
+  }
+  return items;
+}
+
+json config_list_v3(const cfg::list_reply& found) {
+  json items = json::array();
+  for (const auto& i : found.items) items.push_back(summary_of(i));
   return items;
 }
 
@@ -234,16 +262,21 @@ json history_page_v3(const cfg::history_reply& found, const cfg::page_wanted& pa
 }
 
 json history_change(const cfg::history_row& row, std::string_view before, std::string_view after,
-                    std::string_view after_md5) {
+                    const cfg::item* outcome) {
   auto out = history_item(row, nullptr, nullptr);
   out.erase("md5");
   out.erase("content");
   out["opType"] = std::string(1, static_cast<char>(row.operation));
   const bool was_there = row.operation != cfg::history_operation::insert;
-  out["originalContent"] = was_there ? before : std::string_view();
-  out["originalMd5"] = was_there ? row.item.md5 : std::string_view();
-  out["updatedContent"] = was_there ? after : before;
-  out["updatedMd5"] = was_there ? after_md5 : row.item.md5;
+  const auto put = [&](const std::string& side, const char* extra, const cfg::item* i,
+                       std::string_view content) {
+    out[side + "Content"] = content;
+    out[side + "Md5"] = i != nullptr ? i->md5 : std::string_view();
+    out[side + "EncryptedDataKey"] = i != nullptr ? i->encrypted_key : std::string_view();
+    out[extra] = i != nullptr ? extra_of(*i) : std::string();
+  };
+  put("original", "originalExtInfo", was_there ? &row.item : nullptr, was_there ? before : "");
+  put("updated", "updateExtInfo", was_there ? outcome : &row.item, was_there ? after : before);
   return out;
 }
 

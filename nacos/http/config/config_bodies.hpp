@@ -20,6 +20,8 @@ nlohmann::ordered_json config_details(const processors::config::item& i, std::st
 /// A release for some: as config_details() begins, and for whom it is.
 nlohmann::ordered_json config_beta(const processors::config::kept_release& r,
                                    std::string_view content);
+nlohmann::ordered_json config_beta_v3(const processors::config::kept_release& r,
+                                      std::string_view content);
 /// What clients of Nacos 3 read.
 nlohmann::ordered_json config_for_client(const processors::config::item& i,
                                          std::string_view content,
@@ -35,6 +37,7 @@ nlohmann::ordered_json config_summaries(const processors::config::search_reply& 
                                         const processors::config::page_wanted& page);
 /// Those of a namespace, without contents.
 nlohmann::ordered_json config_list(const processors::config::list_reply& found);
+nlohmann::ordered_json config_list_v3(const processors::config::list_reply& found);
 
 nlohmann::ordered_json history_page(const processors::config::history_reply& found,
                                     const processors::config::page_wanted& page);
@@ -43,10 +46,10 @@ nlohmann::ordered_json history_page_v3(const processors::config::history_reply& 
                                        const processors::config::page_wanted& page);
 nlohmann::ordered_json history_details_v3(const processors::config::history_row& row,
                                           std::string_view content);
-/// What a change made of what: `after` is empty when it removed the configuration.
+/// What a change made of what: `outcome` is null unless it was an update.
 nlohmann::ordered_json history_change(const processors::config::history_row& row,
                                       std::string_view before, std::string_view after,
-                                      std::string_view after_md5);
+                                      const processors::config::item* outcome);
 nlohmann::ordered_json history_details(const processors::config::history_row& row,
                                        std::string_view content);
 

@@ -4,6 +4,7 @@
 
 #include "nacos/http/config/config_routes.hpp"
 #include "nacos/http/config/config_task.hpp"
+#include "nacos/operations/nacos_parts.hpp"
 
 namespace troupe::http {
 
@@ -22,16 +23,16 @@ handler config_route(config_centre_ptr centre, config_dialect d, config_handler 
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,
-                                                const std::shared_ptr<config_table>& table,
-                                                const std::shared_ptr<connected_clients>& clients) {
+                                                const nacos_parts& parts) {
   config_listener_limits limits;
   // The remaining connections are reserved for other requests.
   limits.listeners_max = options.connections_max - options.connections_max / 10;
-  auto polls = config_polls::open(io, table, limits);
-  const auto centre = std::make_shared<config_centre>(view, options, table, polls);
+  auto polls = config_polls::open(io, parts.configs, limits);
+  const auto centre = std::make_shared<config_centre>(view, options, parts.configs, polls);
   add_config_item_routes(routes, centre);
   add_config_history_routes(routes, centre);
-  add_config_listener_routes(routes, centre, clients);
+  add_config_listener_routes(routes, centre, parts.naming.clients,
+                             nodes_other_than(options.node, io, parts));
   return polls;
 }
 

@@ -7,6 +7,7 @@
 
 #include "http/wire/router.hpp"
 #include "nacos/config/config_operations.hpp"
+#include "nacos/http/administration/other_nodes.hpp"
 #include "nacos/http/config/config_parameters.hpp"
 #include "nacos/naming/connected_clients.hpp"
 
@@ -21,6 +22,7 @@ void add_config_item_routes(router& routes, const config_centre_ptr& centre);
 void add_config_history_routes(router& routes, const config_centre_ptr& centre);
 /// `clients` may be null.
 void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
-                                const std::shared_ptr<connected_clients>& clients);
+                                const std::shared_ptr<connected_clients>& clients,
+                                const other_nodes& others);
 
 }  // namespace troupe::http

@@ -66,8 +66,8 @@ void ask_row(config_centre& centre, const exchange_ptr& call, const config_param
 struct shown_change {
   std::string record;
   std::string before;
-  [[nodiscard]] response with(std::string_view after, std::string_view md5) const {
-    return result_ok(history_change(*cfg::decode_history_row(record), before, after, md5));
+  [[nodiscard]] response with(std::string_view after, const cfg::item* outcome) const {
+    return result_ok(history_change(*cfg::decode_history_row(record), before, after, outcome));
   }
 };
 
@@ -78,12 +78,12 @@ void show_change(config_centre& centre, const exchange_ptr& call, const config_p
       caller_of(call, d), consistency::local,
       cfg::encode(cfg::next_history_row{*read_config_key(p), id}), cfg::decode_history_row_reply,
       [centre = centre.shared_from_this(), call, p, d, change](const cfg::history_row_reply& next) {
-        if (next.row) return call->respond(change->with(next.content, next.row->item.md5));
-        centre->get(caller_of(call, d), consistency::local, *read_config_key(p),
-                    [call, change](const cfg::get_reply& stands, bool) {
-                      call->respond(change->with(
-                          stands.content, stands.item ? stands.item->md5 : std::string_view()));
-                    });
+        if (next.row) return call->respond(change->with(next.content, &next.row->item));
+        centre->get(
+            caller_of(call, d), consistency::local, *read_config_key(p),
+            [call, change](const cfg::get_reply& stands, bool) {
+              call->respond(change->with(stands.content, stands.item ? &*stands.item : nullptr));
+            });
       });
 }
 
@@ -102,7 +102,7 @@ void detail(config_centre& centre, const exchange_ptr& call, const config_parame
         const auto change = std::make_shared<const shown_change>(
             shown_change{cfg::encode_record(*found.row), std::string(found.content)});
         if (found.row->operation != cfg::history_operation::update) {
-          return call->respond(change->with({}, {}));
+          return call->respond(change->with({}, nullptr));
         }
         show_change(*centre, call, p, id, change);
       });
@@ -128,11 +128,12 @@ void configs(config_centre& centre, const exchange_ptr& call, const config_param
   const auto tenant = p.require(tenant_parameter(p.dialect()));
   if (!tenant) return call->respond(tenant.error());
   const auto d = p.dialect();
-  centre.ask<cfg::list_reply>(caller_of(call, d), consistency::local,
-                              cfg::encode(cfg::list{p.tenant()}), cfg::decode_list_reply,
-                              [call, d](const cfg::list_reply& found) {
-                                call->respond(config_answer(d, config_list(found)));
-                              });
+  centre.ask<cfg::list_reply>(
+      caller_of(call, d), consistency::local, cfg::encode(cfg::list{p.tenant()}),
+      cfg::decode_list_reply, [call, d](const cfg::list_reply& found) {
+        call->respond(
+            config_answer(d, d == config_dialect::v3 ? config_list_v3(found) : config_list(found)));
+      });
 }
 
 /// One path of v1 serves both, told apart by a parameter.

@@ -14,24 +14,31 @@ namespace {
 
 namespace cfg = processors::config;
 
+response publication_result(config_dialect d, bool published) {
+  return published ? config_answer(d, true)
+                   : config_refusal(d, 500, nacos_code::resource_conflict,
+                                    std::string(config_digest_differs));
+}
+
 void publish(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   const auto task = task_of(call->request(), p);
   if (task == config_task::import) return import_configs(centre, call, p);
   if (task == config_task::clone) return clone_configs(centre, call, p);
   const auto d = p.dialect();
   publish_config(centre, caller_of(call, d), read_publication(call->request(), p),
-                 [call, d](bool published) {
-                   call->respond(published ? config_answer(d, true)
-                                           : config_refusal(d, 500, nacos_code::resource_conflict,
-                                                            std::string(config_digest_differs)));
-                 });
+                 [call, d](bool published) { call->respond(publication_result(d, published)); });
+}
+
+void describe(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+  const auto d = p.dialect();
+  describe_config(centre, caller_of(call, d), read_publication(call->request(), p),
+                  [call, d](bool changed) { call->respond(publication_result(d, changed)); });
 }
 
 void remove_ids(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
   const auto ids = read_config_ids(p);
   if (!ids) return call->respond(ids.error());
-  const cfg::remove_ids c{*ids, config_source_of(*call, p.text(user_parameter(p.dialect()))),
-                          centre.next_stamp()};
+  const cfg::remove_ids c{*ids, config_source_of(*call, p.author()), centre.next_stamp()};
   const auto done = p.dialect() == config_dialect::v1 ? rest_result_ok(true) : result_ok(true);
   centre.propose(caller_of(call, p.dialect()), cfg::encode(c),
                  [call, done](const cfg::write_reply&) { call->respond(done); });
@@ -41,7 +48,7 @@ void remove_one(config_centre& centre, const exchange_ptr& call, const config_pa
                 bool is_beta, response done) {
   const auto key = read_config_key(p);
   if (!key) return call->respond(key.error());
-  const remove_request r{*key, p.text("tag"), is_beta, p.text(user_parameter(p.dialect()))};
+  const remove_request r{*key, p.text("tag"), is_beta, p.author()};
   remove_config(centre, caller_of(call, p.dialect()), r,
                 [call, done = std::move(done)] { call->respond(done); });
 }
@@ -133,9 +140,11 @@ void show_beta(config_centre& centre, const exchange_ptr& call, const config_par
         caller_of(call, d), consistency::local,
         cfg::encode(cfg::get_release{*read_config_key(p), name}), cfg::decode_release_reply,
         [call, d](const cfg::release_reply& r) {
-          auto shown = r.release ? config_beta(*r.release, r.content) : nlohmann::ordered_json();
-          if (d == config_dialect::v1) return call->respond(rest_result_ok(std::move(shown)));
-          call->respond(r.release ? result_ok(v3_names(std::move(shown)))
+          if (d == config_dialect::v1) {
+            return call->respond(rest_result_ok(r.release ? config_beta(*r.release, r.content)
+                                                          : nlohmann::ordered_json()));
+          }
+          call->respond(r.release ? result_ok(config_beta_v3(*r.release, r.content))
                                   : result_error(404, nacos_code::resource_not_found,
                                                  "Config is not in beta."));
         });
@@ -259,6 +268,7 @@ void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
       {"GET", "", show_v3},
       {"POST", "", publish},
       {"DELETE", "", remove},
+      {"PUT", "/metadata", describe},
       {"DELETE", "/batch", remove},
       {"GET", "/list", list_v3},
       {"GET", "/beta", show_beta},

@@ -1,8 +1,12 @@
 // Waiting for configurations to change, and who waits: nacos/behaviour#configurations,
 // #long-polls.
 #include <algorithm>
+#include <map>
 
 #include "http/dialect/naming_parameters.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/json_body.hpp"
+#include "http/wire/long_answer.hpp"
 #include "nacos/config/config_tenant.hpp"
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
@@ -78,58 +82,125 @@ void poll(config_centre& centre, const exchange_ptr& call, const config_paramete
        std::clamp(milliseconds(*timeout) - answer_ahead, hang_min, hang_max));
 }
 
-response listeners_answer(nlohmann::ordered_json status) {
-  nlohmann::ordered_json out = nlohmann::ordered_json::object();
-  out["collectStatus"] = 200;
-  // Misspelt for good: clients read it so.
-  out["lisentersGroupkeyStatus"] = std::move(status);
-  return config_answer(config_dialect::v1, std::move(out));
+/// Digests, by address or by "dataId+group+namespace".
+using listener_map = std::map<std::string, std::string>;
+
+/// Misspelt as in Nacos: clients read it so.
+constexpr const char* listeners_field = "lisentersGroupkeyStatus";
+
+/// Who listens where.
+struct listener_sources {
+  std::shared_ptr<connected_clients> clients;  ///< may be null
+  other_nodes others;
+};
+
+struct listener_query {
+  const char* type;    ///< "config" or "ip"
+  std::string target;  ///< asks another node for its own listeners
+  listener_map found;
+  std::optional<std::string> tenant{};  ///< of the configurations to show; unset: all
+};
+
+/// False if `body` is not a list of listeners.
+bool merge_listeners(listener_map& into, const std::string& body) {
+  const auto parsed = parse_json(body);
+  const auto status = parsed.find(listeners_field);
+  if (status == parsed.end() || !status->is_object()) return false;
+  for (const auto& [name, md5] : status->items()) {
+    if (md5.is_string()) into.emplace(name, md5.get<std::string>());
+  }
+  return true;
 }
 
-/// Who waits on this node for one configuration.
-void listeners_of(config_centre& centre, const connected_clients* clients, const exchange_ptr& call,
+/// Of "dataId+group" or "dataId+group+namespace".
+std::string_view tenant_in(std::string_view shown) {
+  const auto last = shown.rfind('+');
+  return last == shown.find('+') ? std::string_view() : shown.substr(last + 1);
+}
+
+response listeners_answer(config_dialect d, listener_query q, std::vector<node_response> others) {
+  for (auto& other : others) {
+    if (other.body && !merge_listeners(q.found, *other.body)) other.body.reset();
+  }
+  if (q.tenant) {
+    std::erase_if(q.found, [&](const auto& each) { return tenant_in(each.first) != *q.tenant; });
+  }
+  // An ordered object would take quadratic time to fill.
+  const bool is_v1 = d == config_dialect::v1;
+  nlohmann::json out{{is_v1 ? listeners_field : "listenersStatus", q.found}};
+  if (is_v1) {
+    out["collectStatus"] = 200;
+  } else {
+    out["queryType"] = q.type;
+    out = {{"code", 0}, {"message", "success"}, {"data", std::move(out)}};
+  }
+  response r{200,
+             out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace),
+             std::string(json_type),
+             {}};
+  return with_missing_nodes(std::move(r), others);
+}
+
+/// Adds the other nodes' listeners, unless the request asks for this node's alone.
+void collect(const listener_sources& from, const exchange_ptr& call, const config_parameters& p,
+             listener_query q) {
+  const auto target = q.target + "&aggregation=false";
+  auto answer = [call, d = p.dialect(), q = std::move(q)](std::vector<node_response> others) {
+    post_aside(call, [call, d, q, others = std::move(others)] {
+      call->respond(listeners_answer(d, q, others));
+    });
+  };
+  if (p.given("aggregation") && !p.is_on("aggregation")) return answer({});
+  from.others(target, std::move(answer));
+}
+
+/// Who waits for one configuration.
+void listeners_of(config_centre& centre, const listener_sources& from, const exchange_ptr& call,
                   const config_parameters& p) {
   const auto key = read_config_key(p);
   if (!key) return call->respond(key.error());
   const auto name = config_key(*key);
   auto addresses = centre.polls().listeners().listeners(name);
-  if (clients != nullptr) {
-    for (auto& address : clients->listeners(name)) addresses.push_back(std::move(address));
+  if (from.clients) {
+    for (auto& address : from.clients->listeners(name)) addresses.push_back(std::move(address));
   }
-  // Whoever waits believes what stands: otherwise he had been told.
+  listener_query q{"config",
+                   "/nacos/v1/cs/configs/listener?dataId=" + percent_encode(key->data_id) +
+                       "&group=" + percent_encode(key->config_group) +
+                       "&tenant=" + percent_encode(key->tenant),
+                   {}};
+  // A client that waits has the current content: otherwise it would have been notified.
   const auto md5 = centre.table().md5(name);
-  auto status = nlohmann::ordered_json::object();
-  for (const auto& address : addresses) status[address] = md5;
-  call->respond(listeners_answer(std::move(status)));
+  for (auto& address : addresses) q.found.emplace(std::move(address), md5);
+  collect(from, call, p, std::move(q));
 }
 
-/// What one address waits for on this node.
-void listened_by(config_centre& centre, const connected_clients* clients, const exchange_ptr& call,
+/// What one address waits for.
+void listened_by(config_centre& centre, const listener_sources& from, const exchange_ptr& call,
                  const config_parameters& p) {
-  const auto ip = p.require("ip");
-  if (!ip) return call->respond(ip.error());
-  const bool all = p.is_on("all");
-  auto keys = centre.polls().listeners().listened_by(trimmed(*ip));
-  if (clients != nullptr) {
-    for (auto& key : clients->listened_by(trimmed(*ip))) keys.push_back(std::move(key));
+  const auto sent = p.require("ip");
+  if (!sent) return call->respond(sent.error());
+  const auto ip = trimmed(*sent);
+  auto keys = centre.polls().listeners().listened_by(ip);
+  if (from.clients) {
+    for (auto& key : from.clients->listened_by(ip)) keys.push_back(std::move(key));
   }
-  auto status = nlohmann::ordered_json::object();
+  listener_query q{"ip", "/nacos/v1/cs/listener?all=true&ip=" + percent_encode(ip), {}};
+  if (!p.is_on("all")) q.tenant = p.tenant();
   for (const auto& key : keys) {
     const auto names = config_names(key);
-    const auto md5 = centre.table().md5(key);
-    const bool is_wanted = p.given("tenant") ? names.tenant == p.tenant() : true;
-    if (!is_wanted || (md5.empty() && !all)) continue;
     auto shown = std::string(names.data_id).append("+").append(names.config_group);
     if (!names.tenant.empty()) shown.append("+").append(names.tenant);
-    status[shown] = md5;
+    q.found.emplace(std::move(shown), centre.table().md5(key));
   }
-  call->respond(listeners_answer(std::move(status)));
+  collect(from, call, p, std::move(q));
 }
 
 }  // namespace
 
 void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
-                                const std::shared_ptr<connected_clients>& clients) {
+                                const std::shared_ptr<connected_clients>& clients,
+                                const other_nodes& others) {
   const std::string path = "/nacos/v1/cs/configs/listener";
   routes.add("POST", path,
              [centre, polled = config_route(centre, config_dialect::v1, poll)](
@@ -137,14 +208,17 @@ void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
                centre->when_agreed(caller_of(call, config_dialect::v1),
                                    [polled, call, captured] { polled(call, captured); });
              });
-  const auto with_clients = [&](auto handle) {
-    return config_route(centre, config_dialect::v1,
-                        [clients, handle](auto& c, const auto& call, const auto& p) {
-                          handle(c, clients.get(), call, p);
-                        });
+  const auto add = [&, from = listener_sources{clients, others}](
+                       const std::string& at, config_dialect d, decltype(listeners_of)* handle) {
+    routes.add("GET", at,
+               config_route(centre, d, [from, handle](auto& c, const auto& call, const auto& p) {
+                 handle(c, from, call, p);
+               }));
   };
-  routes.add("GET", path, with_clients(listeners_of));
-  routes.add("GET", "/nacos/v1/cs/listener", with_clients(listened_by));
+  add(path, config_dialect::v1, listeners_of);
+  add("/nacos/v1/cs/listener", config_dialect::v1, listened_by);
+  add("/nacos/v3/admin/cs/config/listener", config_dialect::v3, listeners_of);
+  add("/nacos/v3/admin/cs/listener", config_dialect::v3, listened_by);
 }
 
 }  // namespace troupe::http

@@ -18,6 +18,21 @@ std::optional<std::string_view> config_parameters::given(std::string_view name) 
   return found && !trimmed(*found).empty() ? found : std::nullopt;
 }
 
+std::optional<std::string_view> config_parameters::find_any(
+    std::initializer_list<std::string_view> names) const {
+  for (const auto name : names) {
+    if (const auto found = find(name)) return found;
+  }
+  return std::nullopt;
+}
+
+std::string_view config_parameters::author() const {
+  for (const auto* name : {"src_user", "srcUser", "username"}) {
+    if (const auto found = given(name)) return *found;
+  }
+  return {};
+}
+
 config_read<std::string_view> config_parameters::require(std::string_view name) const {
   const auto found = find(name);
   if (found) return *found;
@@ -57,18 +72,18 @@ publish_request read_publication(const request& r, const config_parameters& p) {
   out.name = p.name();
   out.content = p.find("content");
   out.type = p.text("type");
-  out.app_name = p.text("appName");
+  out.app_name = p.find("appName");
   out.encrypted_key = p.text("encryptedDataKey");
   out.description = p.find("desc");
   out.use = p.find("use");
   out.effect = p.find("effect");
   out.schema = p.find("schema");
-  out.tags = p.find(p.dialect() == config_dialect::v1 ? "config_tags" : "configTags");
+  out.tags = p.find_any({"config_tags", "configTags"});
   out.expected_md5 = r.header("casMd5").value_or(p.text("casMd5"));
   out.beta_addresses = r.header("betaIps").value_or("");
   out.tag = p.text("tag");
   out.user_parameter = user_parameter(p.dialect());
-  out.user = p.text(out.user_parameter);
+  out.user = p.author();
   out.client_address = r.client_address();
   out.storage = p.form();
   return out;
@@ -110,9 +125,9 @@ config_read<cfg::search> read_config_search(const config_parameters& p) {
   q.config_group = trimmed(p.text(group));
   q.blur = !p.is("search", "accurate");
   q.app_name = p.text("appName");
-  q.content = p.text(is_v3 ? "configDetail" : "config_detail");
-  q.tags = split_list(p.text(is_v3 ? "configTags" : "config_tags"));
-  q.types = split_list(p.text(is_v3 ? "type" : "types"));
+  q.content = p.find_any({"config_detail", "configDetail"}).value_or("");
+  q.tags = split_list(p.find_any({"config_tags", "configTags"}).value_or(""));
+  q.types = split_list(p.find_any({"types", "type"}).value_or(""));
   q.page = *page;
   return q;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,6 +42,12 @@ class config_parameters {
   [[nodiscard]] std::string_view text(std::string_view name) const {
     return find(name).value_or(std::string_view());
   }
+  /// The first of these names that was sent. For details that the API versions spell differently;
+  /// never for names that access control reads.
+  [[nodiscard]] std::optional<std::string_view> find_any(
+      std::initializer_list<std::string_view> names) const;
+  /// The author that the request claims.
+  [[nodiscard]] std::string_view author() const;
   /// As find, but missing when blank.
   [[nodiscard]] std::optional<std::string_view> given(std::string_view name) const;
   [[nodiscard]] bool is(std::string_view name, std::string_view value) const {
@@ -52,7 +59,8 @@ class config_parameters {
   }
   /// What is wrong with one that is neither true nor false.
   [[nodiscard]] std::optional<std::string> wrong_boolean() const {
-    return http::wrong_boolean(*all_, {"beta", "import", "clone", "export", "exportV2", "all"});
+    return http::wrong_boolean(
+        *all_, {"beta", "import", "clone", "export", "exportV2", "all", "aggregation"});
   }
   /// Refuses when missing; it may be blank.
   [[nodiscard]] config_read<std::string_view> require(std::string_view name) const;

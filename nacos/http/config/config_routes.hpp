@@ -14,14 +14,12 @@ class io_context;
 namespace troupe::http {
 
 class config_polls;
-class config_table;
-class connected_clients;
+struct nacos_parts;
 
-/// Returns the table of long polls. `clients` may be null.
+/// Returns the table of long polls.
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,
-                                                const std::shared_ptr<config_table>& table,
-                                                const std::shared_ptr<connected_clients>& clients);
+                                                const nacos_parts& parts);
 
 }  // namespace troupe::http

@@ -31,8 +31,8 @@ config_task task_of(const request& r, const config_parameters& p) {
 
 bool is_search(const request& r, const config_parameters& p) {
   if (!reads(r)) return false;
-  return p.given("search") || p.given("config_detail") || r.path.ends_with("/config/list") ||
-         task_of(r, p) == config_task::export_all;
+  return p.given("search") || r.path.ends_with("/searchDetail") ||
+         r.path.ends_with("/config/list") || task_of(r, p) == config_task::export_all;
 }
 
 }  // namespace troupe::http

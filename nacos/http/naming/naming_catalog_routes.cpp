@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "http/wire/json_answer.hpp"
+#include "http/wire/json_body.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_pages.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
@@ -54,7 +55,18 @@ json with_instances(const naming::service& s) {
   return json{{"serviceName", s.key.name},
               {"groupName", s.key.service_group},
               {"clusterMap", std::move(clusters)},
-              {"metadata", s.settings ? json(s.settings->metadata) : json::object()}};
+              {"metadata", s.settings ? json(s.settings->metadata) : json::object()},
+              {"protectThreshold", s.settings ? json(s.settings->protect_threshold) : json(0.0)}};
+}
+
+json with_instances_v3(const naming::service& s) {
+  auto shown = service_details(s, true);
+  for (const auto& h : s.hosts) {
+    std::string host;
+    naming::append_host(host, s.key, *h, h->healthy);
+    shown["clusterMap"][h->cluster]["hosts"].push_back(parse_json<json>(host));
+  }
+  return shown;
 }
 
 bool holds(std::string_view text, std::optional<std::string_view> part) {
@@ -63,13 +75,15 @@ bool holds(std::string_view text, std::optional<std::string_view> part) {
 
 void list_services(const exchange_ptr& call, const naming_parameters& p, const catalogue_ptr& all,
                    const naming_dialect& says) {
-  if (auto missing = missing_annotated(p, says, {"pageNo", "pageSize"})) {
+  if (auto missing = missing_annotated(p, says, {"pageNo", "pageSize"}); missing && says.is_v1()) {
     return call->respond(std::move(*missing));
   }
-  const auto page = read_page(p, says);
+  const auto page = read_page(p, says, naming_page{1, 100});
   if (!page) return call->respond(page.error());
   const bool instances = p.flag("withInstances").value_or(false);
-  const bool only_with_hosts = p.flag("hasIpCount").value_or(false);
+  const bool only_with_hosts =
+      p.flag(says.is_v1() ? "hasIpCount" : "ignoreEmptyService").value_or(false);
+  const auto shown = !instances ? row_of : says.is_v1() ? with_instances : with_instances_v3;
   const auto address = p.find("instance");
   std::uint64_t count = 0;
   // As text, row by row: as values a million instances would take gigabytes.
@@ -84,10 +98,11 @@ void list_services(const exchange_ptr& call, const naming_parameters& p, const c
     if (address && std::none_of(s->hosts.begin(), s->hosts.end(), at_address)) return true;
     if (!page->holds(count++)) return true;
     if (!rows.empty()) rows += ',';
-    rows += json_answer(instances ? with_instances(*s) : row_of(*s)).body;
+    rows += json_answer(shown(*s)).body;
     return true;
   });
   rows = '[' + std::move(rows) + ']';
+  if (says.is_v3()) return call->respond(page_result(*page, count, rows));
   if (!instances) {
     rows = "{\"count\":" + std::to_string(count) + ",\"serviceList\":" + std::move(rows) + '}';
   }
@@ -106,11 +121,14 @@ void list_instances(const exchange_ptr& call, const naming_parameters& p, const 
   }
   const auto name = read_service(p);
   if (!name) return call->respond(says.dressed(name.error(), nacos_code::service_name_error));
-  const auto page = says.is_v1() ? read_page(p, says) : read_page(p, says, naming_page{1, 100});
+  // Nacos 3 has no pages here.
+  const auto page = says.is_v3() ? naming_read<naming_page>(naming_page{1, UINT32_MAX})
+                                 : read_page(p, says, naming_page{1, 100});
   if (!page) return call->respond(page.error());
   const auto s = all->find(*name);
-  if (!s && says.is_v1()) {
-    return call->respond(plain_text(404, "service " + name->grouped() + " is not found!"));
+  if (!s && (says.is_v1() || says.is_v3())) {
+    return call->respond(says.refused(nacos_code::server_error,
+                                      "service " + name->grouped() + " is not found!", 404));
   }
   const auto cluster = p.find("clusterName");
   const bool healthy_only = p.flag("healthyOnly").value_or(false);
@@ -126,8 +144,9 @@ void list_instances(const exchange_ptr& call, const naming_parameters& p, const 
     naming::append_host(list, s->key, *h, h->healthy);
   }
   auto body = R"(":[)" + list + R"(],"count":)" + std::to_string(count) + '}';
-  body = says.is_v1() ? R"({"list)" + body
-                      : R"({"code":0,"message":"success","data":{"instances)" + body + '}';
+  body = says.is_v1()   ? R"({"list)" + body
+         : says.is_v3() ? R"({"code":0,"message":"success","data":[)" + list + "]}"
+                        : R"({"code":0,"message":"success","data":{"instances)" + body + '}';
   call->respond({200, std::move(body), "application/json;charset=UTF-8", {}});
 }
 
@@ -176,6 +195,8 @@ void add_naming_catalog_routes(router& routes, const naming_services& naming) {
   add("/nacos/v1/ns/catalog/service", naming_version::v1, show_service);
   add("/nacos/v1/ns/catalog/instances", naming_version::v1, list_instances);
   add("/nacos/v2/ns/catalog/instances", naming_version::v2, list_instances);
+  add("/nacos/v3/admin/ns/instance/list", naming_version::v3, list_instances);
+  add("/nacos/v3/admin/ns/service/list", naming_version::v3, list_services);
 }
 
 }  // namespace troupe::http

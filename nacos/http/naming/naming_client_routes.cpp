@@ -38,9 +38,21 @@ std::optional<client_name> parse(std::string_view id) {
 
 constexpr std::string_view ephemeral_mark = "#true";
 
-json service_json(const naming::service_key& key) {
+json service_row(const naming::service_key& key, const naming_dialect& says) {
+  return json{{says.is_v3() ? "namespaceId" : "namespace", key.namespace_id},
+              {says.is_v3() ? "groupName" : "group", key.service_group},
+              {"serviceName", key.name}};
+}
+
+json instance_row(const naming::host& h, const naming_dialect& says) {
   return json{
-      {"namespace", key.namespace_id}, {"group", key.service_group}, {"serviceName", key.name}};
+      {"ip", h.ip}, {"port", h.port}, {says.is_v3() ? "clusterName" : "cluster", h.cluster}};
+}
+
+json subscriber_row(const naming::subscriber& who, const naming_dialect& says) {
+  return json{{says.is_v3() ? "appName" : "app", who.app},
+              {"agent", who.agent},
+              {says.is_v3() ? "address" : "addr", who.address()}};
 }
 
 class client_api : public std::enable_shared_from_this<client_api> {
@@ -75,6 +87,7 @@ void client_api::add_to(router& routes) {
   const auto add = [add_any = adding_to(routes, shared_from_this(), surveyed_by)](
                        const std::string& path, auto method) {
     add_any("GET", "/nacos/v2/ns/client" + path, naming_version::v2, method);
+    add_any("GET", "/nacos/v3/admin/ns/client" + path, naming_version::v3, method);
   };
   add("/list", &client_api::list);
   add("", &client_api::show);
@@ -88,7 +101,7 @@ naming_read<client_name> client_api::known_client(const naming_parameters& p) co
   const auto id = p.find("clientId");
   if (!id) return raft::unexpected(result_missing("clientId"));
   if (auto c = services_.clients ? services_.clients->find(*id) : std::nullopt) {
-    return client_name{c->ip, std::to_string(c->port), true, std::move(c)};
+    return client_name{c->said_ip, std::to_string(c->port), true, std::move(c)};
   }
   auto parts = parse(*id);
   const bool is_known = parts && (!services_.catalogue->published_by(*id).empty() ||
@@ -130,7 +143,8 @@ void client_api::list(const exchange_ptr& call, const naming_parameters&, const 
   call->respond(result_ok(ids));
 }
 
-void client_api::show(const exchange_ptr& call, const naming_parameters& p, const naming_dialect&) {
+void client_api::show(const exchange_ptr& call, const naming_parameters& p,
+                      const naming_dialect& says) {
   const auto c = known_client(p);
   if (!c) return call->respond(c.error());
   std::uint64_t updated_ms = c->connected ? c->connected->since_ms : started_ms_;
@@ -149,12 +163,13 @@ void client_api::show(const exchange_ptr& call, const naming_parameters& p, cons
     about["version"] = c->connected->version;
   }
   about["clientIp"] = c->ip;
-  about["clientPort"] = c->port;
+  about["clientPort"] =
+      says.is_v3() ? json(parse_number(c->port, 0, UINT16_MAX).value_or(0)) : json(c->port);
   call->respond(result_ok(std::move(about)));
 }
 
 void client_api::published(const exchange_ptr& call, const naming_parameters& p,
-                           const naming_dialect&) {
+                           const naming_dialect& says) {
   const auto c = known_client(p);
   if (!c) return call->respond(c.error());
   const auto id = *p.find("clientId");
@@ -164,8 +179,8 @@ void client_api::published(const exchange_ptr& call, const naming_parameters& p,
     if (!s) return;
     for (const auto& h : s->hosts) {
       if (h->client() != client) continue;
-      auto row = service_json(key);
-      row["registeredInstance"] = json{{"ip", h->ip}, {"port", h->port}, {"cluster", h->cluster}};
+      auto row = service_row(key, says);
+      row[says.is_v3() ? "publisherInfo" : "registeredInstance"] = instance_row(*h, says);
       rows.push_back(std::move(row));
     }
   };
@@ -180,7 +195,7 @@ void client_api::published(const exchange_ptr& call, const naming_parameters& p,
 }
 
 void client_api::subscribed(const exchange_ptr& call, const naming_parameters& p,
-                            const naming_dialect&) {
+                            const naming_dialect& says) {
   const auto c = known_client(p);
   if (!c) return call->respond(c.error());
   const auto id = *p.find("clientId");
@@ -188,8 +203,8 @@ void client_api::subscribed(const exchange_ptr& call, const naming_parameters& p
   for (const auto& key : subscribed_by(services_, id)) {
     for (const auto& who : subscribers_of(services_, key)) {
       if (who.client() != id) continue;
-      auto row = service_json(key);
-      row["subscriberInfo"] = json{{"app", who.app}, {"agent", who.agent}, {"addr", who.address()}};
+      auto row = service_row(key, says);
+      row["subscriberInfo"] = subscriber_row(who, says);
       rows.push_back(std::move(row));
     }
   }
@@ -220,7 +235,7 @@ void client_api::publishers(const exchange_ptr& call, const naming_parameters& p
       rows.push_back(json{{"clientId", is_connected ? connected->second : h->client()},
                           {"ip", h->ip},
                           {"port", h->port},
-                          {"cluster", h->cluster}});
+                          {says.is_v3() ? "clusterName" : "cluster", h->cluster}});
     }
   }
   call->respond(result_ok(std::move(rows)));
@@ -233,7 +248,10 @@ void client_api::subscribers(const exchange_ptr& call, const naming_parameters& 
   json rows = json::array();
   for (const auto& who : subscribers_of(services_, *name)) {
     if (!is_wanted(p, who.ip, who.udp_port)) continue;
-    rows.push_back(json{{"clientId", who.client()}, {"ip", who.ip}, {"port", who.udp_port}});
+    json row{{"clientId", who.client()}};
+    row.update(says.is_v3() ? subscriber_row(who, says)
+                            : json{{"ip", who.ip}, {"port", who.udp_port}});
+    rows.push_back(std::move(row));
   }
   call->respond(result_ok(std::move(rows)));
 }

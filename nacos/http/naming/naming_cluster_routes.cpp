@@ -44,6 +44,7 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
 void cluster_api::add_to(router& routes) {
   const auto add = adding_to(routes, shared_from_this());
   add("PUT", "/nacos/v1/ns/cluster", naming_version::v1, &cluster_api::set_cluster);
+  add("PUT", "/nacos/v3/admin/ns/cluster", naming_version::v3, &cluster_api::set_cluster);
   for (const auto* health : {"/health", "/health/instance"}) {
     add("PUT", std::string("/nacos/v1/ns") + health, naming_version::v1, &cluster_api::set_health);
     add("PUT", std::string("/nacos/v2/ns") + health, naming_version::v2, &cluster_api::set_health);
@@ -56,7 +57,7 @@ void cluster_api::set_cluster(const exchange_ptr& call, const naming_parameters&
        {"serviceName", "clusterName", "checkPort", "useInstancePort4Check", "healthChecker"}) {
     if (!p.find(name)) return call->respond(says.missing(name));
   }
-  const auto s = read_service(p);
+  const auto s = service_of(p, says);
   if (!s) return call->respond(s.error());
   const auto cluster = read_cluster(p);
   if (!cluster) {

@@ -10,13 +10,16 @@
 
 namespace troupe::http {
 
-enum class naming_version : std::uint8_t { v1, v2 };
+enum class naming_version : std::uint8_t { v1, v2, v3 };
 
 class naming_dialect {
  public:
-  explicit naming_dialect(naming_version v) : v1_(v == naming_version::v1) {}
+  explicit naming_dialect(naming_version v)
+      : v1_(v == naming_version::v1), v3_(v == naming_version::v3) {}
 
   [[nodiscard]] bool is_v1() const { return v1_; }
+  /// v3 is v2 with other field names.
+  [[nodiscard]] bool is_v3() const { return v3_; }
   /// ok
   [[nodiscard]] response done() const;
   [[nodiscard]] response data(nlohmann::ordered_json value) const;
@@ -43,6 +46,7 @@ class naming_dialect {
 
  private:
   bool v1_;
+  bool v3_;
 };
 
 }  // namespace troupe::http

@@ -21,6 +21,18 @@ handler checked_by(naming_version v, naming_handler handle) {
                  });
 }
 
+handler list_checked_by(naming_version v, naming_handler handle) {
+  if (v == naming_version::v1) return checked_by(v, std::move(handle));
+  return read_by(v,
+                 [handle = std::move(handle)](const exchange_ptr& call, const naming_parameters& p,
+                                              const naming_dialect& says) {
+                   auto r = identity_in(p);
+                   r.service.clusters = std::exchange(r.cluster, {});
+                   if (const auto bad = check_limits(r)) return call->respond(refusal_text(*bad));
+                   handle(call, p, says);
+                 });
+}
+
 handler surveyed_by(naming_version v, naming_handler handle) {
   return checked_by(
       v, [handle = std::move(handle)](const exchange_ptr& call, const naming_parameters& p,

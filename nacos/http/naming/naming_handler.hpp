@@ -20,6 +20,8 @@ using naming_handler =
 handler read_by(naming_version v, naming_handler handle);
 /// Also rejects parameters that fail the checks. nacos/behaviour#parameter-checks.
 handler checked_by(naming_version v, naming_handler handle);
+/// Like checked_by, but after v1 `clusterName` is a comma-separated list.
+handler list_checked_by(naming_version v, naming_handler handle);
 /// Like checked_by, but runs on a background thread, for handlers that scan all services.
 handler surveyed_by(naming_version v, naming_handler handle);
 

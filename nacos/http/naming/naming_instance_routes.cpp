@@ -56,18 +56,20 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
 
 void instance_api::add_to(router& routes) {
   const auto add = adding_to(routes, shared_from_this());
+  const auto add_list = adding_to(routes, shared_from_this(), list_checked_by);
   for (const auto v : {naming_version::v1, naming_version::v2}) {
     const std::string instance =
         v == naming_version::v1 ? "/nacos/v1/ns/instance" : "/nacos/v2/ns/instance";
     add("POST", instance, v, &instance_api::enroll);
     add("DELETE", instance, v, &instance_api::withdraw);
     add("GET", instance, v, &instance_api::show);
-    add("GET", instance + "/list", v, &instance_api::list);
+    add_list("GET", instance + "/list", v, &instance_api::list);
   }
+  add("GET", "/nacos/v3/admin/ns/instance", naming_version::v3, &instance_api::show);
   const std::string client = "/nacos/v3/client/ns/instance";
   add("POST", client, naming_version::v2, &instance_api::enroll_or_beat);
   add("DELETE", client, naming_version::v2, &instance_api::withdraw);
-  add("GET", client + "/list", naming_version::v2, &instance_api::list_hosts);
+  add_list("GET", client + "/list", naming_version::v2, &instance_api::list_hosts);
   for (const auto* verb : {"GET", "POST", "PUT", "DELETE"}) {
     add(verb, "/nacos/v1/ns/instance/statuses", naming_version::v1, &instance_api::statuses);
     routes.add(verb, "/nacos/v2/ns/instance/statuses/{key}",
@@ -109,6 +111,15 @@ void instance_api::withdraw(const exchange_ptr& call, const naming_parameters& p
 
 // ---- reading -----------------------------------------------------------------------------------
 
+/// The body is JSON already; it is the answer that clients ask for most.
+response json_text(const naming_dialect& says, std::string body) {
+  if (says.is_v1()) return {200, std::move(body), "application/json;charset=UTF-8", {}};
+  return {200,
+          R"({"code":0,"message":"success","data":)" + std::move(body) + '}',
+          std::string(json_type),
+          {}};
+}
+
 void instance_api::show(const exchange_ptr& call, const naming_parameters& p,
                         const naming_dialect& says) {
   const auto r = read_identity(p, says);
@@ -124,6 +135,11 @@ void instance_api::show(const exchange_ptr& call, const naming_parameters& p,
   if (!found) {
     return call->respond(says.refused(nacos_code::resource_not_found, "no matched ip found!", 404));
   }
+  if (says.is_v3()) {
+    std::string host;
+    naming::append_host(host, known->key, *found, found->healthy);
+    return call->respond(json_text(says, std::move(host)));
+  }
   call->respond(says.data(json{{says.is_v1() ? "service" : "serviceName", r->service.grouped()},
                                {"ip", found->ip},
                                {"port", found->port},
@@ -132,15 +148,6 @@ void instance_api::show(const exchange_ptr& call, const naming_parameters& p,
                                {"healthy", found->healthy},
                                {"instanceId", found->instance_id(r->service)},
                                {"metadata", found->metadata}}));
-}
-
-/// The body is JSON already; it is the answer that clients ask for most.
-response json_text(const naming_dialect& says, std::string body) {
-  if (says.is_v1()) return {200, std::move(body), "application/json;charset=UTF-8", {}};
-  return {200,
-          R"({"code":0,"message":"success","data":)" + std::move(body) + '}',
-          std::string(json_type),
-          {}};
 }
 
 /// The clusters that a list is asked for, or the refusal.

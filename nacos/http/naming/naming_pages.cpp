@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "http/wire/json_answer.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -39,6 +41,16 @@ naming_read<naming_page> read_page(const naming_parameters& p, const naming_dial
   page.number = std::max<std::uint64_t>(page.number, 1);
   page.size = std::min(page.size, size_max);
   return page;
+}
+
+response page_result(const naming_page& page, std::uint64_t total, const std::string& items) {
+  return {200,
+          R"({"code":0,"message":"success","data":{"totalCount":)" + std::to_string(total) +
+              R"(,"pageNumber":)" + std::to_string(page.number) + R"(,"pagesAvailable":)" +
+              std::to_string((total + page.size - 1) / page.size) + R"(,"pageItems":)" + items +
+              "}}",
+          std::string(json_type),
+          {}};
 }
 
 }  // namespace troupe::http

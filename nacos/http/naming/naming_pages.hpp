@@ -15,4 +15,7 @@ naming_read<naming_page> read_page(const naming_parameters& p, const naming_dial
                                    std::optional<naming_page> otherwise = {},
                                    std::uint64_t size_max = 10'000);
 
+/// A page of Nacos 3 in a Result. `items` is a JSON array.
+response page_result(const naming_page& page, std::uint64_t total, const std::string& items);
+
 }  // namespace troupe::http

@@ -1,7 +1,8 @@
-// Services as such: made, changed, removed, shown, listed; who subscribed them.
+// Services as such: made, changed, removed, shown, listed.
 // nacos/behaviour#services. Whether a service exists is for the group of persistent instances to
 // decide (nacos/behaviour#existence): it is written there first, its settings second, and settings
 // without a service show nowhere.
+#include <map>
 #include <utility>
 
 #include "nacos/http/naming/naming_handler.hpp"
@@ -43,7 +44,6 @@ class service_api : public std::enable_shared_from_this<service_api> {
   void show(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void list(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void names(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
-  void subscribers(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void selector_types(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
 
   [[nodiscard]] naming::service_ptr find(const service_name& s) const {
@@ -70,8 +70,8 @@ void service_api::add_to(router& routes) {
   }
   const std::string service = "/nacos/v1/ns/service";
   survey("GET", service + "/names", naming_version::v1, &service_api::names);
-  survey("GET", service + "/subscribers", naming_version::v1, &service_api::subscribers);
   add("GET", service + "/selector/types", naming_version::v1, &service_api::selector_types);
+  add("GET", "/nacos/v3/admin/ns/service", naming_version::v3, &service_api::show);
 }
 
 /// A refusal of the group's, in words that say which it was.
@@ -181,22 +181,6 @@ json shown_v1(const naming::service& s, const told::service_settings& settings) 
               {"clusters", std::move(clusters)}};
 }
 
-json shown_v2(const naming::service& s, const told::service_settings& settings) {
-  json clusters = json::object();
-  for (const auto& name : cluster_names(s)) {
-    const auto c = cluster_of(s, name);
-    clusters[name] = json{{"clusterName", name},
-                          {"healthChecker", checker_json(c.checker)},
-                          {"metadata", c.metadata},
-                          {"hosts", nullptr}};
-  }
-  return json{
-      {"namespace", s.key.namespace_id},     {"serviceName", s.key.name},
-      {"groupName", s.key.service_group},    {"clusterMap", std::move(clusters)},
-      {"metadata", settings.metadata},       {"protectThreshold", settings.protect_threshold},
-      {"selector", selector_json(settings)}, {"ephemeral", s.ephemeral}};
-}
-
 void service_api::show(const exchange_ptr& call, const naming_parameters& p,
                        const naming_dialect& says) {
   const auto s = service_of(p, says);
@@ -207,7 +191,8 @@ void service_api::show(const exchange_ptr& call, const naming_parameters& p,
         says.refused(nacos_code::service_not_exist, told::service_not_found_text(s->view())));
   }
   const auto settings = known->settings ? *known->settings : told::service_settings{};
-  call->respond(says.data(says.is_v1() ? shown_v1(*known, settings) : shown_v2(*known, settings)));
+  call->respond(
+      says.data(says.is_v1() ? shown_v1(*known, settings) : service_details(*known, says.is_v3())));
 }
 
 /// Plain names of one service group, a page of them. nacos/behaviour#services.
@@ -222,37 +207,31 @@ void service_api::list(const exchange_ptr& call, const naming_parameters& p,
 
 void service_api::names(const exchange_ptr& call, const naming_parameters& p,
                         const naming_dialect& says) {
-  const std::string in(p.find("namespaceId").value_or("public"));
   const auto part = "*" + p.text("expr") + "*";
-  json grouped = json::array();
-  services_.catalogue->each(in, [&](const auto& s) {
-    if (processors::matches_wildcard(part, s->key.name)) grouped.push_back(s->key.grouped());
-    return true;
-  });
-  const auto count = grouped.size();
-  call->respond(says.data(json{{"count", count}, {"services", json{{in, std::move(grouped)}}}}));
-}
-
-void service_api::subscribers(const exchange_ptr& call, const naming_parameters& p,
-                              const naming_dialect& says) {
-  const auto s = service_of(p, says);
-  if (!s) return call->respond(s.error());
-  const auto page = read_page(p, says, naming_page{1, 1'000}, 1'000);
-  if (!page) return call->respond(page.error());
+  std::map<std::string, std::vector<std::string>> found;
   std::size_t count = 0;
-  json rows = json::array();
-  for (const auto& who : subscribers_of(services_, *s)) {
-    if (!page->holds(count++)) continue;
-    rows.push_back(json{{"addrStr", who.address()},
-                        {"agent", who.agent},
-                        {"app", who.app.empty() ? "unknown" : who.app},
-                        {"ip", who.ip},
-                        {"port", who.udp_port},
-                        {"namespaceId", s->namespace_id},
-                        {"serviceName", s->grouped()},
-                        {"cluster", who.clusters}});
+  const auto look_at = [&](const naming::service_key& key) {
+    if (!processors::matches_wildcard(part, key.grouped())) return;
+    found[key.namespace_id].push_back(key.grouped());
+    ++count;
+  };
+  const auto& all = *services_.catalogue;
+  if (const auto in = p.find("namespaceId")) {
+    found.try_emplace(std::string(*in));
+    all.each(*in, [&](const auto& s) {
+      look_at(s->key);
+      return true;
+    });
+  } else {
+    constexpr std::size_t at_once = 1'000;
+    for (auto keys = all.keys_after({}, at_once); !keys.empty();
+         keys = all.keys_after(keys.back(), at_once)) {
+      for (const auto& key : keys) look_at(key);
+    }
   }
-  call->respond(says.data(json{{"subscribers", std::move(rows)}, {"count", count}}));
+  // Nacos 2.5 calls the map `META-INF/services`.
+  call->respond(
+      says.data(json{{"count", count}, {"services", found}, {"META-INF/services", found}}));
 }
 
 void service_api::selector_types(const exchange_ptr& call, const naming_parameters&,

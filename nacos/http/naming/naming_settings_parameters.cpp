@@ -154,6 +154,31 @@ json selector_json(const service_settings& s) {
   return out;
 }
 
+nlohmann::ordered_json service_details(const naming::service& s, bool is_v3) {
+  using json = nlohmann::ordered_json;
+  const auto settings = s.settings ? *s.settings : processors::naming::service_settings{};
+  json clusters = json::object();
+  for (const auto& name : cluster_names(s)) {
+    const auto c = cluster_of(s, name);
+    auto& shown = clusters[name];
+    shown = json{{"clusterName", name},
+                 {"healthChecker", checker_json(c.checker)},
+                 {"metadata", c.metadata},
+                 {"hosts", nullptr}};
+    if (!is_v3) continue;
+    shown["healthyCheckPort"] = c.check_port;
+    shown["useInstancePortForCheck"] = c.use_instance_port;
+  }
+  return json{{is_v3 ? "namespaceId" : "namespace", s.key.namespace_id},
+              {"serviceName", s.key.name},
+              {"groupName", s.key.service_group},
+              {"clusterMap", std::move(clusters)},
+              {"metadata", settings.metadata},
+              {"protectThreshold", settings.protect_threshold},
+              {"selector", selector_json(settings)},
+              {"ephemeral", s.ephemeral}};
+}
+
 std::set<std::string> cluster_names(const naming::service& s) {
   std::set<std::string> names;
   for (const auto& h : s.hosts) names.insert(h->cluster);

@@ -30,6 +30,8 @@ settings_read<processors::naming::cluster_settings> read_cluster(const naming_pa
 
 nlohmann::ordered_json checker_json(const processors::naming::health_checker& c);
 nlohmann::ordered_json selector_json(const processors::naming::service_settings& s);
+/// A service with its settings and clusters, as v2 or v3 shows it.
+nlohmann::ordered_json service_details(const naming::service& s, bool is_v3);
 
 /// The clusters of a service: those with settings, and those of its hosts.
 std::set<std::string> cluster_names(const naming::service& s);

@@ -62,6 +62,8 @@ class brief_list {
       brief.md5 = i->md5;
       brief.type = i->type;
       brief.app_name = i->app_name;
+      brief.created_ms = i->created_ms;
+      brief.modified_ms = i->modified_ms;
     }
     records_.push_back(encode_record(brief));
     bytes_ += records_.back().size();

@@ -44,6 +44,10 @@ TEST_CASE_METHOD(secured_server, "parameters that a handler ignores open no othe
   CHECK(polled("a%2502g%2502m%2502test%2501") == 403);
   CHECK(get("/nacos/v1/cs/listener?ip=127.0.0.1&tenant=dev", ann).status == 200);
   CHECK(get("/nacos/v1/cs/listener?ip=127.0.0.1", ann).status == 403);
+  CHECK(get("/nacos/v1/cs/listener?ip=127.0.0.1&tenant=dev&all=true", ann).status == 403);
+  add_user("bob", "reader", "public:*:*", "r");
+  CHECK(get("/nacos/v1/ns/service/names?namespaceId=public", as("bob")).status == 200);
+  CHECK(get("/nacos/v1/ns/service/names", as("bob")).status == 403);
 }
 
 TEST_CASE_METHOD(secured_server, "a configuration named in a second place is not reached",

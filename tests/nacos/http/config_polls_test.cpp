@@ -5,6 +5,7 @@
 #include "http/wire/text_forms.hpp"
 #include "processors/md5.hpp"
 #include "tests/http/running_server.hpp"
+#include "tests/http/secured_server.hpp"
 
 namespace config_polls_test {
 
@@ -164,12 +165,41 @@ TEST_CASE("operators see who waits for what", "[config][polls]") {
         R"("c4ca4238a0b923820dcc509a6f75849b"}})");
   CHECK(s.get("/nacos/v1/cs/listener?ip=127.0.0.5").body ==
         R"({"collectStatus":200,"lisentersGroupkeyStatus":{"a+g":)"
-        R"("c4ca4238a0b923820dcc509a6f75849b"}})");
-  const auto all = nlohmann::json::parse(s.get("/nacos/v1/cs/listener?ip=127.0.0.5&all=true").body);
-  CHECK(all.at("lisentersGroupkeyStatus").size() == 2);
+        R"("c4ca4238a0b923820dcc509a6f75849b","b+g":""}})");
   CHECK(s.get("/nacos/v1/cs/listener?ip=127.0.0.6").body ==
         R"({"collectStatus":200,"lisentersGroupkeyStatus":{}})");
   CHECK(s.get("/nacos/v1/cs/listener").body == "Parameter 'ip' is missing");
+}
+
+TEST_CASE("listeners are collected from all nodes, and nodes that fail are named",
+          "[config][polls]") {
+  const auto auth = secured_server::settings();
+  const http_headers as_server{{auth.identity_key, auth.identity_value}};
+  const running_server other({}, {}, auth);
+  const running_server asked({}, {}, auth);
+  const auto listeners = [&](const running_server& at, const std::string& target) {
+    const auto body = nlohmann::json::parse(at.get("/nacos" + target, as_server).body);
+    return body.contains("data") ? body["data"].at("listenersStatus").dump()
+                                 : body.at("lisentersGroupkeyStatus").dump();
+  };
+  const std::string of_a = "/v1/cs/configs/listener?dataId=a&group=g&tenant=dev";
+  auto c = other.connect();
+  c.write(poll_request(line("a", "", "dev") + line("b", ""),
+                       std::string(patient) + "Troupe-Server: swordfish\r\n"));
+  REQUIRE(eventually([&] { return listeners(other, of_a) != "{}"; }));
+  const auto address = "127.0.0.1:" + std::to_string(other.port());
+  asked.cluster->servers->put(raft::node_id{8}, {address, "0", raft::log_index{1}});
+  CHECK(listeners(asked, of_a) == R"({"127.0.0.1":""})");
+  CHECK(listeners(asked, "/v3/admin/cs/config/listener?dataId=a&groupName=g&namespaceId=dev") ==
+        R"({"127.0.0.1":""})");
+  CHECK(listeners(asked, of_a + "&aggregation=false") == "{}");
+  const std::string by_address = "/v1/cs/listener?ip=127.0.0.1";
+  CHECK(listeners(asked, by_address) == R"({"b+g":""})");
+  CHECK(listeners(asked, by_address + "&tenant=dev") == R"({"a+g+dev":""})");
+  CHECK(listeners(asked, "/v3/admin/cs/listener?ip=127.0.0.1&all=true") ==
+        R"({"a+g+dev":"","b+g":""})");
+  asked.cluster->servers->put(raft::node_id{9}, {"no address", "0", raft::log_index{2}});
+  CHECK(asked.get("/nacos" + of_a, as_server).header("X-Troupe-Missing-Nodes") == "no address");
 }
 
 }  // namespace config_polls_test

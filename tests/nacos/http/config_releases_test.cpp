@@ -118,4 +118,13 @@ TEST_CASE("gray releases are rejected until all nodes support them", "[config]")
   CHECK(old.get("127.0.1.1").body == "[]");
 }
 
+TEST_CASE("Nacos 3 shows a beta with its name and its rule as JSON", "[config]") {
+  const released_configs c;
+  CHECK(c.publish("for some", {{"betaIps", "127.0.0.9"}}).body == "true");
+  const auto beta =
+      json::parse(c.server.get("/nacos/v3/admin/cs/config/beta?dataId=a&groupName=g").body);
+  CHECK(beta.at("data").at("grayName") == "beta");
+  CHECK(json::parse(beta.at("data").at("grayRule").get<std::string>()).at("expr") == "127.0.0.9");
+}
+
 }  // namespace config_releases_test

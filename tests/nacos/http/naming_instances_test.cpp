@@ -308,7 +308,7 @@ class recorded_subscriptions final : public naming::subscriptions {
     return naming::subscription_outcome::accepted;
   }
   std::vector<naming::subscriber> subscribers(const naming::service_key&) const override {
-    return {};
+    return listed;
   }
   std::vector<naming::service_key> subscribed_by(std::string_view) const override { return {}; }
   std::vector<std::string> subscribed_clients() const override { return {}; }
@@ -318,6 +318,8 @@ class recorded_subscriptions final : public naming::subscriptions {
     const std::lock_guard lock(mutex_);
     return seen_;
   }
+
+  std::vector<naming::subscriber> listed;  ///< set before the server starts
 
  private:
   std::mutex mutex_;
@@ -346,6 +348,38 @@ TEST_CASE("who polls with a port for pushes is subscribed") {
                {{"Client-Version", "Nacos-Go-Client:v1.1.5"}});
   CHECK(
       has(seen->seen(), "public DEFAULT_GROUP@@orders 127.0.0.8:6000 Nacos-Go-Client:v1.1.5  c\n"));
+}
+
+TEST_CASE("subscribers are collected from all nodes, in one order") {
+  const auto with = [](const naming::subscriber& who) {
+    const auto subscriptions = std::make_shared<recorded_subscriptions>();
+    subscriptions->listed = {who};
+    http::naming_services services;
+    services.subscriptions = subscriptions;
+    return services;
+  };
+  const running_server other({}, with({"127.0.0.8", 0, "agent", "shop", "", "connection"}));
+  const running_server asked({}, with({"127.0.0.9", 5000, "agent", "", "", ""}));
+  const auto address = "127.0.0.1:" + std::to_string(other.port());
+  asked.cluster->servers->put(raft::node_id{8}, {address, "0", raft::log_index{1}});
+  const std::string query = "/ns/service/subscribers?serviceName=orders&groupName=g&pageSize=1";
+  CHECK(asked.get("/nacos/v3/admin" + query).body ==
+        R"({"code":0,"message":"success","data":{"totalCount":2,"pageNumber":1,"pagesAvailable":2,)"
+        R"("pageItems":[{"address":"127.0.0.8","agent":"agent","appName":"shop","ip":"127.0.0.8",)"
+        R"("port":0,"namespaceId":"public","serviceName":"orders","groupName":"g"}]}})");
+  CHECK(has(asked.get("/nacos/v1" + query + "&pageNo=2").body, "127.0.0.9:5000"));
+  CHECK(has(asked.get("/nacos/v1" + query + "&aggregation=false").body, R"("count":1)"));
+}
+
+TEST_CASE("service names are searched with their group, in all namespaces by default") {
+  const running_server s;
+  const std::string instance = "/nacos/v1/ns/instance?serviceName=g@@orders&ip=127.0.0.1&port=80";
+  for (const auto* id : {"dev", "public"}) {
+    REQUIRE(s.send("POST", instance + "&namespaceId=" + id).body == "ok");
+  }
+  const std::string found = R"({"dev":["g@@orders"],"public":["g@@orders"]})";
+  CHECK(s.get("/nacos/v1/ns/service/names?expr=g@@o").body ==
+        R"({"count":2,"services":)" + found + R"(,"META-INF/services":)" + found + "}");
 }
 
 }  // namespace naming_instances_test

@@ -68,6 +68,13 @@ TEST_CASE_METHOD(operator_of_groups, "leadership goes to the peer that is named"
   CHECK(server.cluster->transferred_to == "3");
 }
 
+TEST_CASE_METHOD(operator_of_groups, "an operation may be sent as a form", "[operations]") {
+  const auto r = server.connect().form("POST", "/nacos/v3/admin/core/ops/raft",
+                                       "groupId=kv&command=removePeer&value=127.0.0.3:7848");
+  CHECK(json::parse(r.body).at("code") == 0);
+  CHECK(changed().size() == 1);
+}
+
 TEST_CASE_METHOD(operator_of_groups, "who leads already needs no transfer", "[operations]") {
   succeeds("transferLeader", "127.0.0.2:7848");
   CHECK(server.cluster->transferred_to.empty());
