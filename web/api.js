@@ -1,5 +1,8 @@
 // The console's requests to the node that served it. A failure is a Rejection with the node's text.
+import { parseExact } from "./exact_json.js";
+import { base64Of, byteStringOf } from "./key_text.js";
 import { t } from "./language.js";
+import { pathOf } from "./root.js";
 
 /** @typedef {{namespace: string, group: string, name: string}} Service */
 /** @typedef {{namespace: string, group: string, dataId: string}} Configuration */
@@ -9,7 +12,12 @@ import { t } from "./language.js";
  * string, action: string}[]}} Who
  */
 /** @typedef {Record<string, string | number | boolean | undefined | null>} Parameters */
-/** @typedef {{headers?: Record<string, string>, body?: BodyInit, once?: boolean}} Options */
+/**
+ * @typedef {{headers?: Record<string, string>, body?: BodyInit, once?: boolean, signal?:
+ * AbortSignal}} Options
+ */
+/** @typedef {{app: string, type: string, key: string}} Actor */
+/** @typedef {{name: string, isQuery: boolean, message: any}} Handler `message` is a schema */
 
 const TOKEN = "troupe.token";
 /** The errors for an unauthenticated client. A user without permission gets a different one. */
@@ -73,8 +81,9 @@ async function request(method, path, parameters, options) {
   const form = new URLSearchParams(given.map(([key, value]) => [key, String(value)]));
   const isForm = method === "POST" && options.body === undefined;
   const token = sessionStorage.getItem(TOKEN);
-  const response = await fetch(isForm || form.size === 0 ? path : `${path}?${form}`, {
+  const response = await fetch(pathOf(isForm || form.size === 0 ? path : `${path}?${form}`), {
     method,
+    signal: options.signal,
     headers: { ...(token ? { accessToken: token } : {}), ...options.headers },
     body: isForm ? form : options.body,
   });
@@ -96,6 +105,16 @@ async function json(method, path, parameters = {}, options = {}) {
   const body = await (await request(method, path, parameters, options)).text();
   return body === "" ? null : JSON.parse(body);
 }
+
+/**
+ * Like json(), for responses that may hold 64-bit integers.
+ * @param {string} method
+ * @param {string} path
+ * @param {Parameters} [parameters]
+ * @param {Options} [options]
+ */
+const exactJson = async (method, path, parameters = {}, options = {}) =>
+  parseExact(await (await request(method, path, parameters, options)).text());
 
 /**
  * Sends a write whose failure may come as a RestResult with status 200.
@@ -120,6 +139,7 @@ const INSTANCE = "/nacos/v1/ns/instance";
 const ACCOUNTS = "/nacos/v1/auth";
 const NAMESPACES = "/nacos/v1/console/namespaces";
 const LISTED_MAX = 10000;
+const EVENTS_PER_POLL = 1000;
 
 /**
  * For configurations, the default namespace is the empty tenant.
@@ -145,6 +165,37 @@ const instance = (s, host) => ({
 const keyPath = (key) => `/kv/v1/${key.replace(/\//g, "%2F")}`;
 /** @param {string} group */
 const groupPath = (group) => `/admin/v1/groups/${encodeURIComponent(group)}`;
+/** @param {string} app */
+const appPath = (app) => `/admin/v1/apps/${encodeURIComponent(app)}`;
+/** @param {string[]} segments */
+const actorsPath = (...segments) => ["/actors/v1", ...segments.map(encodeURIComponent)].join("/");
+/**
+ * Browsers remove the segments "." and ".." from a path, even if they are percent-encoded.
+ * @param {string} segment
+ */
+const isDotSegment = (segment) => /^(\.|%2e){1,2}$/i.test(segment);
+/**
+ * @param {Actor} actor
+ * @param {string[]} rest
+ * @returns {[string, Parameters]}
+ */
+const actorTarget = ({ app, type, key }, ...rest) =>
+  isDotSegment(encodeURIComponent(key))
+    ? [actorsPath(app, type, "-", ...rest), { key }]
+    : [actorsPath(app, type, key, ...rest), {}];
+/**
+ * @param {string} key empty for none
+ * @returns {Record<string, string>}
+ */
+const idempotent = (key) => (key ? { "Idempotency-Key": byteStringOf(key) } : {});
+/**
+ * @param {string} body
+ * @param {string} idempotencyKey
+ */
+const jsonBody = (body, idempotencyKey) => ({
+  body,
+  headers: { "Content-Type": "application/json", ...idempotent(idempotencyKey) },
+});
 
 export const accounts = {
   /**
@@ -357,7 +408,7 @@ export const configurations = {
     return data.data;
   },
   /**
-   * The configuration's listeners on this node: MD5 by client address.
+   * The configuration's listeners: MD5 by client address.
    * @param {Configuration} c
    * @returns {Promise<Record<string, string>>}
    */
@@ -375,6 +426,94 @@ export const configurations = {
    * @param {string} nid
    */
   version: (c, nid) => json("GET", HISTORY, { nid, ...whole(c) }),
+};
+
+export const apps = {
+  /** @returns {Promise<string[]>} */
+  names: async () => (await json("GET", actorsPath())).apps,
+  /** @returns {Promise<any[]>} without their clocks, which would make every response differ */
+  list: async () =>
+    (await json("GET", "/admin/v1/apps")).apps.map((/** @type {any} */ app) => ({
+      ...app,
+      time_ms: undefined,
+    })),
+  /**
+   * The actor types that clients can call or watch, from the app's OpenAPI document.
+   * @param {string} app
+   */
+  async describe(app) {
+    const { paths, components } = await exactJson("GET", actorsPath(app, "openapi.json"));
+    /** @type {Map<string, {handlers: Handler[], hasEvents: boolean}>} */
+    const types = new Map();
+    for (const [path, { get, post }] of Object.entries(paths)) {
+      const [type, , name] = path.split("/").slice(-3);
+      const described = types.get(type) ?? { handlers: [], hasEvents: false };
+      types.set(type, described);
+      if (get) described.hasEvents = true;
+      if (!post) continue;
+      described.handlers.push({
+        name,
+        isQuery: !post.parameters.some((/** @type {any} */ p) => p.name === "Idempotency-Key"),
+        message: post.requestBody.content["application/json"].schema,
+      });
+    }
+    return { types, structs: components.schemas };
+  },
+  /**
+   * @param {string} app
+   * @param {string} from an ID
+   * @param {number} limit
+   */
+  deadLetters: (app, from, limit) =>
+    exactJson("GET", `${appPath(app)}/dead-letters`, { from, limit }),
+  /**
+   * @param {string} app
+   * @param {"retry" | "drop"} how
+   * @param {string} id of a dead letter
+   */
+  resolve: (app, how, id) => json("POST", `${appPath(app)}/${how}`, { id }, { body: "" }),
+  /** @param {string} app */
+  start: (app) => json("POST", `${appPath(app)}/start`, {}, { body: "" }),
+};
+
+export const actors = {
+  /**
+   * @param {string} app
+   * @param {string} type
+   * @param {string} from
+   * @param {number} limit
+   * @returns {Promise<{keys: string[], next: string | null}>}
+   */
+  list: (app, type, from, limit) => json("GET", actorsPath(app, type), { from, limit }),
+  /**
+   * Null if the actor has neither state nor pending work.
+   * @param {Actor} actor
+   */
+  async inspect(actor) {
+    try {
+      return await exactJson("GET", ...actorTarget(actor));
+    } catch (failure) {
+      if (failure instanceof Rejection && failure.status === 404) return null;
+      throw failure;
+    }
+  },
+  /**
+   * @param {Actor} actor
+   * @param {string} name
+   * @param {string} message JSON
+   * @param {string} idempotencyKey
+   */
+  call: (actor, name, message, idempotencyKey) =>
+    exactJson("POST", ...actorTarget(actor, name), jsonBody(message, idempotencyKey)),
+  /**
+   * @param {Actor} actor
+   * @param {string | undefined} cursor
+   * @param {AbortSignal} signal
+   */
+  events(actor, cursor, signal) {
+    const [path, parameters] = actorTarget(actor, "events");
+    return exactJson("GET", path, { ...parameters, cursor, limit: EVENTS_PER_POLL }, { signal });
+  },
 };
 
 export const keys = {
@@ -400,13 +539,58 @@ export const keys = {
   /**
    * @param {string} key percent-encoded
    * @param {string} value
-   * @param {Record<string, string>} condition
+   * @param {{version?: number, ttlMs?: number, idempotencyKey: string}} how `version` is the one
+   *   to replace; without it, the key must be new
    */
-  put: (key, value, condition) =>
-    json("PUT", keyPath(key), {}, { body: value, headers: condition }),
+  put(key, value, { version, ttlMs, idempotencyKey }) {
+    if (isDotSegment(key)) {
+      const operation = { op: "put", value: base64Of(value), ttl_ms: ttlMs };
+      return writeByTransaction(key, version, operation, idempotencyKey);
+    }
+    const headers = { ...versionCondition(version), ...idempotent(idempotencyKey) };
+    return json("PUT", keyPath(key), { ttl_ms: ttlMs }, { body: value, headers });
+  },
   /**
    * @param {string} key percent-encoded
-   * @param {Record<string, string>} condition
+   * @param {number} version
    */
-  remove: (key, condition) => json("DELETE", keyPath(key), {}, { headers: condition }),
+  remove: (key, version) =>
+    isDotSegment(key)
+      ? writeByTransaction(key, version, { op: "delete" }, "")
+      : json("DELETE", keyPath(key), {}, { headers: versionCondition(version) }),
+  /**
+   * @param {{if: object[], then: object[], else?: object[]}} transaction
+   * @param {string} idempotencyKey
+   */
+  transact: (transaction, idempotencyKey) =>
+    json("POST", "/kv/v1", {}, jsonBody(JSON.stringify(transaction), idempotencyKey)),
+  /**
+   * @param {string} prefix
+   * @param {string | undefined} cursor
+   * @param {AbortSignal} signal
+   */
+  watch: (prefix, cursor, signal) =>
+    json("GET", "/kv/v1", { watch: true, prefix, cursor, limit: EVENTS_PER_POLL }, { signal }),
 };
+
+/**
+ * @param {number} [version] none for a key that must be new
+ * @returns {Record<string, string>}
+ */
+const versionCondition = (version) =>
+  version === undefined ? { "If-None-Match": "*" } : { "If-Match": `"${version}"` };
+
+/**
+ * Writes a key that cannot be part of a path.
+ * @param {string} key
+ * @param {number | undefined} version
+ * @param {object} operation
+ * @param {string} idempotencyKey
+ * @returns {Promise<void>}
+ */
+async function writeByTransaction(key, version, operation, idempotencyKey) {
+  const condition = version === undefined ? { key, exists: false } : { key, version };
+  const transaction = { if: [condition], then: [{ key, ...operation }] };
+  const { succeeded } = await keys.transact(transaction, idempotencyKey);
+  if (!succeeded) throw new Rejection(412, t("key.changed"));
+}

@@ -2,10 +2,14 @@
 import { linkTo, readAddress } from "./address.js";
 import { namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
+import { formatExact } from "./exact_json.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
 import { loadModules, modules } from "./modules.js";
 import { button, h, nodesOf, notice } from "./page.js";
 import { accountsPage } from "./pages/accounts.js";
+import { actorPage } from "./pages/actor.js";
+import { appPage } from "./pages/app.js";
+import { appsPage } from "./pages/apps.js";
 import { configurationPage } from "./pages/configuration.js";
 import { configurationsPage } from "./pages/configurations.js";
 import { groupPage } from "./pages/group.js";
@@ -16,6 +20,7 @@ import { nodesPage } from "./pages/nodes.js";
 import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
 import { startPage } from "./pages/start.js";
+import { pathOf } from "./root.js";
 import { session } from "./session.js";
 
 /**
@@ -33,6 +38,9 @@ const THEME = "troupe.theme";
  */
 const PAGES = {
   start: startPage,
+  apps: appsPage,
+  app: appPage,
+  actor: actorPage,
   services: servicesPage,
   service: servicePage,
   configs: configurationsPage,
@@ -45,9 +53,16 @@ const PAGES = {
   users: accountsPage,
 };
 /** @type {Record<string, string>} */
-const SECTION = { service: "services", config: "configs", group: "groups" };
+const SECTION = {
+  app: "apps",
+  actor: "apps",
+  service: "services",
+  config: "configs",
+  group: "groups",
+};
 const NAVIGATION = /** @type {const} */ ([
   "start",
+  "apps",
   "groups",
   "nodes",
   "keys",
@@ -64,6 +79,13 @@ const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 /** @param {string} name of a page */
 const exists = (name) =>
   Object.hasOwn(PAGES, name) && (modules.hasNacos || !OF_NACOS.has(SECTION[name] ?? name));
+
+/** @param {string} section */
+const isListed = (section) =>
+  exists(section) &&
+  (section === "apps"
+    ? session.mayUse()
+    : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
 
 const main = h("main", { id: "main", tabindex: "-1" });
 const live = h(
@@ -125,7 +147,7 @@ async function refresh(page) {
     const data = await page.load();
     if (isOver()) return;
     showLive("");
-    const text = JSON.stringify(data);
+    const text = formatExact(data);
     if (text !== page.shown) {
       replace(page.region, page.show(data));
       page.shown = text;
@@ -155,6 +177,7 @@ function open() {
   const namespace =
     known === "service" || known === "config" ? parts[0] : query.get("namespace") || "public";
   if (current) clearTimeout(current.timer);
+  current?.close?.();
   /** @type {Open} */
   const page = {
     asked: 0,
@@ -166,7 +189,8 @@ function open() {
   current = page;
   document.title = `${page.title} – Troupe`;
   showNavigation(section, namespace);
-  main.replaceChildren(...nodesOf([...page.frame(), page.region]));
+  main.replaceChildren(...nodesOf(page.frame(page.region)));
+  if (!page.region.isConnected) main.append(page.region);
   refresh(page);
 }
 
@@ -184,9 +208,7 @@ const inNamespace = (namespace) => ({
  */
 function showNavigation(section, namespace) {
   navigation.replaceChildren(
-    ...NAVIGATION.filter(
-      (name) => exists(name) && (session.isAdministrator || !FOR_ADMINISTRATORS.has(name)),
-    ).map((name) =>
+    ...NAVIGATION.filter(isListed).map((name) =>
       h(
         "a",
         {
@@ -196,7 +218,7 @@ function showNavigation(section, namespace) {
         t(name),
       ),
     ),
-    ...modules.pages.map(({ title, path }) => h("a", { href: path }, title)),
+    ...modules.pages.map(({ title, path }) => h("a", { href: pathOf(path) }, title)),
   );
   if (![...namespaceField.options].some((option) => option.value === namespace)) {
     namespaceField.append(h("option", { value: namespace }, namespace));

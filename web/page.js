@@ -6,11 +6,13 @@ import { locale, t } from "./language.js";
  */
 /**
  * A page for console.js: `frame` is called once, and `show` whenever `load` returns new data.
+ * What `show` returns goes into a region, which follows the frame unless the frame contains it.
  * @typedef {object} Page
  * @property {string} title
- * @property {() => Child[]} frame
+ * @property {(region: HTMLElement) => Child[]} frame
  * @property {() => Promise<any>} load
  * @property {(data: any) => Child} show
+ * @property {() => void} [close] called when the page is left
  */
 /** @typedef {{namespace: string, query: URLSearchParams, refresh: () => void}} Context */
 

@@ -7,13 +7,18 @@
  * "config/app.yaml"
  */
 
+/** Takes the place of the namespace in the permissions for actors. No wildcard matches it. */
+export const ACTORS = "@actor";
+
 /**
- * "namespace:group:name"; groups and names may hold colons.
+ * "namespace:group:name"; groups and names may hold colons, but the name of an app may not.
  * @param {string} resource
  * @returns {Place | null}
  */
 export function placeOf(resource) {
-  const found = /^([^:]*):(.*?):((?:naming|config)\/.*|[^:]*)$/s.exec(resource);
+  const found =
+    /^(@actor):([^:]*):(.*)$/s.exec(resource) ??
+    /^([^:]*):(.*?):((?:naming|config)\/.*|[^:]*)$/s.exec(resource);
   return found && { namespace: found[1] || "public", group: found[2], name: found[3] };
 }
 
@@ -41,10 +46,22 @@ export const permits = (permissions, action, place) =>
     return (
       covered !== null &&
       permission.action.includes(action) &&
+      (covered.namespace === ACTORS) === (place.namespace === ACTORS) &&
       matches(covered.namespace, place.namespace) &&
       matches(covered.group, place.group) &&
       matches(covered.name, place.name)
     );
+  });
+
+/**
+ * Whether a permission covers some actors.
+ * @param {Permission[]} permissions
+ * @param {string} [app] by default, of any app
+ */
+export const permitsActors = (permissions, app) =>
+  permissions.some(({ resource }) => {
+    const covered = placeOf(resource);
+    return covered?.namespace === ACTORS && (app === undefined || matches(covered.group, app));
   });
 
 /**

@@ -3,7 +3,7 @@ import { accounts, cluster, onUnknownUser, Rejection } from "./api.js";
 import { ask, field } from "./dialog.js";
 import { t } from "./language.js";
 import { h } from "./page.js";
-import { permits } from "./rights.js";
+import { permits, permitsActors } from "./rights.js";
 
 /** @typedef {import("./api.js").Who} Who */
 
@@ -36,6 +36,11 @@ export const session = {
    */
   may: (action, place) =>
     who !== null && (who.administrator || permits(who.permissions, action, place)),
+  /**
+   * Whether the user may call or watch some actors.
+   * @param {string} [app] by default, of any app
+   */
+  mayUse: (app) => who !== null && (who.administrator || permitsActors(who.permissions, app)),
   /** Loads the current user, prompting for a name and password if necessary. */
   async begin() {
     try {

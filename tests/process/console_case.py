@@ -9,6 +9,7 @@ import urllib.parse
 from browser import Browser
 from cluster import Cluster
 from http_client import naming_target
+from programs import program
 from waiting import wait_until
 
 SCREENSHOTS = os.environ.get("TROUPE_SCREENSHOTS")
@@ -35,10 +36,14 @@ def label(key, language="english", **values):
 class ConsoleCase(unittest.TestCase):
     nodes = 1
     flags = ()
+    server = None  # another program than trouped
+    root = ""  # the context path, to use the console below it
 
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(cls.nodes, cls.flags))
+        for node in cls.cluster.nodes:
+            node.program = cls.server and program(cls.server)
         cls.cluster.start()
         cls.browser = cls.enterClassContext(Browser())
 
@@ -54,7 +59,14 @@ class ConsoleCase(unittest.TestCase):
             self.browser.screenshot(pathlib.Path(SCREENSHOTS) / f"{name}.png")
 
     def go(self, page, node=None):
-        self.browser.open(f"http://{(node or self.node).http_address}/console/#/{page}")
+        self.browser.open(f"http://{(node or self.node).http_address}{self.root}/console/#/{page}")
+
+    def click_in_page(self, selector, text):
+        """Finds and clicks in one step, for an element that a refresh may replace."""
+        wait_until(lambda: self.browser.run(
+            "const e = [...document.querySelectorAll(arguments[0])]"
+            ".find(e => e.innerText.includes(arguments[1]));"
+            "e?.click(); return Boolean(e)", selector, text), f"{selector} with '{text}'")
 
     def ask(self, method, target, body=None, status=200):
         client = self.node.client()

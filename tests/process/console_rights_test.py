@@ -13,6 +13,7 @@ ACCOUNTS = "/nacos/v1/auth"
 class ConsoleRightsTest(ConsoleCase):
     flags = ("--auth", "--auth-token-key", KEY, "--auth-identity-key", "Troupe-Server",
              "--auth-identity-value", "swordfish")
+    root = "/nacos"  # signing in, with its cookie, must work below the context path too
 
     @classmethod
     def setUpClass(cls):

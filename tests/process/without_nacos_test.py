@@ -68,12 +68,12 @@ class WithoutNacosTest(unittest.TestCase):
             self.sign_in(browser, "nacos")
             browser.wait_text("main .cards", "1 of 1")
             self.assertEqual(browser.text("header nav a").split("\n"),
-                             ["Overview", "Groups", "Nodes", "Keys", "Users", "Orders"])
+                             ["Overview", "Actors", "Groups", "Nodes", "Keys", "Users", "Orders"])
             self.assertNotRegex(browser.text("body"), "(?i)service|instance|namespace")
             for page, shown in (("Groups", "notes"), ("Nodes", "UP"), ("Users", "ann")):
                 browser.click("header nav a", page)
                 browser.wait_text("main table", shown)
-            self.assertNotIn("permission", browser.text("main").lower())
+            self.assertNotIn("New permission", browser.text("main"))
             self.assertEqual([e for e in browser.errors() if "status of 403" not in e], [])
 
             browser.click("header nav a", "Overview")

@@ -1,9 +1,10 @@
-// Users, their roles, and each role's permissions. Permissions apply only to Nacos resources.
+// Users, their roles, and each role's permissions.
 import { accounts, cluster } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
 import { modules } from "../modules.js";
 import { button, h, long, notice, table, tag } from "../page.js";
+import { ACTORS } from "../rights.js";
 
 const ADMINISTRATOR = "ROLE_ADMIN";
 
@@ -49,26 +50,31 @@ const roleDialog = (user) =>
     action: t("role.giveIt"),
     body: [
       h("p", {}, field(t("role"), "role", { required: true })),
-      modules.hasNacos && h("p", { class: "dim" }, t("role.hint")),
+      h("p", { class: "dim" }, t("role.hint")),
     ],
     act: (form) => accounts.giveRole(String(form.get("role")), user),
   });
 
-/** Has three fields, so that users need not know the resource syntax. */
-const permissionDialog = () =>
+/**
+ * Has a field for each part, so that users need not know the resource syntax.
+ * @param {boolean} isForActors otherwise for services and configurations
+ */
+const permissionDialog = (isForActors) =>
   ask({
-    title: t("permission.new"),
+    title: t(isForActors ? "permission.newActors" : "permission.new"),
     action: t("create"),
     body: [
       h("p", {}, field(t("role"), "role", { required: true })),
       h(
         "div",
         { class: "bar" },
-        field(t("namespace"), "namespace", { value: "public", required: true }),
-        field(t("group"), "group", { value: "*", required: true }),
+        isForActors
+          ? h("input", { type: "hidden", name: "namespace", value: ACTORS })
+          : field(t("namespace"), "namespace", { value: "public", required: true }),
+        field(t(isForActors ? "app" : "group"), "group", { value: "*", required: true }),
         field(t("permission.name"), "name", { value: "*", required: true }),
       ),
-      h("p", { class: "dim" }, t("permission.hint")),
+      h("p", { class: "dim" }, t(isForActors ? "permission.hintActors" : "permission.hint")),
       h(
         "p",
         {},
@@ -181,7 +187,9 @@ export function accountsPage(_, { refresh }) {
         "div",
         { class: "bar" },
         button(t("user.new"), () => userDialog().then(refresh), { quiet: false }),
-        modules.hasNacos && button(t("permission.new"), () => permissionDialog().then(refresh)),
+        modules.hasNacos &&
+          button(t("permission.new"), () => permissionDialog(false).then(refresh)),
+        button(t("permission.newActors"), () => permissionDialog(true).then(refresh)),
       ),
     ],
     load: async () => {
@@ -212,15 +220,13 @@ export function accountsPage(_, { refresh }) {
           users.map((/** @type {string} */ user) => userRow(user, rolesOf(user), refresh)),
           t("users.none"),
         ),
-        modules.hasNacos && [
-          h("h2", {}, t("permissions")),
-          table(
-            t("permissions"),
-            [t("role"), t("permission.resource"), t("permission.action"), t("actions")],
-            permissions.map((/** @type {Permission} */ p) => permissionRow(p, refresh)),
-            t("permissions.none"),
-          ),
-        ],
+        h("h2", {}, t("permissions")),
+        table(
+          t("permissions"),
+          [t("role"), t("permission.resource"), t("permission.action"), t("actions")],
+          permissions.map((/** @type {Permission} */ p) => permissionRow(p, refresh)),
+          t("permissions.none"),
+        ),
       ];
     },
   };

@@ -22,17 +22,20 @@ export function filtersOf({ query, refresh }) {
     },
     /** @param {string} name */
     value: (name) => query.get(name)?.trim() ?? "",
+    set: change,
     /**
      * @param {string} label
      * @param {string} name
+     * @param {boolean} [required] for a field in a form
      */
-    text: (label, name) =>
+    text: (label, name, required) =>
       h(
         "label",
         {},
         label,
         h("input", {
           type: "search",
+          required,
           value: query.get(name) ?? "",
           spellcheck: "false",
           oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) =>

@@ -1,6 +1,7 @@
 // First steps on an empty cluster: commands that work as pasted.
 import { t } from "../language.js";
 import { command, h } from "../page.js";
+import { urlOf } from "../root.js";
 import { session } from "../session.js";
 
 /** @param {string} text */
@@ -13,7 +14,7 @@ const quoted = (text) => (/^[\w.:/=-]+$/.test(text) ? text : `'${text.replace(/'
  */
 export function curlPost(path, fields) {
   const sent = fields.map((field) => `--data-urlencode ${quoted(field)}`);
-  return [`curl -X POST ${quoted(location.origin + path)}`, ...sent].join(" \\\n  ");
+  return [`curl -X POST ${quoted(urlOf(path))}`, ...sent].join(" \\\n  ");
 }
 
 /**
@@ -67,6 +68,6 @@ export const tokenHint = () => h("p", { class: "dim" }, t("first.token"));
 export function firstKey() {
   const user = session.who?.user;
   const token = user ? " -H 'accessToken: TOKEN'" : "";
-  const put = `curl -X PUT -d world ${quoted(`${location.origin}/kv/v1/hello`)}${token}`;
+  const put = `curl -X PUT -d world ${quoted(urlOf("/kv/v1/hello"))}${token}`;
   return h("div", { class: "step" }, h("p", {}, t("first.key")), command(put), user && tokenHint());
 }

@@ -3,47 +3,33 @@ import { linkTo } from "../address.js";
 import { keys, Rejection } from "../api.js";
 import { ask, confirm, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
+import { bytesOf, nameOf, textOf } from "../key_text.js";
 import { t } from "../language.js";
 import { withLineEndsOf, withoutMark } from "../line_ends.js";
-import { button, bytes, h, long, number, table } from "../page.js";
+import { button, bytes, date, h, number, table } from "../page.js";
 import { session } from "../session.js";
 import { filtersOf } from "./filters.js";
 import { firstKey } from "./first_steps.js";
+import { idempotencyField, keyCell, ttlField, ttlMsOf, valueCell } from "./key_parts.js";
+import { transactionDialog } from "./key_transaction.js";
+import { keyWatch } from "./key_watch.js";
 
 /**
- * @typedef {{key: string, version: number, value: string}} Item `key` percent-encoded, `value` in
- * Base64
+ * @typedef {{key: string, version: number, value: string, expires_ms?: number}} Item `key`
+ * percent-encoded, `value` in Base64
  */
 
 const PAGE_SIZE = 100;
-const SHOWN_CHARACTERS = 200;
-
-/** @param {string} base64 */
-const bytesOf = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-
-/**
- * Null when the bytes are not text.
- * @param {Uint8Array<ArrayBuffer>} value
- */
-function textOf(value) {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(value);
-  } catch {
-    return null;
-  }
-}
-
-/** @param {string} key */
-function nameOf(key) {
-  try {
-    return decodeURIComponent(key);
-  } catch {
-    return key;
-  }
-}
 
 /** @param {Item | null} item */
 const draftKey = (item) => `${session.who?.user ?? ""}/key/${item?.key ?? ""}`;
+
+/**
+ * A write without a TTL removes it, so an edit starts with the time that is left.
+ * @param {Item | null} item
+ */
+const secondsLeft = (item) =>
+  item?.expires_ms ? String(Math.max(1, Math.ceil((item.expires_ms - Date.now()) / 1000))) : "";
 
 /** @param {Item | null} item null: a new one */
 function keyDialog(item) {
@@ -82,6 +68,7 @@ function keyDialog(item) {
           value: draft?.value ?? shown,
           cols: 80,
         }),
+        h("div", { class: "bar" }, ttlField(secondsLeft(item)), idempotencyField()),
       ],
       keep,
     ),
@@ -90,7 +77,11 @@ function keyDialog(item) {
         await keys.put(
           item?.key ?? encodeURIComponent(String(form.get("key"))),
           withLineEndsOf(text, String(form.get("value"))),
-          seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" },
+          {
+            version: seen?.version,
+            ttlMs: ttlMsOf(String(form.get("ttl"))),
+            idempotencyKey: String(form.get("idempotency")),
+          },
         );
       } catch (error) {
         if (!item || !(error instanceof Rejection) || error.status !== 412) throw error;
@@ -112,10 +103,9 @@ function rowOf(item, refresh) {
   const text = textOf(value);
   return {
     cells: [
-      h("span", { class: "mono" }, long(nameOf(item.key))),
-      text === null
-        ? h("span", { class: "dim" }, t("key.binary"))
-        : h("span", { class: "mono" }, long(text.slice(0, SHOWN_CHARACTERS))),
+      keyCell(item.key),
+      valueCell(item.value),
+      date(item.expires_ms ?? 0),
       bytes(value.length),
       number(item.version),
       h(
@@ -130,7 +120,7 @@ function rowOf(item, refresh) {
               t("key.removeTitle", { key: nameOf(item.key) }),
               t("key.removeWhy"),
               t("remove"),
-              () => keys.remove(item.key, { "If-Match": `"${item.version}"` }),
+              () => keys.remove(item.key, item.version),
               true,
             ).then(refresh),
           { key: `remove ${item.key}` },
@@ -148,6 +138,9 @@ function rowOf(item, refresh) {
 export function keysPage(_, context) {
   const { query, refresh } = context;
   const filters = filtersOf(context);
+  const prefix = () => query.get("prefix") ?? "";
+  const watch = keyWatch(prefix);
+  const result = h("section", { class: "panel", id: "transaction", role: "status" });
   return {
     title: t("keys"),
     frame: () => [
@@ -157,15 +150,23 @@ export function keysPage(_, context) {
         { class: "bar" },
         filters.text(t("keys.prefix"), "prefix"),
         button(t("key.new"), () => keyDialog(null).then(refresh), { quiet: false }),
+        button(t("txn"), () => transactionDialog(result).then(refresh)),
+        watch.toggle,
       ),
+      result,
+      watch.element,
     ],
-    load: () => keys.list(query.get("prefix") ?? "", query.get("from") ?? "", PAGE_SIZE),
+    load: () => {
+      watch.update();
+      return keys.list(prefix(), query.get("from") ?? "", PAGE_SIZE);
+    },
+    close: watch.close,
     show: (data) => [
       table(
         t("keys"),
-        [t("key"), t("value"), `#${t("size")}`, `#${t("version")}`, t("actions")],
+        [t("key"), t("value"), t("key.expires"), `#${t("size")}`, `#${t("version")}`, t("actions")],
         data.items.map((/** @type {Item} */ item) => rowOf(item, refresh)),
-        query.get("prefix") ? t("keys.notFound") : firstKey(),
+        prefix() ? t("keys.notFound") : firstKey(),
       ),
       data.next &&
         h(
@@ -174,7 +175,7 @@ export function keysPage(_, context) {
           h(
             "a",
             {
-              href: linkTo("keys", [], { prefix: query.get("prefix") ?? "", from: data.next }),
+              href: linkTo("keys", [], { prefix: prefix(), from: data.next }),
               "data-focus": "next",
             },
             t("page.next"),

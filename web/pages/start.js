@@ -140,7 +140,10 @@ export function startPage(_, { namespace }) {
       ),
       data.nacos
         ? nacosSections(namespace, data)
-        : !data.isAdministrator && notice(t("start.notAdministrator")),
+        : !data.isAdministrator && [
+            notice(t("start.notAdministrator")),
+            session.mayUse() && rights(),
+          ],
     ],
   };
 }

@@ -1,0 +1,111 @@
+// One durable actor: a form to call it, its state and pending work, and its events.
+import { linkTo } from "../address.js";
+import { actors, apps, Rejection } from "../api.js";
+import { formatExact } from "../exact_json.js";
+import { feedOf } from "../feed.js";
+import { t } from "../language.js";
+import { date, h, notice, table } from "../page.js";
+import { ACTORS } from "../rights.js";
+import { session } from "../session.js";
+import { callForm } from "./actor_call.js";
+import { actorLink, shortJson, workName } from "./apps.js";
+
+const START_OF_HISTORY = "0-0-0";
+
+/**
+ * @param {string} app
+ * @param {any} inspected null if the actor has neither state nor pending work
+ */
+const inspectionOf = (app, inspected) => [
+  h("h2", {}, t("state")),
+  inspected?.state
+    ? h(
+        "pre",
+        { class: "content", id: "state", tabindex: "0", "data-focus": "state" },
+        formatExact(inspected.state, "  "),
+      )
+    : table("", [], [], t("actor.new")),
+  h("h2", {}, t("work")),
+  table(
+    t("work"),
+    [t("kind"), t("actor"), t("value"), t("work.time")],
+    (inspected?.pending ?? []).map((/** @type {any} */ item) => ({
+      cells: [
+        workName(item),
+        actorLink(app, item.actor),
+        shortJson(item.error ?? item.value),
+        h("span", { class: "dim" }, date(item.time_ms)),
+      ],
+    })),
+    t("work.none"),
+  ),
+  inspected?.truncated && h("p", { class: "dim" }, t("work.truncated")),
+];
+
+/**
+ * @param {string[]} parts
+ * @param {import("../page.js").Context} context
+ * @returns {import("../page.js").Page}
+ */
+export function actorPage([app = "", type = "", ...rest], { refresh }) {
+  const actor = { app, type, key: rest.join("/") };
+  const title = `${type}/${actor.key}`;
+  /** @param {"r" | "w"} action */
+  const may = (action) => session.may(action, { namespace: ACTORS, group: app, name: title });
+  const calls = h("section");
+  const events = h("section");
+  /** @type {ReturnType<typeof feedOf> | undefined} */
+  let feed;
+  let isClosed = false;
+
+  /** Runs once, so that typed values survive a refresh. */
+  const build = async () => {
+    const { types, structs } = await apps.describe(app);
+    if (isClosed || calls.hasChildNodes()) return;
+    const described = types.get(type);
+    const handlers = (described?.handlers ?? []).filter(({ isQuery }) => may(isQuery ? "r" : "w"));
+    calls.append(
+      h("h2", {}, t("actor.call")),
+      handlers.length > 0
+        ? callForm(actor, handlers, structs, refresh)
+        : notice(t(described?.handlers.length ? "error.forbidden" : "actor.noMessages", { type })),
+    );
+    if (!described?.hasEvents || !may("r")) return;
+    feed = feedOf({
+      poll: (cursor, signal) => actors.events(actor, cursor, signal),
+      from: START_OF_HISTORY,
+      heads: [t("events.cursor"), t("value")],
+      cellsOf: ({ cursor, value }) => [h("span", { class: "dim cursor" }, cursor), shortJson(value)],
+      empty: t("events.none"),
+    });
+    events.append(h("h2", {}, t("events")), feed.element);
+  };
+
+  return {
+    title,
+    frame: (region) => [
+      h(
+        "p",
+        { class: "crumbs" },
+        h("a", { href: linkTo("apps") }, t("apps")),
+        " / ",
+        h("a", { href: linkTo("app", [app], { type }) }, app),
+      ),
+      h("h1", { class: "exact" }, title),
+      h("div", { class: "columns" }, calls, h("div", {}, region, events)),
+    ],
+    load: async () => {
+      if (!actor.key) throw new Rejection(400, t("actor.noKey"));
+      if (!calls.hasChildNodes()) await build();
+      return session.isAdministrator ? { inspected: await actors.inspect(actor) } : null;
+    },
+    show: (data) =>
+      data
+        ? inspectionOf(app, data.inspected)
+        : [h("h2", {}, t("state")), h("p", { class: "dim" }, t("actor.notAdministrator"))],
+    close: () => {
+      isClosed = true;
+      feed?.close();
+    },
+  };
+}

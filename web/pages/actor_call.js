@@ -1,0 +1,67 @@
+// The form that calls an actor, generated from the app's OpenAPI document.
+import { actors } from "../api.js";
+import { field } from "../dialog.js";
+import { formatExact } from "../exact_json.js";
+import { t } from "../language.js";
+import { h, notice, wordsOf } from "../page.js";
+import { structEditor } from "../schema_form.js";
+
+/**
+ * @param {import("../api.js").Actor} actor
+ * @param {import("../api.js").Handler[]} handlers those that the user may call; at least one
+ * @param {import("../schema_form.js").Structs} structs
+ * @param {() => void} refresh
+ */
+export function callForm(actor, handlers, structs, refresh) {
+  // Each message keeps its typed values while another one is chosen.
+  const editors = handlers.map((handler) => structEditor(handler.message, structs));
+  const regions = editors.map((editor) => h("div", {}, editor.element));
+  const once = h("p", {}, field(t("idempotency"), "", { placeholder: t("idempotency.hint") }));
+  const result = h("div", { class: "result", role: "status" });
+  const send = h("button", { type: "submit" }, t("actor.send"));
+
+  const choose = () => {
+    regions.forEach((region, at) => (region.hidden = at !== choice.selectedIndex));
+    once.hidden = handlers[choice.selectedIndex].isQuery;
+    result.replaceChildren();
+  };
+  const choice = h(
+    "select",
+    { id: "message", onchange: choose },
+    handlers.map(({ name, isQuery }) =>
+      h("option", { value: name }, t(isQuery ? "actor.query" : "actor.command", { name })),
+    ),
+  );
+  /** @param {SubmitEvent} event */
+  const submit = async (event) => {
+    event.preventDefault();
+    if (send.disabled) return;
+    send.disabled = choice.disabled = true;
+    result.replaceChildren();
+    try {
+      const message = editors[choice.selectedIndex].read() ?? "{}";
+      const key = once.hidden ? "" : (once.querySelector("input")?.value ?? "");
+      const value = await actors.call(actor, choice.value, message, key);
+      result.append(
+        h("p", { class: "dim" }, t("call.answer")),
+        h("pre", { class: "content", tabindex: "0" }, formatExact(value, "  ")),
+      );
+    } catch (failure) {
+      result.append(notice(wordsOf(failure), true));
+    }
+    send.disabled = choice.disabled = false;
+    refresh();
+  };
+  // A query is the harmless choice to start with.
+  choice.value = (handlers.find(({ isQuery }) => isQuery) ?? handlers[0]).name;
+  choose();
+  return h(
+    "form",
+    { class: "card call", onsubmit: submit },
+    h("div", { class: "bar" }, h("label", {}, t("actor.message"), choice)),
+    regions,
+    once,
+    send,
+    result,
+  );
+}

@@ -1,0 +1,104 @@
+// The server's apps of durable actors, and what the pages of one app and one actor share.
+import { linkTo } from "../address.js";
+import { apps } from "../api.js";
+import { formatExact } from "../exact_json.js";
+import { t } from "../language.js";
+import { command, h, long, number, table, tag } from "../page.js";
+import { session } from "../session.js";
+
+const SHOWN_CHARACTERS = 2000;
+
+/**
+ * @param {string} app
+ * @param {{type: string, key: string} | null} actor
+ */
+export const actorLink = (app, actor) =>
+  actor &&
+  h(
+    "a",
+    { href: linkTo("actor", [app, actor.type, actor.key]), class: "mono" },
+    long(`${actor.type}/${actor.key}`),
+  );
+
+/**
+ * JSON for a table cell.
+ * @param {any} value
+ */
+export function shortJson(value) {
+  const text = formatExact(value);
+  const shown = text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
+  return h("span", { class: "mono" }, long(shown));
+}
+
+/** @type {Record<string, import("../language.js").TextKey>} */
+const KINDS = { timer: "work.timer", message: "work.message", effect: "work.effect" };
+
+/** @param {any} item a timer, message or effect */
+export const workName = (item) => [
+  tag("plain", item.kind in KINDS ? t(KINDS[item.kind]) : item.kind),
+  " ",
+  h("span", { class: "mono" }, item.name),
+  item.timer && h("div", { class: "dim" }, long(item.timer)),
+];
+
+/** @param {any} app */
+function stateTag(app) {
+  if (app.problem) return tag("bad", t("problem"));
+  return app.stopped ? tag("warn", t("app.stopped")) : tag("good", t("app.running"));
+}
+
+/** @param {string} name */
+const appLink = (name) => h("a", { href: linkTo("app", [name]), "data-focus": name }, long(name));
+
+const noApps = () =>
+  h(
+    "div",
+    { class: "step" },
+    h("p", {}, t("apps.none")),
+    command("troupe::server().add(shop()).run(argc, argv);"),
+    h("p", { class: "dim" }, t("apps.learn")),
+  );
+
+/** @param {any[]} all */
+const appsTable = (all) =>
+  table(
+    t("apps"),
+    [
+      t("app"),
+      t("state"),
+      ...[t("version"), t("apps"), t("timers"), t("messages"), t("effects"), t("deadLetters")].map(
+        (head) => `#${head}`,
+      ),
+    ],
+    all.map((app) => ({
+      class: Boolean(app.problem) && "bad",
+      cells: [
+        appLink(app.name),
+        stateTag(app),
+        ...[app.version, app.actors, app.timers, app.messages, app.effects].map(number),
+        app.dead_letters > 0 ? tag("bad", number(app.dead_letters)) : "0",
+      ],
+    })),
+    noApps(),
+  );
+
+/** @param {string[]} names */
+const namesTable = (names) =>
+  table(
+    t("apps"),
+    [t("app")],
+    names.map((name) => ({ cells: [appLink(name)] })),
+    t("apps.notPermitted"),
+  );
+
+/** @returns {import("../page.js").Page} */
+export function appsPage() {
+  const { isAdministrator } = session;
+  return {
+    title: t("apps"),
+    frame: () => [h("h1", {}, t("apps"))],
+    load: async () =>
+      isAdministrator ? apps.list() : (await apps.names()).filter((name) => session.mayUse(name)),
+    show: isAdministrator ? appsTable : namesTable,
+  };
+}
