@@ -7,6 +7,7 @@
 
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
+#include "nacos/state/locks/locks.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "server/descriptors.hpp"
 
@@ -107,6 +108,14 @@ void grpc_interface::await_leave(std::chrono::steady_clock::time_point deadline)
 void grpc_interface::stop() {
   ticks_.reset();
   if (server_) server_->stop();
+}
+
+std::shared_ptr<processor> grpc_interface::make_lock_table() const {
+  auto table = std::make_shared<processors::lock_table>();
+  table->observe([weak = std::weak_ptr(clients_)] {
+    if (const auto clients = weak.lock()) clients->locks_changed();
+  });
+  return table;
 }
 
 std::string grpc_interface::where() const {

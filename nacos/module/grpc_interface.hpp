@@ -33,6 +33,8 @@ class grpc_interface {
   [[nodiscard]] std::shared_ptr<http::connected_clients> clients() const {
     return clients_->connected();
   }
+  /// The lock processor, which reports to this interface when a waiting client's turn has come.
+  [[nodiscard]] std::shared_ptr<processor> make_lock_table() const;
   /// "gRPC at 127.0.0.1:9101" or "no gRPC".
   [[nodiscard]] std::string where() const;
 

@@ -18,7 +18,6 @@
 #include "nacos/module/naming_duties.hpp"
 #include "nacos/module/settings.hpp"
 #include "nacos/state/configuration/configuration_items.hpp"
-#include "nacos/state/locks/locks.hpp"
 #include "nacos/state/namespaces.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "server/module_host.hpp"
@@ -60,7 +59,7 @@ class nacos_module final : public server_module {
     attach_grpc(server);
     // The observers above must exist before the processors load their state.
     apps::add_naming_processors(*running, parts.naming);
-    running->add(std::make_shared<processors::lock_table>(), false);
+    running->add(active_->grpc->make_lock_table(), false);
     server.configuration_parts.push_back(
         std::make_unique<processors::configuration_items>(parts.configs));
     server.configuration_parts.push_back(

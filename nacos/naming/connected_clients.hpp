@@ -19,7 +19,7 @@ struct connected_client {
   std::string app;
   std::string ip;  ///< the remote address of the connection
   std::uint16_t port = 0;
-  std::string said_ip;  ///< the address that the client reported
+  std::string said_ip;  ///< the address that the client declares, or else `ip`
   std::uint64_t since_ms = 0;
 };
 

@@ -16,6 +16,7 @@ constexpr std::uint64_t count_mask = 4'095;
 std::string generated_id(const registration& r, const naming::service_ptr& known,
                          const processors::naming::stamp& s) {
   const auto& h = r.instance;
+  if (!h.generated_id.empty()) return h.generated_id;  // chosen by the client
   const auto wanted = h.metadata.find(generator_key);
   if (wanted == h.metadata.end() || wanted->second != "snowflake") return {};
   const auto standing = known ? naming::find_host(*known, h.ip, h.port, h.cluster) : nullptr;

@@ -35,7 +35,7 @@ http::publish_request publication_in(unary_call& call) {
   r.name = name_in(call);
   if (field_at(body, "content").is_string()) r.content = call.find(body, "content");
   r.type = call.text(more, "type");
-  r.app_name = call.text(more, "appName");
+  r.app_name = call.find(more, "appName");
   r.encrypted_key = call.text(more, "encryptedDataKey");
   r.description = call.find(more, "desc");
   r.use = call.find(more, "use");
@@ -46,7 +46,7 @@ http::publish_request publication_in(unary_call& call) {
   r.beta_addresses = call.text(more, "betaIps");
   r.tag = call.find(body, "tag").value_or(call.text(more, "tag"));
   r.user = call.text(more, "src_user");
-  r.client_address = call.request().remote;
+  r.client_address = call.who()->info().ip;
   return r;
 }
 
@@ -64,7 +64,7 @@ http::checked<std::vector<http::config_belief>> beliefs_in(unary_call& call) {
 
 /// Comes from the session, so that a client reads the same release that it listens to.
 cfg::config_reader reader_of(const session& who) {
-  return {who.link()->remote_ip(), http::trimmed(who.info().tag)};
+  return {who.info().ip, http::trimmed(who.info().tag)};
 }
 
 resources named_config(unary_call& call) {
@@ -111,8 +111,11 @@ class config_api : public std::enable_shared_from_this<config_api> {
   std::shared_ptr<config_watchers> watchers_;
 };
 
-json_members content_members(const cfg::item& i, std::string_view content, bool is_beta) {
+json_members content_members(const cfg::item& i, std::string_view content,
+                             const cfg::audience& to) {
+  const bool is_beta = to.kind == cfg::audience_kind::beta;
   json_members m;
+  if (to.kind == cfg::audience_kind::tag) m.text("tag", http::percent_encode(to.who));
   return m.text("content", content)
       .text("md5", i.md5)
       .text("contentType", i.type)
@@ -129,13 +132,12 @@ void config_api::query(const call_ptr& call) {
   http::read_config_of(*centre_, {call}, r, [call](const http::read_config& read) {
     const auto& found = read.found;
     if (!found.item) return call->refuse(nacos_error::not_found, http::config_not_found);
-    const bool is_beta = read.to.kind == cfg::audience_kind::beta;
     if (found.content.size() <= inline_bytes_max) {
-      return call->succeed(content_members(*found.item, found.content, is_beta));
+      return call->succeed(content_members(*found.item, found.content, read.to));
     }
     cfg::item about;  // with copies of the texts, which expire with this callback
     const auto texts = std::make_shared<std::vector<std::string>>();
-    texts->reserve(4);
+    texts->reserve(5);
     const auto keep = [&](std::string_view text) -> std::string_view {
       return texts->emplace_back(text);
     };
@@ -143,8 +145,9 @@ void config_api::query(const call_ptr& call) {
     about.type = keep(found.item->type);
     about.encrypted_key = keep(found.item->encrypted_key);
     about.modified_ms = found.item->modified_ms;
-    call->post_aside([call, texts, about, is_beta, content = keep(found.content)] {
-      call->succeed(content_members(about, content, is_beta));
+    const cfg::audience to{read.to.kind, keep(read.to.who)};
+    call->post_aside([call, texts, about, to, content = keep(found.content)] {
+      call->succeed(content_members(about, content, to));
     });
   });
 }

@@ -106,7 +106,7 @@ std::vector<std::string> config_watchers::listeners(const std::string& key) cons
   const std::lock_guard lock(mutex_);
   const auto on_key = watches_.find(key);
   if (on_key == watches_.end()) return {};
-  for (const auto& [who, w] : on_key->second) addresses.insert(who.first->link()->remote_ip());
+  for (const auto& [who, w] : on_key->second) addresses.insert(who.first->info().ip);
   return {addresses.begin(), addresses.end()};
 }
 
@@ -114,7 +114,7 @@ std::vector<std::string> config_watchers::listened_by(std::string_view ip) const
   std::set<std::string> keys;
   const std::lock_guard lock(mutex_);
   for (const auto& [who, c] : clients_) {
-    if (who->link()->remote_ip() != ip) continue;
+    if (who->info().ip != ip) continue;
     for (const auto& [key, form] : c.watches) keys.insert(key);
   }
   return {keys.begin(), keys.end()};

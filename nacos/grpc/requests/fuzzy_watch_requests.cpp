@@ -32,9 +32,14 @@ resources all_configurations(unary_call& call) {
 void watch(const std::shared_ptr<fuzzy_watchers>& by, const call_ptr& call) {
   const auto pattern = text_at(call->body(), "groupKeyPattern");
   const auto& who = call->who();
-  if (text_at(call->body(), "watchType") == "CANCEL_WATCH") {
+  const auto type = text_at(call->body(), "watchType");
+  if (type == "CANCEL_WATCH") {
     by->ignore(who, pattern);
     return call->succeed();
+  }
+  if (!type.empty() && type != "WATCH") {
+    return call->refuse(nacos_error::invalid,
+                        "watchType: " + type + " is neither WATCH nor CANCEL_WATCH");
   }
   std::vector<std::string> known;
   for (const auto& each : field_at(call->body(), "receivedGroupKeys")) {

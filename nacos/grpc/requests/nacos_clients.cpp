@@ -1,5 +1,6 @@
 #include "nacos/grpc/requests/nacos_clients.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -51,6 +52,16 @@ http::server_options options_of(const nacos_options& o) {
   return out;
 }
 
+/// Behind a proxy, only the client knows its address. It may be a host name.
+const std::string& address_of(const client_link& from, const message& setup) {
+  constexpr std::size_t address_bytes_max = 128;
+  const auto& declared = setup.client_ip;
+  const auto is_allowed = [](char c) { return c > ' ' && c <= '~' && c != ','; };
+  const bool is_valid = !declared.empty() && declared.size() <= address_bytes_max &&
+                        std::all_of(declared.begin(), declared.end(), is_allowed);
+  return is_valid ? declared : from.remote_ip();
+}
+
 /// Returns plain text, which unary_call puts into the response type of the request.
 http::response plain_refusal(const http::request&, const http::denial& why) {
   return {why.status, why.text, {}, {}};
@@ -80,7 +91,8 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
     add_config_requests(*kinds_, centre_, watchers_);
     add_fuzzy_watch_requests(*kinds_, service_names_, config_names_);
-    add_lock_requests(*kinds_, view, o.node, o.agreed_ms ? o.agreed_ms : now_ms_);
+    notify_lock_waiters_ =
+        add_lock_requests(*kinds_, view, o.node, o.agreed_ms ? o.agreed_ms : now_ms_);
     (*kinds_)["ServerCheckRequest"].response_type = "ServerCheckResponse";
     for (auto& [type, kind] : *kinds_) {
       kind.tally = {parts.requests, &parts.requests->add_route("grpc", type)};
@@ -93,6 +105,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   void requested(const client_link_ptr& from, message m, answer done);
   void ended(const client_link_ptr& from);
   void tick();
+  void locks_changed() const { notify_lock_waiters_(); }
   void leave();
   [[nodiscard]] bool have_left() const { return sessions_->size() == 0; }
   [[nodiscard]] std::shared_ptr<http::connected_clients> seen() const {
@@ -140,6 +153,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   const std::shared_ptr<const http::guard> guard_;
   const std::function<bool(const std::string&)> takes_part_in_;
   const std::shared_ptr<request_kinds> kinds_ = std::make_shared<request_kinds>();
+  std::function<void()> notify_lock_waiters_;
   std::atomic<bool> push_asked_{false};
   std::atomic<std::uint64_t> looked_ms_{0};
   log_throttle warnings_;
@@ -195,9 +209,9 @@ void nacos_clients::inside::begin(const client_link_ptr& from, const message& m)
   if (sessions_->touch(from)) return;  // a second setup is ignored
   if (is_leaving_ || !naming_.catalogue->is_loaded()) return from->end();
   const auto& labels = field_at(*body, "labels");
-  const auto who =
-      sessions_->begin(from, {text_at(*body, "clientVersion"), text_at(labels, "AppName"),
-                              m.client_ip, text_at(labels, "app_Vipserver-Tag"), now_ms_()});
+  const auto who = sessions_->begin(
+      from, {text_at(*body, "clientVersion"), text_at(labels, "AppName"), address_of(*from, m),
+             text_at(labels, "app_Vipserver-Tag"), now_ms_()});
   if (!who) {
     actors::log_warning("{}: too many gRPC clients; closing the connection", from->id());
     return from->end();
@@ -374,6 +388,7 @@ void nacos_clients::inside::tick() {
     for (const auto& who : sessions_->unresponsive()) drop_unresponsive(who);
   }
   advance_redirects(now);
+  notify_lock_waiters_();
   for (auto& each : held_.due(now)) resume(std::move(each));
   if (subscribers_->has_work(now) || watchers_->has_work(now) || service_names_->has_work(now) ||
       config_names_->has_work(now)) {
@@ -468,6 +483,10 @@ void nacos_clients::stream_ended(const client_link_ptr& from) {
 
 void nacos_clients::tick() {
   inside_->tick();
+}
+
+void nacos_clients::locks_changed() {
+  inside_->locks_changed();
 }
 
 void nacos_clients::leave() {

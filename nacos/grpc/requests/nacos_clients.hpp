@@ -49,6 +49,8 @@ class nacos_clients final : public link_events {
 
   /// Runs timed work. Call about every 100 ms.
   void tick();
+  /// A lock was passed to a waiting client, which is notified now rather than at the next tick.
+  void locks_changed();
 
   /// Starts a graceful shutdown. Clients are redirected to other nodes, if there are any, and
   /// disconnected; the other nodes keep their instances. See client_redirects for the duration.

@@ -8,6 +8,7 @@
 #include "nacos/grpc/requests/service_list.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "nacos/naming/json_text.hpp"
+#include "nacos/operations/name_rules.hpp"
 #include "nacos/operations/naming_operations.hpp"
 #include "nacos/operations/resources.hpp"
 
@@ -64,7 +65,14 @@ http::checked<http::instance_request> instance_in(unary_call& call, const body_j
 http::checked<http::registration> registration_in(unary_call& call, const body_json& instance) {
   auto sent = instance_in(call, instance);
   if (!sent) return raft::unexpected(sent.error());
-  return http::validate_registration(std::move(*sent));
+  auto r = http::validate_registration(std::move(*sent));
+  if (!r) return r;
+  const auto id = call.text(instance, "instanceId");
+  if (id.size() > processors::naming::instance_id_bytes_max) {
+    return over_limit(http::too_long("instanceId", processors::naming::instance_id_bytes_max));
+  }
+  r->instance.generated_id = id;
+  return r;
 }
 
 http::checked<naming::service_key> service_key_in(unary_call& call, std::string_view clusters) {
@@ -161,9 +169,10 @@ void naming_api::publish(const call_ptr& call, const naming::service_key& servic
 
 void naming_api::instance(const call_ptr& call) {
   const auto type = text_at(call->body(), "type");
-  auto sent = instance_in(*call, field_at(call->body(), "instance"));
-  if (!sent) return call->refuse(sent.error());
+  const auto& instance = field_at(call->body(), "instance");
   if (type == deregister_one) {
+    const auto sent = instance_in(*call, instance);
+    if (!sent) return call->refuse(sent.error());
     // Removes whatever the connection has in the service: the client may have changed the address.
     const auto service = http::validate_service(sent->service);
     return service ? publish(call, *service, {}) : call->refuse(service.error());
@@ -171,7 +180,7 @@ void naming_api::instance(const call_ptr& call) {
   if (type != register_one) {
     return call->refuse(nacos_error::invalid, "Unsupported request type " + type);
   }
-  auto r = http::validate_registration(std::move(*sent));
+  auto r = registration_in(*call, instance);
   if (!r) return call->refuse(r.error());
   const auto service = r->service;
   std::vector<http::registration> one;

@@ -149,10 +149,8 @@ std::vector<naming::subscriber> service_subscribers::subscribers(
   const auto in = services_.find(key);
   if (in == services_.end()) return all;
   for (const auto& s : in->second.by) {
-    const auto& link = *s->to->link();
     const auto& said = s->to->info();
-    all.push_back(
-        {link.remote_ip(), link.remote_port(), said.version, said.app, s->clusters, link.id()});
+    all.push_back({said.ip, 0, said.version, said.app, s->clusters, s->to->link()->id()});
   }
   std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
     return std::tie(a.connection, a.clusters) < std::tie(b.connection, b.clusters);

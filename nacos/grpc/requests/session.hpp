@@ -22,7 +22,9 @@ class session {
   struct client {
     std::string version;  ///< "Nacos-Java-Client:v3.0.3"
     std::string app;
-    std::string ip;   ///< as reported by the client
+    /// The address that the client declares, or else the socket's. It selects beta releases and is
+    /// shown to operators. A client can declare anything, so it must not decide access or limits.
+    std::string ip;
     std::string tag;  ///< selects gray releases; empty: none
     std::uint64_t since_ms = 0;
   };

@@ -33,7 +33,7 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
       body_(std::move(body)),
       threads_(std::move(threads)),
       done_(std::move(done)) {
-  for (const auto& [name, value] : asked.headers) {
+  const auto add_header = [this](const std::string& name, const std::string& value) {
     for (const auto known : known_headers) {
       if (http::equal_ignoring_case(name, known)) {
         request_.headers.emplace_back(known, texts_.emplace_front(value));
@@ -42,10 +42,17 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
     for (const auto known : credential_names) {
       if (http::equal_ignoring_case(name, known)) credentials_->add(std::string(known), value);
     }
+  };
+  for (const auto& [name, value] : asked.headers) add_header(name, value);
+  // Nacos also reads headers from the body, with lower precedence.
+  for (const auto& each : field_at(body_, "headers").items()) {
+    if (each.value().is_string()) add_header(each.key(), each.value().get<std::string>());
   }
   request_.method = kind_->mode == http::access_mode::read ? "GET" : "POST";
   request_.path = kind_->path;
   request_.remote = from_->remote_ip();
+  // Operations read the declared address as they read that of an HTTP client behind a proxy.
+  if (who_) request_.headers.emplace_back("X-Real-IP", who_->info().ip);
 }
 
 std::optional<std::string_view> unary_call::find(const body_json& object, const char* key) {

@@ -19,11 +19,13 @@ struct subscriber {
   std::string agent;     ///< "Nacos-Java-Client:v1.4.7"
   std::string app;       ///< "" when it gave none
   std::string clusters;  ///< what it asked for, byte for byte; "" is all
-  /// Of a client that keeps one and hears over it; the port is that of its end.
+  /// Of a client that keeps one and hears over it; its port is 0.
   std::string connection;
 
-  /// "ip:port"
-  [[nodiscard]] std::string address() const { return ip + ':' + std::to_string(udp_port); }
+  /// "ip:port", or "ip" with a connection.
+  [[nodiscard]] std::string address() const {
+    return connection.empty() ? ip + ':' + std::to_string(udp_port) : ip;
+  }
   /// "ip:port#true", or its connection: what it is listed as among the clients.
   [[nodiscard]] std::string client() const {
     return connection.empty() ? address() + "#true" : connection;

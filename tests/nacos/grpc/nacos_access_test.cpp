@@ -1,4 +1,5 @@
 // Access control over gRPC, which follows the rules of the HTTP interface.
+#include "nacos/grpc/requests/unary_call.hpp"
 #include "tests/http/secured_server.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
 
@@ -70,6 +71,24 @@ TEST_CASE("requests are accepted with a token or with a username and password") 
   c.headers = {{"accessToken", "x"}};
   CHECK(c.ask("ServiceQueryRequest", {{"serviceName", "a"}}, "QueryServiceResponse")["errorCode"] ==
         403);
+}
+
+TEST_CASE("a token may also be among the headers in the body") {
+  secured_rig rig;
+  nacos_client c(rig, "one");
+  const json body{{"serviceName", "a"}, {"headers", {{"accessToken", rig.token()}}}};
+  CHECK(c.ask("ServiceQueryRequest", body, "QueryServiceResponse")["success"] == true);
+}
+
+TEST_CASE("the address by which sign-ins are limited is the socket's, whatever a client declares") {
+  const auto link = std::make_shared<test::fake_link>("one");
+  grpc::session::client declared;
+  declared.ip = "127.0.0.9";
+  const grpc::unary_call call(std::make_shared<grpc::request_kind>(), link,
+                              std::make_shared<grpc::session>(link, "one", declared), {},
+                              json::object(), {}, {});
+  CHECK(call.request().remote == "127.0.0.1");
+  CHECK(call.request().client_address() == "127.0.0.9");
 }
 
 TEST_CASE("the server identity header is ignored over gRPC") {

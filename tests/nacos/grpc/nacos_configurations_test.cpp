@@ -93,20 +93,47 @@ TEST_CASE("compare-and-set checks the current digest and creates a missing confi
   CHECK(get(c, "a")["content"] == "3");
 }
 
+TEST_CASE("an absent appName keeps the stored one, and an empty one clears it") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  const auto app_after = [&](const json& app) {
+    publish(c, "a", app.dump(), {{"additionMap", {{"appName", app}}}});
+    const auto details = rig.web.get("/nacos/v1/cs/configs?show=all&dataId=a&group=g");
+    return json::parse(details.body)["appName"];
+  };
+  CHECK(app_after("shop") == "shop");
+  CHECK(app_after(nullptr) == "shop");
+  CHECK(app_after("") != "shop");
+}
+
 TEST_CASE("a gray release reaches only its target clients") {
   nacos_rig rig;
   nacos_client c(rig, "one");
   const auto release = [&](const std::string& content, const char* kind, const char* to) {
     return publish(c, "a", content, {{"additionMap", {{kind, to}}}})["success"];
   };
-  CHECK(release("1", "betaIps", "127.0.0.9") == true);
+  CHECK(release("1", "betaIps", "127.0.0.1") == true);
   CHECK(get(c, "a")["errorCode"] == 300);
   CHECK(publish(c, "a", "2")["success"] == true);
   CHECK(release("3", "tag", "t") == true);
   CHECK(get(c, "a")["content"] == "2");
   CHECK(get(c, "a", {{"tag", "t"}})["content"] == "3");
-  CHECK(release("4", "betaIps", "127.0.0.1") == true);
+  CHECK(get(c, "a", {{"tag", "t"}})["tag"] == "t");
+  CHECK(release("4", "betaIps", "127.0.0.9") == true);
   CHECK(get(c, "a")["content"] == "4");
+}
+
+TEST_CASE("the socket's address counts only for a client that declares no valid address") {
+  nacos_rig rig;
+  nacos_client declaring(rig, "one");
+  publish(declaring, "a", "all");
+  publish(declaring, "a", "beta", {{"additionMap", {{"betaIps", "127.0.0.1"}}}});
+  CHECK(get(declaring, "a")["content"] == "all");
+  const auto history = rig.web.get("/nacos/v1/cs/history?search=accurate&dataId=a&group=g");
+  CHECK(json::parse(history.body)["pageItems"][0]["srcIp"] == "127.0.0.9");
+  const std::string declared = GENERATE(std::string(), std::string("a\nb"), std::string(129, 'a'));
+  nacos_client other(rig, "two", json::object(), declared);
+  CHECK(get(other, "a")["content"] == "beta");
 }
 
 TEST_CASE("a node that is catching up does not report a configuration as missing") {

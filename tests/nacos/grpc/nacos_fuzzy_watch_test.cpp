@@ -155,6 +155,7 @@ TEST_CASE("exceeding the pattern or name limit returns the codes that clients ex
   nacos_client watcher(rig, "watcher");
   nacos_client other(rig, "other");
   CHECK(watch(watcher, services, "everything")["errorCode"] == 400);
+  CHECK(watch(watcher, services, "public>>*>>0", {{"watchType", "STOP"}})["errorCode"] == 400);
   for (int i = 0; i < 20; ++i) {
     CHECK(watch(watcher, services, "public>>*>>" + std::to_string(i))["errorCode"] == 0);
   }

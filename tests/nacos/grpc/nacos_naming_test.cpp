@@ -52,6 +52,62 @@ using numbers = std::vector<int>;
 
 }  // namespace
 
+TEST_CASE("a batch keeps different instances at one address, and an overlay applies to all") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  const auto register_protocols = [&](const std::vector<std::string>& protocols) {
+    json all = json::array();
+    for (const auto& each : protocols) {
+      all.emplace_back(instance(80))["metadata"]["protocol"] = each;
+    }
+    c.ask("BatchInstanceRequest",
+          {{"serviceName", "orders"}, {"type", "batchRegisterInstance"}, {"instances", all}},
+          "BatchInstanceResponse");
+  };
+  const auto listed = [&] {
+    std::multiset<std::string> out;
+    const auto info = list(c);
+    for (const auto& h : info["hosts"]) {
+      out.insert(h["metadata"].value("protocol", "") + h["weight"].dump());
+    }
+    return out;
+  };
+  register_protocols({"dubbo", "tri", "dubbo"});
+  CHECK(listed() == std::multiset<std::string>{"dubbo1.0", "tri1.0"});
+  const auto* weighted = "/nacos/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80&weight=2";
+  CHECK(rig.web.send("PUT", weighted).body == "ok");
+  CHECK(listed() == std::multiset<std::string>{"dubbo2.0", "tri2.0"});
+  CHECK(rig.web.naming.catalogue->clients().size() == 1);
+  register_protocols({"tri"});
+  CHECK(listed() == std::multiset<std::string>{"tri2.0"});
+  register_protocols({"dubbo", "tri"});
+  withdraw(c, instance(80));
+  CHECK(listed().empty());
+}
+
+TEST_CASE("an instance keeps every field that its client sets") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  const std::string type = GENERATE("InstanceRequest", "PersistentInstanceRequest");
+  json sent{{"instanceId", "my \"id\""},
+            {"ip", "127.0.0.1"},
+            {"port", 80},
+            {"weight", 2.5},
+            {"healthy", false},
+            {"clusterName", "east"},
+            {"metadata", {{"a", ""}}}};
+  const auto register_sent = [&] {
+    return c.ask(type,
+                 {{"serviceName", "orders"}, {"type", "registerInstance"}, {"instance", sent}},
+                 "InstanceResponse");
+  };
+  CHECK(register_sent()["success"] == true);
+  const auto host = list(c)["hosts"].at(0);
+  for (const auto& field : sent.items()) CHECK(host[field.key()] == field.value());
+  sent["instanceId"] = std::string(4'097, 'x');
+  CHECK(register_sent()["errorCode"] == 400);
+}
+
 TEST_CASE("an instance is registered with only its address") {
   nacos_rig rig;
   nacos_client c(rig, "one");

@@ -51,7 +51,7 @@ TEST_CASE("gRPC clients are listed by connection, and not also by address") {
                                                          {"connectType", "GRPC"},
                                                          {"appName", "shop"},
                                                          {"version", "Nacos-Java-Client:v3.0.3"},
-                                                         {"clientIp", "127.0.0.1"},
+                                                         {"clientIp", "127.0.0.9"},
                                                          {"clientPort", "50000"}});
   CHECK(s.rig.web.get("/nacos/v2/ns/client?clientId=nobody").status == 404);
 }
@@ -79,14 +79,14 @@ TEST_CASE("publishers and subscribers are listed with their connection") {
   CHECK(s.get("/v2/ns/client/publish/list?clientId=consumer") == json::array());
   auto subscribed = service;
   subscribed["subscriberInfo"] = {
-      {"app", ""}, {"agent", "Nacos-Go-Client:v2.3.5"}, {"addr", "127.0.0.1:50000"}};
+      {"app", ""}, {"agent", "Nacos-Go-Client:v2.3.5"}, {"addr", "127.0.0.9"}};
   CHECK(s.get("/v2/ns/client/subscribe/list?clientId=consumer") == json::array({subscribed}));
   CHECK(
       s.get("/v2/ns/client/service/publisher/list?serviceName=cart") ==
       json::array(
           {{{"clientId", "provider"}, {"ip", "127.0.0.3"}, {"port", 80}, {"cluster", "DEFAULT"}}}));
   CHECK(s.get("/v2/ns/client/service/subscriber/list?serviceName=cart") ==
-        json::array({{{"clientId", "consumer"}, {"ip", "127.0.0.1"}, {"port", 50'000}}}));
+        json::array({{{"clientId", "consumer"}, {"ip", "127.0.0.9"}, {"port", 0}}}));
   const auto all = s.get("/v1/ns/service/subscribers?serviceName=cart");
   CHECK(all["count"] == 1);
   CHECK(all["subscribers"][0]["agent"] == "Nacos-Go-Client:v2.3.5");
@@ -101,8 +101,8 @@ TEST_CASE("a gRPC listener appears in the listeners of a configuration") {
                  "ConfigChangeBatchListenResponse");
   const std::string md5 = "c4ca4238a0b923820dcc509a6f75849b";
   CHECK(s.get("/v1/cs/configs/listener?dataId=a&group=g")["lisentersGroupkeyStatus"] ==
-        json{{"127.0.0.1", md5}});
-  CHECK(s.get("/v1/cs/listener?ip=127.0.0.1")["lisentersGroupkeyStatus"] == json{{"a+g", md5}});
+        json{{"127.0.0.9", md5}});
+  CHECK(s.get("/v1/cs/listener?ip=127.0.0.9")["lisentersGroupkeyStatus"] == json{{"a+g", md5}});
 }
 
 TEST_CASE("the connections of a node are listed, counted, and included in its metrics") {

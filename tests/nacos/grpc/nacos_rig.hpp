@@ -184,8 +184,9 @@ class nacos_rig {
 /// One connection, set up unless `setup` is null.
 class nacos_client {
  public:
-  nacos_client(nacos_rig& rig, const std::string& name, const json& setup = json::object())
-      : link(std::make_shared<fake_link>(name)), rig_(rig) {
+  nacos_client(nacos_rig& rig, const std::string& name, const json& setup = json::object(),
+               std::string declared_ip = "127.0.0.9")
+      : link(std::make_shared<fake_link>(name)), rig_(rig), declared_ip_(std::move(declared_ip)) {
     if (!setup.is_null()) say("ConnectionSetupRequest", setup);
   }
   ~nacos_client() { leave(); }
@@ -194,7 +195,7 @@ class nacos_client {
 
   /// Sends a message on the stream.
   void say(const std::string& type, const json& body) {
-    rig_.clients->streamed(link, {type, body.dump(), {}, "127.0.0.9"});
+    rig_.clients->streamed(link, {type, body.dump(), {}, declared_ip_});
   }
   grpc::message send(const std::string& type, const std::string& body) {
     std::promise<grpc::message> answered;
@@ -243,6 +244,7 @@ class nacos_client {
 
  private:
   nacos_rig& rig_;
+  const std::string declared_ip_;
   bool left_ = false;
 };
 
