@@ -24,6 +24,17 @@ backported_go() {
   PATH=$GOROOT/bin:$PATH
 }
 
+# unpack_nginx: into build/nginx, because installing the package would start a server on port 80.
+unpack_nginx() {
+  local where=$TROUPE_ROOT/build/nginx
+  [ ! -d "$where/usr" ] || return 0
+  say "unpacking nginx"
+  rm -rf "$where" && mkdir -p "$where"
+  as_root apt-get update -qq
+  (cd "$where" && apt-get download -qq nginx libnginx-mod-stream && dpkg -x ./nginx_*.deb new &&
+    dpkg -x ./libnginx-*.deb new && mv new/usr . && rm -r ./*.deb new)
+}
+
 # test_clients [NAME…]: all clients, or those whose names start with a NAME.
 test_clients() {
   local counts=$TROUPE_ROOT/build/clients-counts
@@ -32,6 +43,7 @@ test_clients() {
   command -v javac >/dev/null || install_packages packages-clients.txt default-jdk-headless
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
+  unpack_nginx || say "nginx is not available"
   try_build release trouped troupectl shop || return
   rm -f "$counts"
   python3 tests/clients/run_clients.py --counts "$counts" "$@"

@@ -14,9 +14,9 @@ TIMEOUT_S = 120
 BLOCK = re.compile(r"^```\w+\n(?:# |// )(\S+)\n(.*?)^```$", re.M | re.S)
 
 
-def block(name):
+def block(name, page=PAGE):
     """The block whose first line is a comment with this name."""
-    return dict(BLOCK.findall((ROOT / PAGE).read_text(encoding="utf-8")))[name]
+    return dict(BLOCK.findall((ROOT / page).read_text(encoding="utf-8")))[name]
 
 
 def java_tls(authority):

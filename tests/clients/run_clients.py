@@ -25,12 +25,14 @@ sys.path.insert(0, str(HERE.parent / "process"))
 
 import generated_client  # noqa: E402
 import installed  # noqa: E402
+import maintainer_client  # noqa: E402
 import manual  # noqa: E402
 from catalogue import switch_off_probes  # noqa: E402
 from client_walk import ClientWalk  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from dubbo_walk import DubboWalk  # noqa: E402
 from guarded import Guarded  # noqa: E402
+from nginx_walk import NginxWalk, install_with_nginx  # noqa: E402
 from npm_walk import NpmWalk  # noqa: E402
 from spring_walk import SpringWalk  # noqa: E402
 from trouble_walk import TroubleWalk  # noqa: E402
@@ -200,8 +202,9 @@ def keep_logs(nodes, walks, report):
                 shutil.copy(node.log, LOGS)
 
 
-def take_troubles(client, command, report):
-    with TroubleWalk(client.name, command, None, lacks=client.lacks) as walk:
+def take_troubles(client, command, report, kind=TroubleWalk):
+    """Takes a walk whose steps start their own nodes."""
+    with kind(client.name, command, None, lacks=client.lacks) as walk:
         for step in walk.steps(alone=False):
             report.check(walk.name, step.claim, lambda s=step: s(walk))
         keep_logs([], [walk], report)
@@ -242,11 +245,15 @@ def run(clients, report):
         print(f"logs are in {LOGS}")
 
 
-def check_generated_client(report):
-    client = Client(generated_client.NAME, generated_client.install, None)
-    for _, python in install([client], report):
-        report.check(client.name, generated_client.CLAIM,
-                     lambda p=python: generated_client.check(p))
+def check_alone(module, report):
+    """Runs a client that starts its own node and has one check."""
+    for _, command in install([Client(module.NAME, module.install, None)], report):
+        report.check(module.NAME, module.CLAIM, lambda c=command: module.check(c))
+
+
+def check_behind_nginx(report):
+    for client, command in install([Client("nginx", install_with_nginx, NginxWalk)], report):
+        take_troubles(client, command, report, NginxWalk)
 
 
 def main():
@@ -258,8 +265,11 @@ def main():
     report = Report()
     run([client for client in CLIENTS
          if not given.names or client.name.startswith(tuple(given.names))], report)
-    if not given.names or generated_client.NAME.startswith(tuple(given.names)):
-        check_generated_client(report)
+    for module in (generated_client, maintainer_client):
+        if not given.names or module.NAME.startswith(tuple(given.names)):
+            check_alone(module, report)
+    if not given.names or "nginx".startswith(tuple(given.names)):
+        check_behind_nginx(report)
     if given.counts:
         given.counts.write_text(f"{report.passed} {report.failed}\n", encoding="utf-8")
     return 1 if report.failed else 0
