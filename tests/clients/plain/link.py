@@ -41,8 +41,13 @@ def fields(data):
         at += size
 
 
-def written(kind, body):
-    payload = field(2, field(3, kind.encode())) + field(3, field(2, json.dumps(body).encode()))
+def written(kind, body, client_ip="", headers=None):
+    metadata = field(3, kind.encode())
+    for name, value in (headers or {}).items():
+        metadata += field(7, field(1, name.encode()) + field(2, value.encode()))
+    if client_ip:
+        metadata += field(8, client_ip.encode())
+    payload = field(2, metadata) + field(3, field(2, json.dumps(body).encode()))
     return b"\0" + len(payload).to_bytes(4, "big") + payload
 
 
@@ -121,17 +126,17 @@ class Link:
                 return read(data[5:end])
             self.receive()
 
-    def set_up(self, body):
+    def set_up(self, body, client_ip=""):
         self.stream = self.open("/BiRequestStream/requestBiStream", 0,
-                                written("ConnectionSetupRequest", body))
+                                written("ConnectionSetupRequest", body, client_ip))
 
-    def begin(self, kind, body):
+    def begin(self, kind, body, headers=None):
         """Sends a request, and returns the call that will carry the response."""
-        return self.open("/Request/request", END_STREAM, written(kind, body))
+        return self.open("/Request/request", END_STREAM, written(kind, body, headers=headers))
 
-    def ask(self, kind, body):
+    def ask(self, kind, body, headers=None):
         """Returns the type and body of the response."""
-        return self.next(self.begin(kind, body))
+        return self.next(self.begin(kind, body, headers))
 
     def hear(self):
         """Acknowledges the next push, and returns its type and body."""
