@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "http/wire/text_forms.hpp"
+#include "nacos/transfer/archive_layout.hpp"
 
 namespace troupe::http {
 
 namespace {
-
-constexpr std::string_view newer_list = ".metadata.yml";
-constexpr std::string_view older_list = ".meta.yml";
 
 /// The older list's key for the application of G/app.yaml: "G.app~yaml.app".
 std::string older_name(std::string_view group, std::string_view data_id) {
@@ -31,95 +29,58 @@ std::string_view type_by_name(std::string_view data_id) {
   return equal_ignoring_case(end, "txt") ? "text" : std::string_view();
 }
 
-/// Files that operating systems add to folders.
-bool is_by_system(std::string_view name) {
-  return name.starts_with("__MACOSX/") || name.ends_with("/.DS_Store") ||
-         name.ends_with("/Thumbs.db") || name == ".DS_Store" || name == "Thumbs.db";
-}
-
-/// Group and data id of "GROUP/DATAID".
-std::optional<std::pair<std::string, std::string>> names_in(std::string_view file) {
-  const auto slash = file.find('/');
-  if (slash == std::string_view::npos || slash == 0 || slash + 1 == file.size()) {
-    return std::nullopt;
-  }
-  if (file.find('/', slash + 1) != std::string_view::npos) return std::nullopt;
-  return std::pair(std::string(file.substr(0, slash)), std::string(file.substr(slash + 1)));
-}
-
-class archive_files {
- public:
-  explicit archive_files(const zip_reader& zip) {
-    for (const auto& f : zip.files()) {
-      if (!is_by_system(f.name)) files_.push_back(&f);
-    }
-    // Someone who unpacked an archive may have repacked its enclosing folder.
-    for (const auto list : {newer_list, older_list}) {
-      for (const auto* f : files_) {
-        const auto folder = std::string_view(f->name).substr(0, f->name.rfind('/') + 1);
-        if (f->name.substr(folder.size()) != list || list_ != nullptr) continue;
-        list_ = f;
-        folder_ = folder;
-      }
-    }
-  }
-
-  /// The metadata file, or null if there is none.
-  [[nodiscard]] const zip_reader::file* list() const { return list_; }
-  [[nodiscard]] bool is_newer() const {
-    return list_ != nullptr && list_->name.ends_with(newer_list);
-  }
-
-  /// Calls `take(group, data id, file)` for each configuration.
-  template <class Take>
-  void each(std::vector<std::string>& unrecognized, const Take& take) const {
-    for (const auto* f : files_) {
-      if (f == list_) continue;
-      std::string_view name = f->name;
-      const bool is_beside = name.starts_with(folder_);
-      if (is_beside) name.remove_prefix(folder_.size());
-      const auto names = is_beside ? names_in(name) : std::nullopt;
-      names ? take(names->first, names->second, *f) : unrecognized.push_back(f->name);
-    }
-  }
-
- private:
-  std::vector<const zip_reader::file*> files_;
-  const zip_reader::file* list_ = nullptr;
-  std::string_view folder_;
-};
-
 /// Parses `key=value` lines with any line ending.
-metadata_item read_older_list(std::string_view text) {
+metadata_item read_older_list(std::string_view text, std::vector<std::string>& unrecognized) {
   metadata_item found;
+  if (text.starts_with("\ufeff")) text.remove_prefix(3);
+  bool has_other_lines = false;
   while (!text.empty()) {
     const auto line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
-    const auto equals = line.find('=');
-    if (equals == std::string_view::npos) continue;
-    found.emplace(trimmed(line.substr(0, equals)), trimmed(line.substr(equals + 1)));
+    if (const auto equals = line.find('='); equals != std::string_view::npos) {
+      found.emplace(trimmed(line.substr(0, equals)), trimmed(line.substr(equals + 1)));
+    } else if (!trimmed(line).empty() && !line.starts_with('#')) {
+      has_other_lines = true;
+    }
+  }
+  if (has_other_lines) {
+    unrecognized.push_back("Lines that are not KEY=VALUE: " + std::string(older_list));
   }
   return found;
 }
 
-archived_configs read_older(const archive_files& files, const metadata_item& applications) {
-  archived_configs out;
-  files.each(out.unrecognized, [&](const auto& group, const auto& data_id, const auto& file) {
-    metadata_item details{{"group", group}, {"dataId", data_id}};
-    if (const auto type = type_by_name(data_id); !type.empty()) details.emplace("type", type);
-    const auto app = applications.find(older_name(group, data_id));
-    if (app != applications.end()) details.emplace("appName", app->second);
-    out.found.push_back({std::move(details), &file});
-  });
+/// The details that config_archive_writer left in the comment of a file. Other comments are
+/// ignored.
+std::optional<metadata_item> commented_details(const zip_reader::file& file) {
+  if (!file.comment.starts_with("metadata:")) return std::nullopt;
+  auto listed = read_metadata_list(file.comment);
+  if (!listed || listed->size() != 1) return std::nullopt;
+  return std::move(listed->front());
+}
+
+archived_configs read_older(archive_layout layout, std::string_view list) {
+  archived_configs out{{}, std::move(layout.unrecognized)};
+  const auto applications = read_older_list(list, out.unrecognized);
+  for (const auto& e : layout.entries) {
+    auto details = commented_details(*e.file);
+    if (!details) {
+      if (e.is_by_system) continue;
+      details.emplace();
+      if (const auto type = type_by_name(e.data_id); !type.empty()) details->emplace("type", type);
+      const auto app = applications.find(older_name(e.group, e.data_id));
+      if (app != applications.end()) details->emplace("appName", app->second);
+    }
+    details->insert_or_assign("group", e.group);
+    details->insert_or_assign("dataId", e.data_id);
+    out.found.push_back({std::move(*details), e.file});
+  }
   return out;
 }
 
-archived_configs read_newer(const archive_files& files, std::vector<metadata_item> listed) {
-  archived_configs out;
-  std::map<std::pair<std::string, std::string>, const zip_reader::file*> by_name;
-  files.each(out.unrecognized, [&](const auto& group, const auto& data_id, const auto& file) {
-    by_name.emplace(std::pair(group, data_id), &file);
-  });
+archived_configs read_newer(archive_layout layout, std::vector<metadata_item> listed) {
+  archived_configs out{{}, std::move(layout.unrecognized)};
+  std::map<std::pair<std::string, std::string>, const archive_layout::entry*> by_name;
+  for (const auto& e : layout.entries) by_name.emplace(std::pair(e.group, e.data_id), &e);
   for (auto& details : listed) {
     const auto found = by_name.find({details["group"], details["dataId"]});
     if (found == by_name.end()) {
@@ -127,16 +88,32 @@ archived_configs read_newer(const archive_files& files, std::vector<metadata_ite
                                  details["dataId"]);
       continue;
     }
-    if (const auto tags = details.find("configTags"); tags != details.end()) {
-      details.insert_or_assign("config_tags", tags->second);
-    }
-    out.found.push_back({std::move(details), found->second});
+    out.found.push_back({std::move(details), found->second->file});
     by_name.erase(found);
   }
-  for (const auto& [name, file] : by_name) {
-    out.unrecognized.push_back("Item not found in metadata: " + file->name);
+  for (const auto& [name, e] : by_name) {
+    if (e->is_by_system) continue;
+    out.unrecognized.push_back("Item not found in metadata: " + e->file->name);
   }
   return out;
+}
+
+metadata_item details_of(const processors::config::item& i) {
+  // Also when empty, so that an import replaces the values of an existing configuration.
+  metadata_item details{{"configTags", tag_list(i)}};
+  details.emplace("group", i.key.config_group);
+  details.emplace("dataId", i.key.data_id);
+  details.emplace("type", i.type);
+  details.emplace("appName", i.app_name);
+  details.emplace("desc", i.description);
+  for (const auto& [name, text] :
+       {std::pair("use", i.use), std::pair("effect", i.effect), std::pair("schema", i.schema)}) {
+    if (!text.empty()) details.emplace(name, text);
+  }
+  if (!i.encrypted_key.empty() || is_named_encrypted(i.key.data_id)) {
+    details.emplace("encryptedDataKey", i.encrypted_key);
+  }
+  return details;
 }
 
 }  // namespace
@@ -147,45 +124,51 @@ std::string tag_list(const processors::config::item& i) {
   return list;
 }
 
-void config_archive_writer::add(const processors::config::item& i, std::string_view content) {
-  const auto& [tenant, group, data_id] = i.key;
-  files_.add(std::string(group).append("/").append(data_id), content);
-  metadata_item details{{"group", std::string(group)}, {"dataId", std::string(data_id)}};
-  details.emplace("type", i.type);
-  const std::pair<const char*, std::string> more[] = {{"appName", std::string(i.app_name)},
-                                                      {"desc", std::string(i.description)},
-                                                      {"configTags", tag_list(i)}};
-  for (const auto& [name, text] : more) {
-    if (!text.empty()) details.emplace(name, text);
-  }
-  details_.push_back(std::move(details));
+bool is_named_encrypted(std::string_view data_id) {
+  constexpr std::string_view prefix = "cipher-";
+  return data_id.starts_with(prefix) && data_id != prefix;
 }
 
-std::string config_archive_writer::finish() && {
+void config_archive_writer::add(const processors::config::item& i, std::string_view content) {
+  const auto name = entry_name(i.key.config_group, i.key.data_id);
+  auto details = details_of(i);
   if (form_ == archive_form::newer) {
-    files_.add(newer_list, write_metadata_list(details_));
-    return std::move(files_).finish();
+    details_.push_back(std::move(details));
+    return files_.add(name, content);
   }
-  std::string list;
-  for (const auto& details : details_) {
-    const auto app = details.find("appName");
-    if (app == details.end()) continue;
-    list.append(older_name(details.at("group"), details.at("dataId")));
-    list.append("=").append(app->second).append("\r\n");
+  const auto comment = write_metadata_list({details});
+  if (comment.size() > zip_writer::comment_bytes_max) {
+    error_ = "the details of " + name + " are too long for export=true; use exportV2=true";
+    return;
   }
-  if (!list.empty()) files_.add(older_list, list);
+  files_.add(name, content, comment);
+  // Nacos rejects the whole archive for one of these characters.
+  if (!i.app_name.empty() && i.app_name.find_first_of("=|\r\n") == std::string_view::npos) {
+    older_lines_.append(older_name(i.key.config_group, i.key.data_id)).append("=");
+    older_lines_.append(i.app_name).append("\r\n");
+  }
+}
+
+raft::expected<std::string, std::string> config_archive_writer::finish() && {
+  if (!error_.empty()) return raft::unexpected(error_);
+  if (form_ == archive_form::newer) files_.add(newer_list, write_metadata_list(details_));
+  if (!older_lines_.empty()) files_.add(older_list, older_lines_);
   return std::move(files_).finish();
 }
 
 raft::expected<archived_configs, std::string> read_config_archive(const zip_reader& zip) {
-  const archive_files files(zip);
-  if (files.list() == nullptr) return read_older(files, {});
-  const auto list = zip.unpack(*files.list());
+  auto layout = layout_of(zip.files());
+  if (layout.list == nullptr) return read_older(std::move(layout), {});
+  const auto& name = layout.list->name;
+  const auto list = zip.unpack(*layout.list);
   if (!list) return raft::unexpected(list.error());
-  if (!files.is_newer()) return read_older(files, read_older_list(*list));
+  if (list->starts_with("\xff\xfe") || list->starts_with("\xfe\xff")) {
+    return raft::unexpected(name + ": it is UTF-16; save it as UTF-8");
+  }
+  if (!name.ends_with(newer_list)) return read_older(std::move(layout), *list);
   auto listed = read_metadata_list(*list);
-  if (!listed) return raft::unexpected(files.list()->name + ": " + listed.error());
-  return read_newer(files, std::move(*listed));
+  if (!listed) return raft::unexpected(name + ": " + listed.error());
+  return read_newer(std::move(layout), std::move(*listed));
 }
 
 }  // namespace troupe::http

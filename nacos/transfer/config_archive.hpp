@@ -19,26 +19,35 @@ namespace troupe::http {
 /// The tags separated by commas, as in request parameters.
 std::string tag_list(const processors::config::item& i);
 
+/// Whether Nacos and its clients would pass the configuration to an encryption plugin.
+bool is_named_encrypted(std::string_view data_id);
+
 enum class archive_form : std::uint8_t {
-  older,  ///< contains only application names
+  /// Its metadata file holds only application names. Each file has its details in its ZIP comment,
+  /// which Nacos ignores.
+  older,
   newer,
 };
 
 class config_archive_writer {
  public:
-  config_archive_writer(archive_form form, std::uint64_t time_ms) : form_(form), files_(time_ms) {}
+  config_archive_writer(archive_form form, std::uint64_t time_ms)
+      : form_(form), files_(time_ms, zip_limits().ratio_max) {}
 
   void add(const processors::config::item& i, std::string_view content);
   [[nodiscard]] std::size_t bytes() const { return files_.bytes(); }
-  std::string finish() &&;
+  /// The error is a message for the user.
+  raft::expected<std::string, std::string> finish() &&;
 
  private:
   const archive_form form_;
   zip_writer files_;
-  std::vector<metadata_item> details_;
+  std::vector<metadata_item> details_;  ///< for the newer metadata file
+  std::string older_lines_;
+  std::string error_;
 };
 
-/// One configuration in an archive. The keys of `details` are the publish parameter names.
+/// One configuration in an archive. The keys of `details` are those of .metadata.yml.
 struct archived_config {
   metadata_item details;
   const zip_reader::file* file = nullptr;  ///< owned by the archive's reader

@@ -109,29 +109,27 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
   }
   cfg::list_ids q;
   for (const auto& [id, names] : *wanted) q.ids.push_back(id);
-  centre.when_agreed(
-      caller_of(call, p.dialect()),
-      [centre = centre.shared_from_this(), call, p, q, wanted = *wanted, policy = *policy] {
-        centre->ask<cfg::list_reply>(
-            caller_of(call, p.dialect()), consistency::local, cfg::encode(q),
-            cfg::decode_list_reply,
-            [centre, call, p, wanted, policy](const cfg::list_reply& found) {
-              std::vector<copied> copies;
-              for (const auto& i : found.items) {
-                auto as = wanted.at(i.id);
-                if (trimmed(as.group).empty()) as.group = i.key.config_group;
-                if (trimmed(as.data_id).empty()) as.data_id = i.key.data_id;
-                copies.push_back({config_key(i.key), std::move(as)});
-              }
-              if (copies.empty()) {
-                return call->respond(transfer_refused(p.dialect(), nothing_selected,
-                                                      "none of these configurations exists"));
-              }
-              std::make_shared<batch_publisher>(*centre, call, p.dialect(), policy,
-                                                source_of(*centre, call, p, std::move(copies)))
-                  ->go_on();
-            });
-      });
+  centre.when_agreed(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, q,
+                                                    wanted = *wanted, policy = *policy] {
+    centre->ask<cfg::list_reply>(
+        caller_of(call, p.dialect()), consistency::local, cfg::encode(q), cfg::decode_list_reply,
+        [centre, call, p, wanted, policy](const cfg::list_reply& found) {
+          std::vector<copied> copies;
+          for (const auto& i : found.items) {
+            auto as = wanted.at(i.id);
+            if (trimmed(as.group).empty()) as.group = i.key.config_group;
+            if (trimmed(as.data_id).empty()) as.data_id = i.key.data_id;
+            copies.push_back({config_key(i.key), std::move(as)});
+          }
+          if (copies.empty()) {
+            return call->respond(transfer_refused(p.dialect(), nothing_selected,
+                                                  "none of these configurations exists"));
+          }
+          std::make_shared<batch_publisher>(*centre, call, p.dialect(), policy,
+                                            source_of(*centre, call, p, std::move(copies)))
+              ->go_on();
+        });
+  });
 }
 
 }  // namespace troupe::http

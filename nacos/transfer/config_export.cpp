@@ -1,5 +1,6 @@
 // Exports configurations into an archive.
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -19,6 +20,9 @@ namespace cfg = processors::config;
 
 /// Larger contents are compressed in the background, to keep socket threads responsive.
 constexpr std::size_t packed_here_bytes_max = 128U << 10U;
+
+/// The limit of a request body, less the framing of a multipart form.
+constexpr std::size_t archive_bytes_max = (32U << 20U) - 4'096;
 
 bool fits(std::string_view pattern, std::string_view text) {
   return pattern.empty() || processors::matches_wildcard(pattern, text);
@@ -50,6 +54,14 @@ std::string file_name(std::uint64_t now_ms) {
   auto time = iso_date(now_ms).substr(0, std::string_view("2023-11-14T22:13:20").size());
   std::erase_if(time, [](char c) { return c < '0' || c > '9'; });
   return "nacos_config_export_" + time + ".zip";
+}
+
+std::optional<std::string> why_not_importable(std::string_view archive) {
+  if (archive.size() > archive_bytes_max) {
+    return "it exceeds " + std::to_string(archive_bytes_max) + " bytes";
+  }
+  const auto opened = zip_reader::open(archive, archive_limits);
+  return opened ? std::nullopt : std::optional(opened.error());
 }
 
 class config_export : public std::enable_shared_from_this<config_export> {
@@ -104,7 +116,13 @@ class config_export : public std::enable_shared_from_this<config_export> {
   }
 
   void finish() {
-    response r{200, std::move(archive_).finish(), "application/zip", {}};
+    auto archive = std::move(archive_).finish();
+    if (!archive) return call_->respond(config_invalid(dialect_, archive.error()));
+    if (const auto why = why_not_importable(*archive)) {
+      return call_->respond(config_invalid(
+          dialect_, "the archive could not be imported: " + *why + "; export one group at a time"));
+    }
+    response r{200, std::move(*archive), "application/zip", {}};
     r.headers.emplace_back("Content-Disposition", "attachment;filename=" + file_name(now_ms_));
     call_->respond(std::move(r));
   }
@@ -137,26 +155,26 @@ void export_configs(config_centre& centre, const exchange_ptr& call, const confi
   }
   const bool is_older = p.dialect() == config_dialect::v1 && !p.is_on("exportV2");
   const auto form = is_older ? archive_form::older : archive_form::newer;
-  centre.when_agreed(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p,
-                                                    ids, form] {
-    centre->ask<cfg::list_reply>(
-        caller_of(call, p.dialect()), consistency::local, cfg::encode(cfg::list{p.tenant()}),
-        cfg::decode_list_reply, [centre, call, p, ids, form](const cfg::list_reply& found) {
-          const export_filter filter(p, ids);
-          std::vector<std::string> keys;
-          for (const auto& i : found.items) {
-            if (filter.wants(i)) keys.push_back(config_key(i.key));
-          }
-          // One entry is reserved for the metadata file.
-          if (keys.size() >= archive_limits.files_max) {
-            return call->respond(config_invalid(
-                p.dialect(), "an archive cannot hold " + std::to_string(keys.size()) +
-                                 " configurations; export one group at a time"));
-          }
-          std::make_shared<config_export>(*centre, call, p.dialect(), form, std::move(keys))
-              ->go_on();
-        });
-  });
+  centre.when_agreed(
+      caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, ids, form] {
+        centre->ask<cfg::list_reply>(
+            caller_of(call, p.dialect()), consistency::local, cfg::encode(cfg::list{p.tenant()}),
+            cfg::decode_list_reply, [centre, call, p, ids, form](const cfg::list_reply& found) {
+              const export_filter filter(p, ids);
+              std::vector<std::string> keys;
+              for (const auto& i : found.items) {
+                if (filter.wants(i)) keys.push_back(config_key(i.key));
+              }
+              // One entry is reserved for the metadata file.
+              if (keys.size() >= archive_limits.files_max) {
+                return call->respond(config_invalid(
+                    p.dialect(), "an archive cannot hold " + std::to_string(keys.size()) +
+                                     " configurations; export one group at a time"));
+              }
+              std::make_shared<config_export>(*centre, call, p.dialect(), form, std::move(keys))
+                  ->go_on();
+            });
+      });
 }
 
 }  // namespace troupe::http

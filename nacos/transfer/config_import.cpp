@@ -19,7 +19,8 @@ constexpr unsigned nothing_found = 100'005;
 constexpr std::size_t unpacked_here_bytes_max = 256U << 10U;
 
 /// The metadata fields that become publish parameters.
-constexpr std::array imported{"dataId", "group", "type", "appName", "desc", "config_tags"};
+constexpr std::array imported{"dataId",      "group", "type",   "appName", "desc",
+                              "config_tags", "use",   "effect", "schema",  "encryptedDataKey"};
 
 /// An open archive and the request that owns its bytes.
 struct opened_archive {
@@ -39,12 +40,21 @@ std::string_view archive_in(const exchange_ptr& call, const config_parameters& p
 raft::expected<form_ptr, std::string> archived_publication(const opened_archive& from,
                                                            std::size_t n) {
   const auto& one = from.holds.found[n];
+  // Nacos exports no data key, and exports plaintext if it has the encryption plugin.
+  if (is_named_encrypted(one.details.at("dataId")) && !one.details.contains("encryptedDataKey")) {
+    return raft::unexpected<std::string>(
+        "the configuration is encrypted, but the archive has no encryptedDataKey for it; import it "
+        "from the running server, or publish it with a client that encrypts");
+  }
   auto content = from.files.unpack(*one.file);
   if (!content) return raft::unexpected(content.error());
   auto form = std::make_shared<parameters>();
   form->add("tenant", std::string(from.sent.tenant()));
   form->add("src_user", std::string(from.sent.text("src_user")));
   form->add("content", std::move(*content));
+  if (const auto tags = one.details.find("configTags"); tags != one.details.end()) {
+    form->add("config_tags", tags->second);
+  }
   for (const auto* name : imported) {
     if (const auto text = one.details.find(name); text != one.details.end()) {
       form->add(name, text->second);
@@ -88,7 +98,9 @@ raft::expected<archive_ptr, response> open_archive(const exchange_ptr& call,
   auto holds = read_config_archive(archive->files);
   if (!holds) return rejected(metadata_illegal, holds.error());
   if (holds->found.empty()) {
-    return rejected(nothing_found, "contains no configurations; name the files GROUP/DATAID");
+    const auto& other = holds->unrecognized;
+    return rejected(nothing_found, "contains no configurations; name the files GROUP/DATAID" +
+                                       (other.empty() ? "" : " (" + other.front() + ")"));
   }
   archive->holds = std::move(*holds);
   return archive_ptr(std::move(archive));

@@ -11,9 +11,6 @@ namespace troupe::http {
 
 namespace {
 
-/// Small text files can legitimately have a very high compression ratio.
-constexpr std::size_t ratio_counts_from_bytes = 1U << 20U;
-
 // Record signatures and sizes from PKWARE's APPNOTE, section 4.3.
 constexpr std::string_view directory_entry_mark = "PK\1\2";
 constexpr std::string_view end_record_mark = "PK\5\6";
@@ -72,7 +69,7 @@ std::optional<std::string> reject_file(const std::string& name, const zip_stat_t
     return name + " has " + std::to_string(entry.size) + " bytes; the limit is " +
            std::to_string(limits.file_bytes_max);
   }
-  if (entry.size > ratio_counts_from_bytes && entry.size / limits.ratio_max > entry.comp_size) {
+  if (limits.exceeds_ratio(entry.size, entry.comp_size)) {
     return name + " unpacks to more than " + std::to_string(limits.ratio_max) +
            " times its compressed size";
   }
@@ -126,7 +123,8 @@ raft::expected<zip_reader, std::string> zip_reader::open(std::string_view archiv
     }
     unclaimed_bytes -= entry.comp_size;
     total_bytes += entry.size;
-    reader.files_.push_back({std::move(name), entry.size, i});
+    const auto* const comment = zip_file_get_comment(*zip, i, nullptr, ZIP_FL_ENC_RAW);
+    reader.files_.push_back({std::move(name), entry.size, i, comment != nullptr ? comment : ""});
   }
   if (total_bytes > limits.total_bytes_max) {
     return zip_failure("the archive unpacks to " + std::to_string(total_bytes) +

@@ -19,6 +19,11 @@ struct zip_limits {
   std::size_t total_bytes_max = 0;  ///< of all files, unpacked
   /// The highest compression ratio of a file larger than 1 MiB.
   std::size_t ratio_max = 200;
+
+  [[nodiscard]] bool exceeds_ratio(std::size_t bytes, std::size_t compressed_bytes) const {
+    // Small text files can legitimately have a very high compression ratio.
+    return bytes > 1U << 20U && bytes / ratio_max > compressed_bytes;
+  }
 };
 
 class zip_reader {
@@ -27,6 +32,7 @@ class zip_reader {
     std::string name;  ///< with '/' between folders, even if the archive has '\'
     std::size_t bytes = 0;
     std::size_t index = 0;  ///< in the archive's directory
+    std::string comment{};
   };
 
   /// Reads the directory and checks the limits. `archive` must outlive the reader. Do not call this

@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "codec/invariant.hpp"
+#include "nacos/transfer/zip_reader.hpp"
 
 namespace troupe::http {
 
@@ -33,10 +34,10 @@ void append_32(std::string& out, std::uint32_t value) {
   append_16(out, static_cast<std::uint16_t>(value >> 16U));
 }
 
-std::string deflated(std::string_view plain) {
+std::string deflated(std::string_view plain, int strategy) {
   z_stream z{};
   const auto begun = deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, raw_window_bits,
-                                  memory_level_default, Z_DEFAULT_STRATEGY);
+                                  memory_level_default, strategy);
   if (begun != Z_OK) codec::broken_invariant("zlib rejected its default parameters");
   std::string out(deflateBound(&z, plain.size()), '\0');
   // zlib does not modify the input, but its interface is not const.
@@ -58,7 +59,7 @@ std::uint32_t checksum(std::string_view bytes) {
 
 }  // namespace
 
-zip_writer::zip_writer(std::uint64_t time_ms) {
+zip_writer::zip_writer(std::uint64_t time_ms, std::size_t ratio_max) : ratio_max_(ratio_max) {
   const auto seconds = static_cast<std::time_t>(time_ms / 1'000);
   std::tm t{};
   gmtime_r(&seconds, &t);
@@ -71,16 +72,22 @@ zip_writer::zip_writer(std::uint64_t time_ms) {
                                      static_cast<unsigned>(t.tm_sec / 2));
 }
 
-void zip_writer::add(std::string_view name, std::string_view content) {
+void zip_writer::add(std::string_view name, std::string_view content, std::string_view comment) {
   if (count_ == files_max) codec::broken_invariant("too many files for a ZIP archive");
-  const auto packed = deflated(content);
-  const bool is_smaller = packed.size() < content.size();
-  const std::string_view data = is_smaller ? std::string_view(packed) : content;
+  if (comment.size() > comment_bytes_max) codec::broken_invariant("a ZIP comment is too long");
+  auto packed = deflated(content, Z_DEFAULT_STRATEGY);
+  if (zip_limits{.ratio_max = ratio_max_}.exceeds_ratio(content.size(), packed.size())) {
+    packed = deflated(content, Z_HUFFMAN_ONLY);  // at least one bit per byte
+  }
+  // Readers search for signatures, all of which start with "PK".
+  const bool is_deflated =
+      packed.size() < content.size() || content.find("PK") != std::string_view::npos;
+  const std::string_view data = is_deflated ? std::string_view(packed) : content;
   // The file header and the directory entry share these fields.
   std::string about;
   append_16(about, version_needed);
   append_16(about, flag_utf8_name);
-  append_16(about, is_smaller ? method_deflated : method_stored);
+  append_16(about, is_deflated ? method_deflated : method_stored);
   append_16(about, time_);
   append_16(about, date_);
   append_32(about, checksum(content));
@@ -92,12 +99,12 @@ void zip_writer::add(std::string_view name, std::string_view content) {
   append_32(directory_, directory_signature);
   append_16(directory_, version_needed);  // version made by
   directory_.append(about);
-  append_16(directory_, 0);  // no comment
+  append_16(directory_, static_cast<std::uint16_t>(comment.size()));
   append_16(directory_, 0);  // on the first disk
   append_16(directory_, 0);
   append_32(directory_, 0);  // no attributes
   append_32(directory_, static_cast<std::uint32_t>(files_.size()));
-  directory_.append(name);
+  directory_.append(name).append(comment);
 
   append_32(files_, file_signature);
   files_.append(about).append(name).append(data);
