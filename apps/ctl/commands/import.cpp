@@ -136,7 +136,10 @@ outcome import_server(session& s, const import_arguments& arguments) {
     std::cout << import_report(*result) << '\n';
   } else {
     print_import(import_report(*result));
-    if (left == 0) std::cout << "Nothing is missing.\n";
+    if (left == 0) {
+      std::cout << "Nothing is missing" << (result->after.notes.empty() ? "" : ", except as noted")
+                << ".\n";
+    }
   }
   if (left == 0) return {};
   return raft::unexpected<failure>(

@@ -42,6 +42,31 @@ inventory read_accounts(const server& from) {
   return out;
 }
 
+void withhold_placeholder_passwords(inventory& nacos, const inventory& troupe) {
+  // Well-formed, but no known password has this digest.
+  const auto locked = "$2a$10$" + std::string(53, '.');
+  std::vector<item> administrators;
+  for (auto& [which, r] : nacos.items) {
+    if (which.what != kind::user) continue;
+    auto& hash = r.compared.at("hash");
+    const bool is_ldap = which.name[0].starts_with("LDAP_");
+    if (!is_ldap && hash.starts_with("$2")) continue;
+    const auto found = troupe.items.find(which);
+    const auto current = found == troupe.items.end() ? hash : found->second.compared.at("hash");
+    hash = current == hash ? locked : current;
+    if (hash == locked) {
+      nacos.notes[which] = std::string(is_ldap ? "is an LDAP user, and Troupe has no LDAP"
+                                               : "has no password hash that Nacos shows") +
+                           "; the user cannot sign in until you set a password in Troupe";
+    }
+    administrators.push_back({kind::role, {administrator_role, which.name[0]}});
+  }
+  for (const auto& role : administrators) {
+    if (troupe.items.contains(role) || nacos.items.erase(role) == 0) continue;
+    nacos.notes[role] = "was skipped: Troupe's administrator needs a password";
+  }
+}
+
 void write_namespace(const server& troupe, const difference& d, const record& r) {
   parameters all(r.compared.begin(), r.compared.end());
   all.emplace_back("namespaceId", d.which.name[0]);

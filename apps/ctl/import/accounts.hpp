@@ -10,6 +10,10 @@ namespace troupe::apps::importing {
 /// Without the default one.
 inventory read_namespaces(const server& from);
 inventory read_accounts(const server& from);
+/// Nacos stores an LDAP user with a well-known placeholder password. Such a user, and one whose
+/// hash Nacos does not show, gets a note and no usable password, or keeps the one that was set in
+/// Troupe.
+void withhold_placeholder_passwords(inventory& nacos, const inventory& troupe);
 
 // These add, change or remove.
 void write_namespace(const server& troupe, const difference& d, const record& r);

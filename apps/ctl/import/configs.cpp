@@ -86,8 +86,11 @@ fields with_checksum(fields version) {
 
 /// Empty when there is none.
 fields beta_of(const server& from, const item& which, const std::string& tenant) {
-  const auto beta =
-      from.get(configs_route, config_key(which, tenant, {{"beta", "true"}})).value("data", json());
+  const auto key = config_key(which, tenant, {{"beta", "true"}});
+  // Only the admin API returns 404 for none.
+  auto response =
+      from.has_admin_api() ? from.find(configs_route, key) : from.get(configs_route, key);
+  const auto& beta = response["data"];
   if (beta.is_null()) return {};
   return {{"content", text_at(beta, "content")},
           {"betaIps", CLI::detail::trim_copy(text_at(beta, "betaIps"))}};
@@ -107,6 +110,27 @@ std::optional<std::uint64_t> replayed_up_to(const config_copier& copier, const i
     throw refused("was last changed in Troupe; use --overwrite to replace it");
   }
   return UINT64_MAX;
+}
+
+/// Nacos cannot list releases by tag, but since 2.5 they appear in the history, newest first.
+std::vector<std::string> tag_releases(const server& nacos, const parameters& key,
+                                      const json& rows) {
+  constexpr std::string_view prefix = "tag_";
+  std::set<std::string> seen;
+  std::vector<std::string> found;
+  for (const auto& row : rows) {
+    if (text_at(row, "publishType") != "gray") continue;
+    auto name = text_at(row, "grayName");
+    if (nacos.has_admin_api()) {
+      auto wanted = key;
+      wanted.emplace_back("nid", text_at(row, "id"));
+      name = text_at(nacos.find(history_route, wanted), "grayName");
+    }
+    if (name.starts_with(prefix) && seen.insert(name).second && text_at(row, "opType")[0] != 'D') {
+      found.push_back("its release for the tag " + name.substr(prefix.size()));
+    }
+  }
+  return found;
 }
 
 fields authorship(const change& c) {
@@ -129,7 +153,13 @@ inventory list_configs(const server& from, const std::string& name_space) {
     }
   };
   const auto tenant = name_space == default_namespace ? std::string() : name_space;
-  const auto listed = from.find("/v1/cs/history/configs", {{"tenant", tenant}});
+  constexpr const char* list_route = "/v1/cs/history/configs";
+  if (from.has_admin_api()) {
+    // Nacos 3 has merged the two tenants of the default namespace.
+    add(from.get(list_route, {{"tenant", tenant}}), tenant);
+    return out;
+  }
+  const auto listed = from.find(list_route, {{"tenant", tenant}});
   // Early versions of Nacos have only the search.
   add(listed.is_null() ? from.all_pages(configs_route, search_in(tenant), searched) : listed,
       tenant);
@@ -153,7 +183,7 @@ inventory read_config(const server& from, const item& which, const record& liste
   return out;
 }
 
-void config_copier::copy(const item& which, const record& listed) const {
+std::string config_copier::copy(const item& which, const record& listed) const {
   const auto& tenant = listed.other.at("tenant");
   const auto known = replayed_up_to(*this, which);
   // The history first: a change between the two reads is then replayed by a later run.
@@ -167,6 +197,8 @@ void config_copier::copy(const item& which, const record& listed) const {
   };
   const auto current = current_version(shown);
   const auto plan = plan_replay(rows, shown, known);
+  auto left_out = tag_releases(nacos, config_key(which, tenant), rows);
+  std::size_t versions_left_out = 0;
   for (const auto& [c, content_row] : plan.earlier) {
     if (!content_row) {
       replay("DELETE", c, {});
@@ -178,9 +210,14 @@ void config_copier::copy(const item& which, const record& listed) const {
       replay("POST", c, old_version(row, current));
     } catch (const invalid&) {
       // Trimmed since it was listed, or over a limit: the current version must still be imported.
+      ++versions_left_out;
     }
   }
   replay("POST", plan.last, current);
+  if (versions_left_out > 0) {
+    left_out.push_back(std::to_string(versions_left_out) + " of its earlier versions");
+  }
+  return left_out.empty() ? "" : "was copied without " + CLI::detail::join(left_out, ", ");
 }
 
 void config_copier::remove(const item& which) const {

@@ -22,7 +22,8 @@ struct config_copier {
   const server& troupe;
   bool overwrites = false;  ///< otherwise a configuration last changed in Troupe is rejected
 
-  void copy(const item& which, const record& listed) const;
+  /// Returns a note on what was left out, or an empty string.
+  [[nodiscard]] std::string copy(const item& which, const record& listed) const;
   void remove(const item& which) const;
   void copy_beta(const item& which, const record& listed) const;
   void remove_beta(const item& which) const;

@@ -32,6 +32,7 @@ class importer {
     // Troupe first, so that a missing token is reported before the long read of Nacos.
     found_ = read(troupe_);
     wanted_ = read(nacos_);
+    withhold_placeholder_passwords(wanted_, found_);
     import_result result{compare(wanted_, found_), {}};
     for (int round = 0; round < rounds_max && !options_.checks_only; ++round) {
       if (!write_all(result.after.differences)) break;
@@ -42,6 +43,7 @@ class importer {
     for (auto& d : result.after.differences) {
       if (rejections_.contains(d.which)) d.why = rejections_.at(d.which);
     }
+    result.after.notes.merge(notes_);
     for (const auto& which : written_) ++result.written[which.what];
     return result;
   }
@@ -65,7 +67,13 @@ class importer {
     auto all = wants("configs") || wants("services") ? read_namespaces(from) : inventory();
     std::erase_if(all.items,
                   [this](const auto& entry) { return !namespaces_.contains(entry.first.name[0]); });
-    if (wants("users")) all.merge(read_accounts(from));
+    try {
+      if (wants("users")) all.merge(read_accounts(from));
+    } catch (const refused& why) {
+      // Nacos before 1.2 has no accounts, and another authentication plugin may not list them.
+      if (&from != &nacos_) throw;
+      all.unreadable[{kind::user, {"*"}}] = why.what();
+    }
     inventory listed;
     for (const auto& id : namespaces_) {
       if (wants("configs")) listed.merge(list_configs(from, id));
@@ -108,8 +116,9 @@ class importer {
     workers_.each(verb + name_of(what) + 's', all.size(), [&](std::size_t n) {
       const auto& which = all[n].which;
       try {
-        write(all[n]);
+        const auto note = write(all[n]);
         const std::lock_guard lock(guard);
+        if (!note.empty()) notes_[which] = note;
         written_.insert(which);
         rejections_.erase(which);
       } catch (const refused& why) {
@@ -119,25 +128,33 @@ class importer {
     });
   }
 
-  void write(const difference& d) const {
+  /// Returns a note on what was left out, or an empty string.
+  [[nodiscard]] std::string write(const difference& d) const {
     const bool removes = d.found == comparison_result::extra;
     const auto& r = (removes ? found_ : wanted_).items.at(d.which);
     switch (d.which.what) {
       case kind::name_space:
-        return write_namespace(troupe_, d, r);
+        write_namespace(troupe_, d, r);
+        break;
       case kind::config:
-        return removes ? configs_.remove(d.which) : configs_.copy(d.which, r);
+        if (!removes) return configs_.copy(d.which, r);
+        configs_.remove(d.which);
+        break;
       case kind::beta:
-        return removes ? configs_.remove_beta(d.which) : configs_.copy_beta(d.which, r);
+        removes ? configs_.remove_beta(d.which) : configs_.copy_beta(d.which, r);
+        break;
       case kind::service:
       case kind::cluster:
       case kind::instance:
-        return write_naming(troupe_, d, r);
+        write_naming(troupe_, d, r);
+        break;
       case kind::user:
       case kind::role:
       case kind::permission:
-        return write_account(troupe_, d, r);
+        write_account(troupe_, d, r);
+        break;
     }
+    return {};
   }
 
   const server& nacos_;
@@ -150,6 +167,7 @@ class importer {
   inventory found_;   ///< of Troupe
   std::set<item> written_;
   std::map<item, std::string> rejections_;
+  std::map<item, std::string> notes_;
 };
 
 }  // namespace
@@ -160,6 +178,7 @@ raft::expected<import_result, failure> import_from(const source& from, const clu
     server nacos(product::nacos, from.client, from.root);
     const server troupe(product::troupe, into);
     if (!from.user.empty()) nacos.sign_in(from.user, from.password);
+    nacos.detect_api();
     return importer(nacos, troupe, options).run();
   } catch (const stopped& why) {
     return raft::unexpected<failure>({why.exit_code, why.what()});

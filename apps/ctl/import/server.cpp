@@ -2,6 +2,8 @@
 
 #include <thread>
 
+#include "apps/ctl/import/admin_api.hpp"
+#include "apps/ctl/import/inventory.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "codec/bounded_json.hpp"
 
@@ -15,6 +17,13 @@ constexpr std::size_t reason_columns_max = 300;
 
 bool denies(const http_answer& answer) {
   return answer.status == 401 || answer.status == 403;
+}
+
+bool is_absent(const http_answer& answer) {
+  constexpr const char* no_such_service = "21008";
+  return answer.status == 404 ||
+         (answer.status == 400 &&
+          text_at(read_json<json>(answer.body).value, "code") == no_such_service);
 }
 
 /// Transient errors: rate limits, and proxy errors while a server restarts.
@@ -69,8 +78,18 @@ void server::refuse(const http_request& request, const http_answer& answer) cons
 }
 
 void server::sign_in(const std::string& user, const std::string& password) {
-  const auto path = root_ + "/v1/auth/login";
-  const auto answer = exchange(form("POST", path, {{"username", user}, {"password", password}}));
+  const parameters credentials{{"username", user}, {"password", password}};
+  auto path = root_ + "/v1/auth/login";
+  auto answer = exchange(form("POST", path, credentials));
+  if (answer.status != 200 && !denies(answer)) {
+    // Nacos 3 may have disabled or removed that route.
+    const auto newer_path = root_ + "/v3/auth/user/login";
+    auto newer = exchange(form("POST", newer_path, credentials));
+    if (newer.status == 200 || denies(newer)) {
+      path = newer_path;
+      answer = std::move(newer);
+    }
+  }
   const auto said = read_json<json>(answer.body).value;
   if (!said.contains("accessToken")) {
     throw stopped(exit_refused, name() + (" rejected the login of " + user) + " at " + path +
@@ -80,10 +99,28 @@ void server::sign_in(const std::string& user, const std::string& password) {
   token_ = said.at("accessToken");
 }
 
+void server::detect_api() {
+  const auto exists = [this](const std::string& path) {
+    const auto answer = exchange({"GET", root_ + path, {}, {}});
+    const auto body = read_json<json>(answer.body).value;
+    return denies(answer) || (answer.status == 200 && body.is_object() && reports_success(body));
+  };
+  const std::string namespaces = "/v1/console/namespaces";
+  has_admin_api_ = !exists(namespaces) && exists(admin_read_of(namespaces, {}).path);
+}
+
 json server::find(const std::string& path, const parameters& wanted) const {
+  if (!has_admin_api_) return fetch(path, wanted);
+  const auto read = admin_read_of(path, wanted);
+  auto body = fetch(read.path, read.wanted);
+  if (!body.is_object() || body["data"].is_null()) return nullptr;
+  return read.to_v1(std::move(body["data"]));
+}
+
+json server::fetch(const std::string& path, const parameters& wanted) const {
   const http_request request{"GET", root_ + path + query_of(wanted), {}, {}};
   const auto answer = exchange(request);
-  if (answer.status == 404) return nullptr;
+  if (is_absent(answer)) return nullptr;
   if (answer.status != 200) refuse(request, answer);
   if (answer.body.empty()) return nullptr;
   auto body = read_json<json>(answer.body).value;
@@ -94,8 +131,9 @@ json server::find(const std::string& path, const parameters& wanted) const {
 
 json server::get(const std::string& path, const parameters& wanted) const {
   auto found = find(path, wanted);
-  if (found.is_null()) throw refused(name() + (" returned no data for " + root_) + path);
-  return found;
+  if (!found.is_null()) return found;
+  throw refused(name() + (" returned no data for " + root_) +
+                (has_admin_api_ ? admin_read_of(path, wanted).path : path));
 }
 
 json server::all_pages(const std::string& path, const parameters& wanted,

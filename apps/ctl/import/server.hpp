@@ -1,5 +1,5 @@
-// server: a client for the HTTP API that Nacos and Troupe share. Independent of what is read or
-// written.
+// server: a client for the HTTP API that Nacos and Troupe share, translated for Nacos 3.
+// Independent of what is read or written.
 #pragma once
 
 #include <atomic>
@@ -42,6 +42,9 @@ class server {
       : which_(which), client_(std::move(client)), root_(std::move(root)) {}
 
   void sign_in(const std::string& user, const std::string& password);
+  /// Uses the admin API from now on if the server is Nacos 3. Call it after sign_in().
+  void detect_api();
+  [[nodiscard]] bool has_admin_api() const { return has_admin_api_; }
 
   /// Null if the item does not exist. Here and below, `path` is relative to the root.
   [[nodiscard]] nlohmann::json find(const std::string& path, const parameters& wanted) const;
@@ -67,12 +70,14 @@ class server {
 
  private:
   [[nodiscard]] http_answer exchange(http_request request) const;
+  [[nodiscard]] nlohmann::json fetch(const std::string& path, const parameters& wanted) const;
   [[noreturn]] void refuse(const http_request& request, const http_answer& answer) const;
 
   product which_;
   cluster_client client_;
   std::string root_;
   std::string token_;
+  bool has_admin_api_ = false;
   mutable std::atomic<std::size_t> current_{0};  ///< the endpoint that responded last
 };
 

@@ -43,10 +43,17 @@ record service_record(const json& service, bool is_ephemeral) {
 }
 
 record cluster_record(const json& cluster) {
+  // Nacos 1.x probes "defCkport", and its "defaultCheckPort" is always 80.
+  const auto* const port = cluster.contains("defCkport") ? "defCkport" : "defaultCheckPort";
   return {{{"healthChecker", object_at(cluster, "healthChecker", "")},
-           {"checkPort", text_at(cluster, "defaultCheckPort")},
+           {"checkPort", text_at(cluster, port)},
            {"useInstancePort4Check", text_at(cluster, "useIPPort4Check")},
            {"metadata", object_at(cluster, "metadata")}}};
+}
+
+bool has_own_settings(const json& cluster) {
+  return text_at(cluster.value("healthChecker", json()), "type") != "TCP" ||
+         text_at(cluster, "useIPPort4Check") == "false" || object_at(cluster, "metadata") != "{}";
 }
 
 record instance_record(const json& host, const json& cluster) {
@@ -71,16 +78,16 @@ inventory read_service_once(const server& from, const item& which) {
   inventory out;
   const auto shown = from.find("/v1/ns/catalog/service", service_key(which));
   if (shown.is_null()) return out;
-  bool has_hosts = false;
+  bool has_ephemeral_hosts = false;
   for (const auto& cluster : shown.at("clusters")) {
     const auto name = text_at(cluster, "name");
     for (const auto& host :
          from.all_pages("/v1/ns/catalog/instances", service_key(which, {{"clusterName", name}}),
                         {"list", "count"})) {
-      has_hosts = true;
       const auto instance =
           part_of(which, kind::instance, {text_at(host, "ip"), text_at(host, "port")});
       if (host.at("ephemeral") == true) {
+        has_ephemeral_hosts = true;
         if (host.at("enabled") == true) continue;
         out.notes[instance] = "is ephemeral and disabled; its client may register it as enabled";
       } else if (out.items.emplace(instance, instance_record(host, cluster)).second) {
@@ -91,7 +98,22 @@ inventory read_service_once(const server& from, const item& which) {
       }
     }
   }
-  const bool is_ephemeral = has_hosts ? out.items.empty() : !is_declared_persistent(from, which);
+  // Only Nacos 1.x allows both kinds in one service.
+  if (has_ephemeral_hosts && !out.items.empty()) {
+    out.notes[which] = "also has ephemeral instances, which a persistent service in Troupe rejects";
+  }
+  const bool is_ephemeral =
+      out.items.empty() && (has_ephemeral_hosts || !is_declared_persistent(from, which));
+  for (const auto& cluster : shown.at("clusters")) {
+    if (!has_own_settings(cluster)) continue;
+    const auto settings = part_of(which, kind::cluster, {text_at(cluster, "name")});
+    if (is_ephemeral) {
+      out.notes[settings] =
+          "is of an ephemeral service; its health check and metadata are not copied";
+    } else {
+      out.items[settings] = cluster_record(cluster);
+    }
+  }
   out.items[which] = service_record(shown.at("service"), is_ephemeral);
   return out;
 }
