@@ -289,7 +289,9 @@ def subscriptions(s):
     name = {"namespaceId": s.namespace, "groupName": "G", "serviceName": "orders"}
     effect(s, "subscribers", ("GET /v2/ns/client/service/subscriber/list",
                               "GET /v3/admin/ns/client/service/subscriber/list"), name,
-           lambda rows: [{**row, "clientId": None} for row in rows])
+           lambda rows: [{**row, "clientId": None} for row in rows],
+           intended=dict.fromkeys(("body.ip", "body.port"), "extra-fields") if s.version == 3
+           else None)
     effect(s, "subscriptions", ("GET /v2/ns/client/subscribe/list",
                                 "GET /v3/admin/ns/client/subscribe/list"), {"clientId": c.id},
            lambda rows: [row["subscriberInfo"] for row in rows])
