@@ -21,9 +21,9 @@ std::shared_ptr<const app_definition> app_without_actors(const std::string& name
 
 class store_host final : public hosted_store, public shard_host, private store_listener {
  public:
-  store_host(const std::string& group, host_services node, const store_maker& make)
-      : shard_host(app_without_actors(group), "a TTL, watch, transaction or idempotency key",
-                   std::move(node)),
+  store_host(const std::string& group, const host_services& node, const store_maker& make)
+      : shard_host(app_without_actors(group), "a TTL, watch, transaction or idempotency key", node),
+        facts_(node.facts),
         store_(make(*this)) {}
 
   /// Keeps this object alive.
@@ -96,7 +96,11 @@ class store_host final : public hosted_store, public shard_host, private store_l
   /// Checked before forwarding, because a leader of an older release has no gate.
   [[nodiscard]] error level_rejection() const {
     auto why = check_level(view().agreement);
-    return why.code == error_code::refused ? why : error{};
+    if (why.code != error_code::no_leader) return why;
+    // If every node supports the level, the leader's gate holds the command until it is agreed.
+    const bool is_supported =
+        facts_->nodes->common_level(facts_->level_max) >= codec::group_level::third;
+    return is_supported ? error{} : why;
   }
 
   [[nodiscard]] bool may_wait(const poll_query& query) const override {
@@ -120,6 +124,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
   }
   void leadership_changed(bool is_leading) override { set_leading(is_leading); }
 
+  const std::shared_ptr<const groups::node_facts> facts_;
   const std::unique_ptr<processor> store_;
   std::atomic<bool> is_recording_{false};
 };

@@ -3,6 +3,7 @@
 #include "actors/applying/processor_call.hpp"
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
+#include "codec/session_codec.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
 
@@ -188,11 +189,20 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
                                 const propose_options& options, bool may_forward, completion done) {
   auto* const to = admit(group, command.size(), done);
   if (to == nullptr) return;
+  auto* const gate = to->to->gate();
+  const bool bypasses_gate = gate != nullptr && options.in_session && gate->allows_sessions();
+  if (bypasses_gate) {
+    // It would keep the stamp that its sender chose.
+    const auto inner = codec::decode_session(command);
+    if (inner && gate->needs_stamp(inner->command.view())) {
+      to->to->leave(command.size());
+      return fail(done, {error_code::invalid_argument, "a session cannot send this command", {}});
+    }
+  }
   if (client_ != nullptr) {
     // The leader trusts what a node forwards, and a stand-in has no gate to screen it with.
     may_forward = may_forward && !to->to->is_stand_in();
-    auto* const gate = to->to->gate();
-    const bool is_screened = gate != nullptr && !(options.in_session && gate->allows_sessions());
+    const bool is_screened = gate != nullptr && !bypasses_gate;
     if (is_screened && !readmit(*to, gate->screen_command(command, *client_), command, done)) {
       return;
     }

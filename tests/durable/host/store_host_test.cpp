@@ -1,4 +1,5 @@
 // processors::key_value on a plain node, with real time and a native client.
+#include "durable/protocol.hpp"
 #include "tests/groups/cluster_fixture.hpp"
 #include "troupe/builtin.hpp"
 #include "troupe/client.hpp"
@@ -43,6 +44,22 @@ TEST_CASE("a native client watches a put in a session, and a key that expires") 
   CHECK(store.erase("a", r.patient).get()->exists());
   CHECK(store.put("a", "2", 1ms, r.patient).get()->expires_ms != 0);
   CHECK(testing::eventually([&] { return seen == 1213; }));
+}
+
+TEST_CASE("a client cannot expire keys with a stamp of its own, even in a session") {
+  rig r(std::make_shared<processors::key_value>(), codec::newest_group_level);
+  const kv_client store(*r.remote);
+  const auto put = store.put("a", "1", 1h, r.patient).get();
+  REQUIRE(put);
+  auto tick = durable::encode(durable::tick_command{});
+  durable::set_stamp(tick, {put->expires_ms, 1});
+  propose_options options;
+  options.timeout = patience;
+  const auto opened = session::open(r.remote->group("kv"), {.timeout = patience}).get();
+  REQUIRE(opened);
+  CHECK_FALSE(opened->propose(tick, options).get());
+  CHECK_FALSE(r.remote->group("kv").propose(tick, options).get());
+  CHECK(store.get("a", r.patient).get()->exists());
 }
 
 TEST_CASE("below feature level 2, and in a subclass, only plain requests work") {
