@@ -8,7 +8,7 @@ from cluster import Cluster
 from walk import START_S
 
 NAME = "maintainer"
-CLAIM = "every call for services, configurations and the cluster returns the right result"
+CLAIM = "every call for services, configurations and the cluster behaves as documented"
 
 
 def install():

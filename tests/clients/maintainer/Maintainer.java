@@ -4,6 +4,7 @@
 import com.alibaba.nacos.api.config.model.ConfigCloneInfo;
 import com.alibaba.nacos.api.config.model.SameConfigPolicy;
 import com.alibaba.nacos.api.exception.NacosException;
+import com.alibaba.nacos.api.exception.runtime.NacosDeserializationException;
 import com.alibaba.nacos.api.naming.pojo.Instance;
 import com.alibaba.nacos.api.naming.pojo.Service;
 import com.alibaba.nacos.api.naming.pojo.healthcheck.AbstractHealthChecker;
@@ -55,6 +56,16 @@ public class Maintainer {
       throw failure;
     }
     throw new AssertionError("not rejected: " + reason);
+  }
+
+  /** These calls do not expect the Result that Nacos, too, puts around the data. */
+  static void unreadable(Callable<?> call) throws Exception {
+    try {
+      call.call();
+    } catch (NacosDeserializationException expected) {
+      return;
+    }
+    throw new AssertionError("the client can read this response now: check its value");
   }
 
   static void core(CoreMaintainerService c, String address) throws Exception {
@@ -154,8 +165,11 @@ public class Maintainer {
     same("orders 7001", detail.getServiceName(),
         detail.getClusterMap().get("east").getHosts().get(0).getPort());
 
-    String client = c.getClientList().get(0);
-    same("127.0.0.1:7001#false 7001", client, c.getClientDetail(client).getClientPort());
+    unreadable(c::getClientList);
+    unreadable(c::listSelectorTypes);
+    unreadable(c::getHealthCheckers);
+    String client = IP + ":7001#false";
+    same("7001", c.getClientDetail(client).getClientPort());
     var published = c.getPublishedServiceList(client).get(0);
     same("dev G east", published.getNamespaceId(), published.getGroupName(),
         published.getPublisherInfo().getClusterName());
@@ -163,9 +177,7 @@ public class Maintainer {
     same("[] [] 0", c.getSubscribeServiceList(client),
         c.getSubscribeClientList("dev", "G", "orders", IP, 7001),
         c.getSubscribers(service, 1, 9, true).getTotalCount());
-    same("[none, label] HTTP 1 ok", c.listSelectorTypes(),
-        c.getHealthCheckers().get("HTTP").getType(), c.getMetrics(false).getInstanceCount(),
-        c.setLogLevel("naming-main", "info"));
+    same("1 ok", c.getMetrics(false).getInstanceCount(), c.setLogLevel("naming-main", "info"));
     same("ok ok", c.deregisterInstance(service, instance), c.removeService(service));
   }
 
