@@ -277,7 +277,8 @@ def health(s, api):
         s.http(f"PUT {other}/cluster", {**cluster, "healthChecker": checker})
         s.http(f"GET {api}/service", service(s))
     s.http(f"PUT {other}/cluster", cluster)
-    s.http(f"PUT {other}/cluster", {**cluster, "healthChecker": checker, "serviceName": "unknown"})
+    s.http(f"PUT {other}/cluster", {**cluster, "healthChecker": checker, "serviceName": "unknown"},
+           intended={"body.code": "specific-codes"})
     s.http(f"PUT {api}/health/instance", instance(s, healthy=False), intended="manual-health")
     hosts(s, intended={"*.healthy": "manual-health"})
     s.http(f"PUT {api}/health/instance", instance(s, valid=True), intended="manual-health")
