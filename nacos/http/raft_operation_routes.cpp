@@ -56,8 +56,9 @@ operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_ser
 /// The request as JSON. The maintainer client sends the same fields as a form.
 std::string operation_text(const exchange& call) {
   const auto form = call.form();
-  if (!form || !form->find("command") || parse_json<json>(call.request().body).is_object()) {
-    return std::string(call.request().body);
+  const auto body = call.request().body;
+  if (!form || !form->find("command") || parse_json<json>(body).is_object()) {
+    return std::string(body);
   }
   json fields = json::object();
   for (const auto* name : {"groupId", "command", "value"}) {
