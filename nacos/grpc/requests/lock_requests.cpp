@@ -21,6 +21,9 @@ using locks::owned_action;
 constexpr std::chrono::milliseconds lock_timeout{2'500};
 constexpr std::uint64_t held_ms_usual = 30'000;
 constexpr std::string_view lock_group = processors::lock_table::group_name;
+/// Keeps the owners of plain locks apart from connection IDs and addresses, which have no comma.
+constexpr std::string_view owner_prefix = "owner,";
+constexpr std::size_t owner_bytes_max = locks::holder_bytes_max - owner_prefix.size();
 /// In the order of owned_action.
 constexpr std::string_view lock_operations[] = {"ACQUIRE", "RELEASE", "RENEW", "CANCEL_WAIT"};
 
@@ -63,8 +66,8 @@ http::checked<lock_request> lock_request_in(const body_json& body) {
                    " bytes and no NUL byte");
   }
   r.owner = text_at(instance, "owner");
-  if (!fits(r.owner, locks::holder_bytes_max)) {
-    return invalid("owner: must have at most " + std::to_string(locks::holder_bytes_max) +
+  if (!fits(r.owner, owner_bytes_max)) {
+    return invalid("owner: must have at most " + std::to_string(owner_bytes_max) +
                    " bytes and no NUL byte");
   }
   const auto type = text_at(instance, "lockType");
@@ -157,8 +160,9 @@ void lock_api::operate_plain(const call_ptr& call, const lock_request& r) {
     return call->succeed(more.flag("result", true));
   }
   const auto address = holder_address(*call->who());
+  const auto owner = std::string(owner_prefix).append(r.owner);
   const auto by = r.owner.empty() ? locks::holder{call->who()->link()->id(), address}
-                                  : locks::holder{r.owner, r.owner};
+                                  : locks::holder{owner, owner};
   const locks::acquire hold{r.lock.name, by, r.held_ms, next_stamp()};
   auto command = r.action == owned_action::acquire ? locks::encode(hold)
                  : r.action == owned_action::renew

@@ -90,6 +90,21 @@ TEST_CASE("behind a proxy, a client cannot release the lock of another") {
   CHECK(operate(reconnected, "RELEASE", {{"key", "l"}})["result"] == true);
 }
 
+TEST_CASE("an owner does not stand for a connection or an address of the same name") {
+  nacos_rig rig;
+  nacos_client holder(rig, "one", json::object(), "127.0.0.1");
+  nacos_client other(rig, "two");
+  operate(holder, "ACQUIRE", {{"key", "l"}});
+  for (const auto& name : {holder.link->id(), holder.link->remote_ip()}) {
+    CHECK(operate(other, "RELEASE", {{"key", "l"}, {"owner", name}})["result"] == false);
+  }
+  CHECK(operate(holder, "RELEASE", {{"key", "l"}})["result"] == true);
+
+  const json longest{{"key", "l"}, {"owner", std::string(250, 'o')}};
+  CHECK(operate(holder, "ACQUIRE", longest)["result"] == true);
+  CHECK(operate(other, "RELEASE", longest)["result"] == true);
+}
+
 TEST_CASE("a lock outlives its client's connection and expires after its hold time") {
   nacos_rig rig;
   const json lock{{"key", "l"}, {"expiredTime", 5'000}, {"lockType", "NACOS_LOCK"}};
