@@ -12,6 +12,8 @@ troupe_unit(messages messages)
 troupe_unit(log log_reader log_writer replicator)
 troupe_unit(applying apply_command fsm_caller applying/*)
 troupe_unit(listener links/frame_connection links/listening links/peer_listener)
+troupe_merge_units(log messages)
+troupe_merge_units(listener actors_links_0)
 troupe_folder(actors DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog
               PRIVATE_DEPENDS OpenSSL::SSL WITHOUT ${socket_sources})
 target_sources(troupe_actors PRIVATE $<TARGET_OBJECTS:troupe_sockets>)

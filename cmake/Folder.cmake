@@ -15,6 +15,16 @@ function(troupe_unit name)
   endforeach()
 endfunction()
 
+# troupe_merge_units(NAME units...): optimized builds compile these units as one. Each unit repeats
+# seconds of work on library templates, which only the short rebuilds of other builds justify.
+function(troupe_merge_units name)
+  if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+    foreach(unit IN LISTS ARGN)
+      set(troupe_merged_${unit} ${name} PARENT_SCOPE)
+    endforeach()
+  endif()
+endfunction()
+
 # troupe_compile_together(TARGET sources...): generates unity files that include the sources, so
 # headers are parsed once per unit. Names with internal linkage must therefore be unique within a
 # unit. CMake's UNITY_BUILD is not used: its absolute paths defeat ccache across checkouts.
@@ -37,6 +47,9 @@ function(troupe_compile_together target)
       math(EXPR count_${folder} "${count_${folder}} + 1")
       math(EXPR part "(${count_${folder}} - 1) / ${TROUPE_TOGETHER_MAX}")
       set(unit "${folder}_${part}")
+    endif()
+    if(DEFINED troupe_merged_${unit})
+      set(unit ${troupe_merged_${unit}})
     endif()
     set(is_cold_${unit} ${is_cold})
     list(APPEND units ${unit})

@@ -5,6 +5,7 @@ troupe_unit(configurations config/* http/config/* http/namespace_table http/naco
 troupe_unit(operating COLD http/administration/* http/connection_balance http/raft_operations
             http/*_routes http/nacos_extension http/nacos_metrics
             http/naming/naming_catalog_routes transfer/*)
+troupe_merge_units(services configurations)
 troupe_folder(nacos DEPENDS troupe::http troupe::naming
               PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::PROMETHEUS ZLIB::ZLIB
                               PkgConfig::LIBYAML PkgConfig::LIBZIP

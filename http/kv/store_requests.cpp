@@ -32,12 +32,12 @@ T value_or_throw(outcome<T> decoded) {
 }
 
 raft::expected<std::string, error> json_of_event(std::string_view bytes) {
-  constexpr std::array<const char*, 3> kinds{"put", "delete", "expire"};
+  constexpr std::array<const char*, 3> kind_names{"put", "delete", "expire"};
   const auto event = value_or_throw(kv::decode_event(bytes));
   auto changes = nlohmann::ordered_json::array();
   for (const auto& change : event.changes) {
     auto& one = changes.emplace_back();
-    one["kind"] = kinds.at(static_cast<std::size_t>(change.kind));
+    one["kind"] = kind_names.at(static_cast<std::size_t>(change.kind));
     one["key"] = percent_encode(change.key);
     if (change.kind == kv::change_kind::put) one["value"] = nullptr;
     if (change.value) one["value"] = base64_encode(*change.value);
