@@ -57,7 +57,7 @@ naming_read<naming::overlay_change> read_patch(const naming_parameters& p,
   change.enabled = enabled_in(p);
   if (!p.find_json("metadata")) return change;
   auto metadata = says.worded(parse_metadata(*p.find_json("metadata")));
-  if (!metadata) return raft::unexpected(std::move(metadata.error()));
+  if (!metadata) return raft::unexpected(std::move(metadata).error());
   change.edit = metadata_edit::replace;
   change.metadata = std::move(*metadata);
   return change;
@@ -82,7 +82,7 @@ naming_read<sign_of_life> read_beat(const naming_parameters& p, const naming_dia
   auto service = read_service(from);
   if (!service) {
     return raft::unexpected(
-        says.dressed(std::move(service.error()), nacos_code::service_name_error));
+        says.dressed(std::move(service).error(), nacos_code::service_name_error));
   }
   out.service = std::move(*service);
   out.ip = from.find("ip").value_or("");
