@@ -35,8 +35,9 @@ std::optional<double> quota_of(const std::string& group) {
 /// more cores than cpu_set_t holds.
 std::size_t schedulable_cores() {
   cpu_set_t mask{};
-  if (sched_getaffinity(0, sizeof mask, &mask) == 0)
+  if (sched_getaffinity(0, sizeof mask, &mask) == 0) {
     return static_cast<std::size_t>(CPU_COUNT(&mask));
+  }
   return std::max(1U, std::thread::hardware_concurrency());
 }
 

@@ -50,9 +50,9 @@ class received_events {
 };
 
 template <class T>
-T value_of(outcome<T> result) {
+T value_of(const outcome<T>& result) {
   if (!result) throw std::runtime_error(result.error().message);
-  if constexpr (!std::is_void_v<T>) return *std::move(result);
+  if constexpr (!std::is_void_v<T>) return *result;
 }
 
 }  // namespace

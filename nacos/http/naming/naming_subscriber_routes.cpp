@@ -58,8 +58,9 @@ response page_of_subscribers(subscriber_list all, std::vector<node_response> oth
     if (other.body && !merge_subscribers(all, *other.body)) other.body.reset();
   }
   // Pages must not depend on which node is asked.
-  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
-    return std::tie(a.ip, a.udp_port, a.app) < std::tie(b.ip, b.udp_port, b.app);
+  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.ip, a.udp_port, a.app, a.agent, a.clusters) <
+           std::tie(b.ip, b.udp_port, b.app, b.agent, b.clusters);
   });
   json rows = json::array();
   for (std::size_t i = 0; i < all.size(); ++i) {

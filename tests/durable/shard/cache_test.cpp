@@ -57,7 +57,7 @@ TEST_CASE("a repaired replica forgets its actors even if the shard row is the sa
 TEST_CASE("a shard writes the same rows with any size of cache") {
   test_shard uncached({.cache_bytes_max = 0});
   test_shard cached({.cache_bytes_max = GENERATE(2'000U, 1'000'000U)});
-  std::mt19937 random(1);
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
   const auto key = [&] { return std::to_string(random() % 20); };
   for (int i = 0; i < 500; ++i) {
     const std::vector<step> choices{{verb::note, "n"},
@@ -79,7 +79,7 @@ TEST_CASE("a row cache returns the last value or nothing, and stays within its b
   constexpr std::size_t budget = 16'384;
   row_cache cache(budget);
   std::map<std::string, std::string> rows;
-  std::mt19937 random(1);
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed)
   int hits = 0;
   for (int i = 0; i < 10'000; ++i) {
     const auto key = std::to_string(random() % 400);
