@@ -130,8 +130,8 @@ void pass_trace_on(const forwarder_state& state, const forward_proposal& f, code
 template <class Forward>
 void ask_leader(self_pointer self, codec::request r, Forward f) {
   auto& state = self->state;
-  const auto link =
-      f.leader == state.options.facts->self ? std::nullopt : state.options.links->find(f.leader);
+  if (f.leader == state.options.facts->self) return wait(self, std::move(f));
+  const auto link = state.options.links->find(f.leader);
   r.timeout_ms = milliseconds_left(self->clock().now(), f.request.deadline);
   if (!link || r.timeout_ms == 0) return wait(self, std::move(f));
   r.group = f.group;
