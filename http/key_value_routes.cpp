@@ -249,8 +249,7 @@ struct reader_tags {
   std::optional<tag_list> none_match;
 };
 
-response found(const troupe::response& answered, const reader_tags& when) {
-  auto page = kv::decode_page(answered.data.view());
+response found(page_or_error page, const reader_tags& when) {
   if (!page) return unreadable(page.error().message);
   if (page->entries.empty()) return answer_of(404, "not_found", "the key is absent");
   auto* const r = &page->entries.front();
@@ -271,18 +270,6 @@ response found(const troupe::response& answered, const reader_tags& when) {
   return answer;
 }
 
-void ask(const exchange_ptr& call, cluster_view& view, std::string query,
-         const query_options& options, std::function<response(const troupe::response&)> shape) {
-  view.group(std::string(processors::key_value::group_name))
-      .query(raft::bytes(std::move(query)), options,
-             on_strand(
-                 call,
-                 [call, shape = std::move(shape)](const troupe::response& answered) {
-                   call->respond(shape(answered));
-                 },
-                 [](const error& e) { return answer_of(e); }));
-}
-
 void read(const exchange_ptr& call, cluster_view& view, const std::string& key) {
   const auto& r = call->request();
   if (auto refused = reject_key(key)) return call->respond(std::move(*refused));
@@ -294,13 +281,12 @@ void read(const exchange_ptr& call, cluster_view& view, const std::string& key) 
   if (!match) return call->respond(match.error());
   // One that cannot be read only costs the value once more.
   const auto none_match = tags_in(r, "If-None-Match");
-  ask(call, view, kv::encode(kv::range{.prefix = key, .is_key = true}), *options,
-      [when = reader_tags{*match, none_match ? *none_match : std::nullopt}](
-          const troupe::response& answered) { return found(answered, when); });
+  read_range(call, view, {.prefix = key, .is_key = true}, *options,
+             [call, when = reader_tags{*match, none_match ? *none_match : std::nullopt}](
+                 page_or_error page) { call->respond(found(std::move(page), when)); });
 }
 
-response page(const troupe::response& answered) {
-  const auto r = kv::decode_page(answered.data.view());
+response page(const page_or_error& r) {
   if (!r) return unreadable(r.error().message);
   json items = json::array();
   for (const auto& i : r->entries) {
@@ -322,8 +308,10 @@ void list(const exchange_ptr& call, cluster_view& view, const guard& door) {
   if (!equal_ignoring_case(watch, "false")) {
     return call->respond(invalid_argument("watch: is neither true nor false"));
   }
-  if (query->values.find("cursor")) {
-    return call->respond(invalid_argument("cursor: needs watch=true; a list continues at `from`"));
+  for (const std::string name : {"cursor", "key", "wait_ms"}) {
+    if (!query->values.find(name)) continue;
+    return call->respond(
+        invalid_argument(name + ": needs watch=true; a list takes `prefix` and `from`"));
   }
   const auto options = read_options(*query);
   if (!options) return call->respond(options.error());
@@ -338,7 +326,7 @@ void list(const exchange_ptr& call, cluster_view& view, const guard& door) {
     if (!limit) return call->respond(invalid_argument("limit: is not a number from 1 to 1000"));
     q.limit = static_cast<std::uint32_t>(*limit);
   }
-  ask(call, view, kv::encode(q), *options, page);
+  read_range(call, view, q, *options, [call](const page_or_error& r) { call->respond(page(r)); });
 }
 
 }  // namespace

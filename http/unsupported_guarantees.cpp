@@ -67,7 +67,7 @@ constexpr guarantee parameter_guarantees[] = {
     {" idempotencykey ", all_writes, retry_advice},
     {" dryrun validateonly ", all_writes, "this request would take effect", no_route, {}, true},
     {" watch ", key_routes, watch_advice, key_list, "watch", true},
-    {" cursor ", key_read, watch_advice},
+    {" cursor waitms ", key_read, watch_advice},
     {" wait waitindex index ", key_read | key_list, watch_advice, no_route, {}, true},
     {" recurse recursive rangeend ", key_routes, prefix_advice, no_route, {}, true},
     {" prefix ", key_routes, prefix_advice, key_list, "prefix", true},

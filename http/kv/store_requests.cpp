@@ -31,6 +31,31 @@ T value_or_throw(outcome<T> decoded) {
   return *std::move(decoded);
 }
 
+std::string plain_query(const kv::range& wanted) {
+  return wanted.is_key ? kv::encode(kv::get{wanted.prefix})
+                       : kv::encode(kv::list{wanted.prefix, wanted.from, wanted.limit});
+}
+
+page_or_error page_of_plain_reply(std::string_view bytes, bool is_key) {
+  const auto unreadable = [](const codec::decode_error& e) {
+    return raft::unexpected(error{error_code::invalid_argument, e.what, {}});
+  };
+  kv::page page;
+  if (is_key) {
+    const auto one = kv::decode_get_reply(bytes);
+    if (!one) return unreadable(one.error());
+    if (one->found) page.entries.push_back({{}, one->version, std::string(one->value)});
+    return page;
+  }
+  const auto listed = kv::decode_list_reply(bytes);
+  if (!listed) return unreadable(listed.error());
+  for (const auto& item : listed->items) {
+    page.entries.push_back({std::string(item.key), item.version, std::string(item.value)});
+  }
+  if (listed->next) page.next = std::string(*listed->next);
+  return page;
+}
+
 raft::expected<std::string, error> json_of_event(std::string_view bytes) {
   constexpr std::array<const char*, 3> kind_names{"put", "delete", "expire"};
   const auto event = value_or_throw(kv::decode_event(bytes));
@@ -72,6 +97,22 @@ void transact(const exchange_ptr& call, cluster_view& view, const kv::transactio
                     then(value_or_throw(kv::decode_transaction_result(reply.value)));
                   },
                   [](const error& e) { return answer_of(kv::explained(e)); }));
+}
+
+void read_range(const exchange_ptr& call, cluster_view& view, const kv::range& wanted,
+                const query_options& options, std::function<void(page_or_error)> then) {
+  // A subclass of key_value may override query() and know only the plain queries. It has no TTLs.
+  const bool is_plain = store_of(view) == nullptr;
+  view.group(std::string(processors::key_value::group_name))
+      .query(raft::bytes(is_plain ? plain_query(wanted) : kv::encode(wanted)), options,
+             on_strand(
+                 call,
+                 [is_plain, is_key = wanted.is_key,
+                  then = std::move(then)](const troupe::response& answered) {
+                   const auto bytes = answered.data.view();
+                   then(is_plain ? page_of_plain_reply(bytes, is_key) : kv::decode_page(bytes));
+                 },
+                 [](const error& e) { return answer_of(e); }));
 }
 
 void post_transaction(const exchange_ptr& call, const view_ptr& view) {

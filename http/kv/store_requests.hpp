@@ -19,6 +19,12 @@ void transact(const exchange_ptr& call, cluster_view& view,
               const processors::kv::transaction& wanted, std::chrono::milliseconds timeout,
               std::function<void(const processors::kv::transaction_result&)> then);
 
+using page_or_error = outcome<processors::kv::page>;
+
+/// Reads one key or one page. Calls `then` on the connection's strand, or responds with the error.
+void read_range(const exchange_ptr& call, cluster_view& view, const processors::kv::range& wanted,
+                const query_options& options, std::function<void(page_or_error)> then);
+
 /// POST /kv/v1.
 void post_transaction(const exchange_ptr& call, const view_ptr& view);
 /// GET /kv/v1?watch=true.

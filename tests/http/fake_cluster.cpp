@@ -35,8 +35,22 @@ class fake_cluster::backend final : public group_backend {
   std::shared_ptr<fake_cluster> owner_;
 };
 
+namespace {
+
+/// A subclass as a program for an earlier release may have it: it knows only get and list.
+class released_key_value final : public processors::key_value {
+ public:
+  [[nodiscard]] reply query(std::string_view request,
+                            const persistence::state_view& view) const override {
+    if (!processors::kv::decode_query(request)) return reply::refused("an unknown query");
+    return key_value::query(request, view);
+  }
+};
+
+}  // namespace
+
 fake_cluster::fake_cluster() {
-  add(std::make_unique<processors::key_value>());
+  add(std::make_unique<released_key_value>());
   add(std::make_unique<processors::lock_table>());
   add(std::make_unique<processors::persistent_instances>());
   std::vector<processors::configuration::part_ptr> parts;

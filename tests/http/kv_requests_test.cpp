@@ -26,6 +26,9 @@ TEST_CASE("a parameter that asks for a guarantee which the route lacks is reject
       {"GET", "/kv/v1/a?wait=true", "watch=true"},
       {"GET", "/kv/v1/a?watch=true", "watch=true"},
       {"GET", "/kv/v1?cursor=1-2-3", "watch=true"},
+      {"GET", "/kv/v1?key=a", "watch=true"},
+      {"GET", "/kv/v1?wait_ms=9", "watch=true"},
+      {"GET", "/kv/v1/a?wait_ms=9", "watch=true"},
       {"GET", "/kv/v1?watch=1", "true"},
       {"POST", "/admin/v1/groups/kv/transfer?dry_run=true", "would take effect"},
   };
