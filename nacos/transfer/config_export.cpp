@@ -21,9 +21,6 @@ namespace cfg = processors::config;
 /// Larger contents are compressed in the background, to keep socket threads responsive.
 constexpr std::size_t packed_here_bytes_max = 128U << 10U;
 
-/// The limit of a request body, less the framing of a multipart form.
-constexpr std::size_t archive_bytes_max = (32U << 20U) - 4'096;
-
 bool fits(std::string_view pattern, std::string_view text) {
   return pattern.empty() || processors::matches_wildcard(pattern, text);
 }
@@ -54,14 +51,6 @@ std::string file_name(std::uint64_t now_ms) {
   auto time = iso_date(now_ms).substr(0, std::string_view("2023-11-14T22:13:20").size());
   std::erase_if(time, [](char c) { return c < '0' || c > '9'; });
   return "nacos_config_export_" + time + ".zip";
-}
-
-std::optional<std::string> why_not_importable(std::string_view archive) {
-  if (archive.size() > archive_bytes_max) {
-    return "it exceeds " + std::to_string(archive_bytes_max) + " bytes";
-  }
-  const auto opened = zip_reader::open(archive, archive_limits);
-  return opened ? std::nullopt : std::optional(opened.error());
 }
 
 class config_export : public std::enable_shared_from_this<config_export> {
@@ -118,9 +107,10 @@ class config_export : public std::enable_shared_from_this<config_export> {
   void finish() {
     auto archive = std::move(archive_).finish();
     if (!archive) return call_->respond(config_invalid(dialect_, archive.error()));
-    if (const auto why = why_not_importable(*archive)) {
+    if (const auto opened = zip_reader::open(*archive, archive_limits); !opened) {
       return call_->respond(config_invalid(
-          dialect_, "the archive could not be imported: " + *why + "; export one group at a time"));
+          dialect_,
+          "the archive could not be imported: " + opened.error() + "; export one group at a time"));
     }
     response r{200, std::move(*archive), "application/zip", {}};
     r.headers.emplace_back("Content-Disposition", "attachment;filename=" + file_name(now_ms_));
