@@ -117,4 +117,19 @@ TEST_CASE("a transfer for a stalled disk is counted once, and not if the disk re
   CHECK_FALSE(c.made_way());
 }
 
+TEST_CASE("with a full disk, leadership is offered briefly and then every five minutes") {
+  const auto facts = facts_of(1);
+  candidacy c(facts, orders);
+  CHECK_FALSE(c.yields_to_full_disk(true, false, start));
+  const auto elected = start + 1min;
+  CHECK(c.yields_to_full_disk(true, true, elected));
+  CHECK(c.yields_to_full_disk(true, true, elected + timeout));
+  // If all disks are full, the leadership comes back and must stay.
+  CHECK_FALSE(c.yields_to_full_disk(true, false, elected + timeout));
+  CHECK_FALSE(c.yields_to_full_disk(true, true, elected + 2 * timeout));
+  CHECK(c.yields_to_full_disk(true, true, elected + 7min));
+  CHECK_FALSE(c.yields_to_full_disk(false, true, elected + 8min));
+  CHECK(c.yields_to_full_disk(true, true, elected + 9min));
+}
+
 }  // namespace candidacy_test

@@ -56,6 +56,19 @@ TEST_CASE("a leader with a full disk rejects commands with disk_full and offers 
   CHECK(g.has_asked_others_to_lead());
 }
 
+TEST_CASE("a leader that notices its full disk a minute late still offers leadership") {
+  tight_group g;
+  g.start();
+  const auto term = g.lead();
+  g.acknowledge(term, 1);
+  g.from(3, term, raft::append_response{true, raft::log_index{1}, {}, {}, {}});
+  g.t.run();
+  g.node.room->note({0, disk}, g.t.now() - 1min);
+  g.propose("a");
+  g.t.pass(50ms);
+  CHECK(g.has_asked_others_to_lead());
+}
+
 TEST_CASE("a follower accepts commands until the reserve is spent, then only control entries") {
   tight_group g;
   g.start();

@@ -115,30 +115,6 @@ TEST_CASE("a follower whose first read is lost becomes ready although the group 
   }
 }
 
-TEST_CASE("a group that was idle while its leader's disk filled up moves at the next write") {
-  virtual_cluster c(3);
-  c.quiesce_after_ticks = 10;
-  c.start_all();
-  const auto full = c.await_leader();
-  REQUIRE(c.t.pass_until([&] { return c.status(full).core.quiesced; }));
-  c.at(full).room->note({0, 1U << 30U}, c.t.now());
-  c.t.pass(60s);
-  c.propose(full, "a");
-  c.t.pass(1s);
-  CHECK(c.await_leader() != full);
-}
-
-TEST_CASE("leadership settles when all disks are full") {
-  virtual_cluster c(3);
-  c.start_all();
-  c.t.pass(30s);  // until leaders are balanced
-  for (const auto& [id, n] : c.nodes()) n.room->note({0, 1U << 30U}, c.t.now());
-  c.t.pass(5s);
-  const auto term = c.status(c.await_leader()).core.soft.term;
-  c.t.pass(5s);
-  CHECK(c.status(c.await_leader()).core.soft.term == term);
-}
-
 TEST_CASE(
     "a follower that did not know yet that the leader is gone is asked again before a timeout") {
   virtual_cluster c(3);
