@@ -70,6 +70,8 @@ class nacos_module final : public server_module {
     options.config_history_days = settings_.config_history_days;
     options.shared.values["ephemeral-grace-ms"] = std::to_string(settings_.ephemeral_grace_ms);
     options.shared.values["config-history-days"] = std::to_string(settings_.config_history_days);
+    options.shared.values["context-path"] =
+        settings_.context_path.empty() ? "/" : settings_.context_path;
     context.inside().extension = http::nacos_extension(running->io(), running, options, parts);
     return {};
   }
