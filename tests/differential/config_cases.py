@@ -203,11 +203,12 @@ def search(s, api):
 @for_each_api
 def history(s, api):
     user = base(s).user
+    names = {} if api is V3 else {"*.c_desc": "history-names"}
     publish(s, content="1", type="yaml", appName="shop", desc="d", **{user: "ann"})
     publish(s, content="2", type="yaml", headers={"X-Real-IP": "127.0.0.6"}, **{user: "bob"})
     publish(s, "other", "o")
     config_id = pick(details(s, intended=KEPT | CREATOR), "id")
-    s.http(f"GET {api.history}/previous", {**api.key(s), "id": config_id})
+    s.http(f"GET {api.history}/previous", {**api.key(s), "id": config_id}, intended=names)
     s.http(f"GET {api.history}/configs", {api.namespace: s.namespace},
            intended={"*.md5": "extra-fields"})
     s.http(f"GET {api.history}/configs")
@@ -215,10 +216,10 @@ def history(s, api):
     listing = f"GET {api.history}" + ("" if api is V1 else "/list")
     query = {**api.key(s), "search": "accurate", "appName": "shop"}
     page = s.http(listing, query, ordered=True, intended=KEPT | CREATOR)
-    s.http(listing, {**query, "pageNo": 2, "pageSize": 2})
+    s.http(listing, {**query, "pageNo": 2, "pageSize": 2}, intended=names)
     for row in pick(page if api is V1 else pick(page, "data"), "pageItems"):
         operation = row["opType"].strip()
-        kept = KEPT | CREATOR if operation == "D" else {}
+        kept = KEPT | CREATOR if operation == "D" else names
         s.http(f"GET {api.history}", {**api.key(s), "nid": row["id"]}, intended=kept)
         if api is V2:
             s.http(f"GET {api.history}/detail", {**api.key(s), "nid": row["id"]},

@@ -65,8 +65,8 @@ json listed(const cfg::item& i, json content) {
 }
 
 /// The details that history keeps beside the content: a JSON text inside the JSON. Nacos prefixes
-/// three of the names with `c_`; earlier versions of Troupe did not.
-std::string extra_of(const cfg::item& i) {
+/// three of the names with `c_`; the v1 and v2 history has them without.
+std::string extra_of(const cfg::item& i, bool also_prefixed = true) {
   json out = json::object();
   const auto put = [&](const std::string& name, const json& value) {
     if (!value.is_null()) out[name] = value;
@@ -74,6 +74,7 @@ std::string extra_of(const cfg::item& i) {
   put("type", text_or_null(i.type));
   put("src_user", text_or_null(i.created_by));
   for (const std::string prefix : {"", "c_"}) {
+    if (!prefix.empty() && !also_prefixed) break;
     put(prefix + "desc", text_or_null(i.description));
     put(prefix + "use", text_or_null(i.use));
     put(prefix + "schema", text_or_null(i.schema));
@@ -111,7 +112,7 @@ json history_item(const cfg::history_row& row, json md5, json content) {
   out["opType"] = operation;
   out["publishType"] = "formal";
   out["grayName"] = "";
-  out["extInfo"] = extra_of(row.item);
+  out["extInfo"] = extra_of(row.item, false);
   out["createdTime"] = iso_date(row.stamped_ms);
   out["lastModifiedTime"] = iso_date(row.stamped_ms);
   out["encryptedDataKey"] = row.item.encrypted_key;
@@ -247,6 +248,7 @@ json history_page(const cfg::history_reply& found, const cfg::page_wanted& page)
 
 json history_details_v3(const cfg::history_row& row, std::string_view content) {
   auto out = v3_names(history_item(row, row.item.md5, content));
+  out["extInfo"] = extra_of(row.item);
   out["createTime"] = out["modifyTime"] = row.stamped_ms;
   return out;
 }
