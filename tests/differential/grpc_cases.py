@@ -388,9 +388,9 @@ def gray_releases(s):
     publish(c, "tag", "blue", more={"tag": "blue"})
     s.settle()
     for name, each in clients.items():
-        read(each, name)
+        read(each, name, intended={"body.tag": "grpc-tag-field"})
         read(each, f"{name} with a tag", tag="blue",
-             intended={"*": "grpc-tag"} if name == "declared" else None)
+             intended={"*": "grpc-tag"} if name == "declared" else {"body.tag": "grpc-tag-field"})
         listen(each, name, {"a": md5_of("all")})
     read(c, "unknown tag", tag="green")
     listen(c, "tag in a header", {"a": md5_of("all")}, {"Vipserver-Tag": "blue"},

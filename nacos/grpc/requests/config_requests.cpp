@@ -115,7 +115,7 @@ json_members content_members(const cfg::item& i, std::string_view content,
                              const cfg::audience& to) {
   const bool is_beta = to.kind == cfg::audience_kind::beta;
   json_members m;
-  if (to.kind == cfg::audience_kind::tag) m.text("tag", http::percent_encode(to.who));
+  // No `tag`: the Go and Python clients declare it as a boolean and cannot read Nacos's string.
   return m.text("content", content)
       .text("md5", i.md5)
       .text("contentType", i.type)

@@ -118,7 +118,7 @@ TEST_CASE("a gray release reaches only its target clients") {
   CHECK(release("3", "tag", "t") == true);
   CHECK(get(c, "a")["content"] == "2");
   CHECK(get(c, "a", {{"tag", "t"}})["content"] == "3");
-  CHECK(get(c, "a", {{"tag", "t"}})["tag"] == "t");
+  CHECK_FALSE(get(c, "a", {{"tag", "t"}}).contains("tag"));
   CHECK(release("4", "betaIps", "127.0.0.9") == true);
   CHECK(get(c, "a")["content"] == "4");
 }
