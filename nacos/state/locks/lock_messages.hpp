@@ -63,6 +63,7 @@ struct owned_command {
   std::uint64_t held_ms = 0;  ///< 1 to held_ms_max; for acquire and renew
   std::uint64_t wait_ms = 0;  ///< how long a rejected acquire stays queued; at most held_ms_max
   processors::stamp stamp;
+  friend bool operator==(const owned_command&, const owned_command&) = default;
 };
 
 using command = std::variant<acquire, release, renew, owned_command>;
