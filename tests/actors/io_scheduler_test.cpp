@@ -211,15 +211,16 @@ TEST_CASE("actors that a handler wakes may run before it returns, behind all tha
   std::promise<std::pair<int, int>> seen;
   io_system s(1);
   boost::asio::post(s.io, [&] {
+    s.io.poll();  // finishes the system's own actors, so that no turn is already scheduled
     int before = 0;
     {
       const serves_woken here;
-      for (int i = 0; i < 3; ++i) spawn_busy(*s.system, 5, handled);
+      spawn_busy(*s.system, 5, handled);  // only the first turn is independent of the time limit
       before = handled;
     }
     seen.set_value({before, handled});
   });
-  CHECK(seen.get_future().get() == std::pair{0, 3 * 6});
+  CHECK(seen.get_future().get() == std::pair{0, 6});
 }
 
 TEST_CASE("where one thread runs what its handler woke, others take their share meanwhile") {
