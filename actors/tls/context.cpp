@@ -222,7 +222,7 @@ raft::expected<bool, tls_file_failure> tls_context::reload() {
 }
 
 /// Server Name Indication, RFC 6066 §3. A client that connects to an IP address sends no name, so
-/// the advertised address stands in for it.
+/// the advertised address is used instead.
 int tls_context::choose_certificate(SSL* connection, int* /*alert*/, void* context) {
   if (SSL_is_server(connection) == 0) return SSL_TLSEXT_ERR_OK;
   const auto& self = *static_cast<const tls_context*>(context);

@@ -77,7 +77,7 @@ class KeyValue(unittest.TestCase):
 
             backup = pathlib.Path(cluster.directory) / "backup"
             ctl_json(cluster.endpoints(), "backup", "--group", "kv", backup)
-            send(node, "PUT", "/kv/v1/app/lock", "for good")
+            send(node, "PUT", "/kv/v1/app/lock", "permanent")
             self.assertEqual(ctl_json(node.http_address, "kv", "ttl", "app/lock"),
                              {"expires_ms": None})
             after_backup = send(node, "GET", watch).json()["cursor"]
