@@ -36,12 +36,39 @@ service_ptr catalogue::find(const service_key& key) const {
   return find_locked(key);
 }
 
+catalogue::slot* catalogue::slot_of(const service_key& key) const {
+  const auto found = index_.find(key);
+  return found == index_.end() ? nullptr : found->second;
+}
+
+std::optional<service_summary> catalogue::summary_of(const service_key& key) const {
+  const std::lock_guard lock(mutex_);
+  const auto* s = slot_of(key);
+  if (s == nullptr || !s->exists()) return std::nullopt;
+  return service_summary{s->is_ephemeral(), s->entries.size(), s->settings};
+}
+
+host_ptr catalogue::find_host(const service_key& key, std::string_view ip, std::uint16_t port,
+                              std::string_view cluster) const {
+  const auto address = std::string(ip) + ':' + std::to_string(port);
+  const std::lock_guard lock(mutex_);
+  const auto* s = slot_of(key);
+  if (s == nullptr || !s->exists()) return nullptr;
+  // '#' and '/', which follow the address in a client's name, sort before the digits.
+  const auto end = s->entries.lower_bound(address + '0');
+  for (auto at = s->entries.lower_bound(address); at != end; ++at) {
+    const auto& h = at->second.shown;
+    if (h->port == port && h->ip == ip && h->cluster == cluster) return h;
+  }
+  return nullptr;
+}
+
 host_ptr catalogue::find_host(const service_key& key, std::string_view client) const {
   const std::lock_guard lock(mutex_);
-  const auto found = slots_.find(key);
-  if (found == slots_.end()) return nullptr;
-  const auto at = found->second->entries.find(client);
-  return at == found->second->entries.end() ? nullptr : at->second.shown;
+  const auto* s = slot_of(key);
+  if (s == nullptr) return nullptr;
+  const auto at = s->entries.find(client);
+  return at == s->entries.end() ? nullptr : at->second.shown;
 }
 
 std::uint64_t catalogue::reference_time(const service_key& key, const service_ptr& shown,
@@ -58,9 +85,9 @@ catalogue::stamped catalogue::find_stamped(const service_key& key, std::uint64_t
 }
 
 service_ptr catalogue::find_locked(const service_key& key) const {
-  const auto found = slots_.find(key);
-  if (found == slots_.end() || !found->second->exists()) return nullptr;
-  auto& s = *found->second;
+  auto* found = slot_of(key);
+  if (found == nullptr || !found->exists()) return nullptr;
+  auto& s = *found;
   if (!s.shown) s.shown = snapshot_of(s);
   return s.shown;
 }
@@ -69,12 +96,12 @@ std::uint64_t catalogue::stamp_locked(const service_key& key, const service_ptr&
                                       std::uint64_t now_ms) const {
   // A client may have the list of another node, whose clock is ahead.
   now_ms = std::max(now_ms, now_ms_());
-  const auto found = slots_.find(key);
-  if (found == slots_.end()) {
+  auto* found = slot_of(key);
+  if (found == nullptr) {
     floor_ms_ = std::max(floor_ms_, now_ms);
     return floor_ms_;
   }
-  auto& s = *found->second;
+  auto& s = *found;
   const auto revision = shown ? shown->revision : 0;
   // Only what differs costs a millisecond, so that stamps do not run ahead of the clock.
   const bool differs = std::exchange(s.reference_revision, revision) != revision;
@@ -148,46 +175,56 @@ std::optional<ephemeral_refusal> catalogue::refusal_of(const slot& s, std::strin
 std::optional<ephemeral_refusal> catalogue::refusal_of(const service_key& key,
                                                        std::string_view client) const {
   const std::lock_guard lock(mutex_);
-  const auto found = slots_.find(key);
-  if (found == slots_.end()) return std::nullopt;
-  return refusal_of(*found->second, client, processors::naming::instances_per_service_max);
+  const auto* s = slot_of(key);
+  if (s == nullptr) return std::nullopt;
+  return refusal_of(*s, client, processors::naming::instances_per_service_max);
 }
 
 std::optional<ephemeral_refusal> catalogue::put_ephemeral(const service_key& key, host h) {
-  return put_ephemeral(key, std::make_shared<const host>(std::move(h)),
-                       processors::naming::instances_per_service_max);
+  const auto client = h.client();
+  auto registered = std::make_shared<const host>(std::move(h));
+  std::unique_lock lock(mutex_);
+  const auto refused = put_ephemeral(key, client, std::move(registered),
+                                     processors::naming::instances_per_service_max);
+  lock.unlock();
+  if (!refused) committed();
+  return refused;
 }
 
-std::optional<ephemeral_refusal> catalogue::show_ephemeral(const service_key& key, host_ptr h) {
-  return put_ephemeral(key, std::move(h), SIZE_MAX);
-}
-
-std::optional<ephemeral_refusal> catalogue::put_ephemeral(const service_key& key, host_ptr h,
-                                                          std::size_t instances_max) {
-  {
-    const std::lock_guard lock(mutex_);
-    change in(*this, key);
-    const auto client = h->client();
-    if (const auto refused = refusal_of(*in, client, instances_max)) return refused;
-    const auto known = in->entries.find(client);
-    // Clients that change nodes register anew: nobody has to hear of it.
-    if (known != in->entries.end() && *known->second.registered == *h) return std::nullopt;
-    put_host(in, client, std::move(h));
+void catalogue::show_ephemeral(const service_key& key, const std::string& client, host_ptr h) {
+  const std::lock_guard lock(mutex_);
+  if (h) {
+    put_ephemeral(key, client, std::move(h), SIZE_MAX);
+  } else {
+    erase_if_ephemeral(key, client);
   }
-  committed();
-  return std::nullopt;
 }
 
 bool catalogue::erase_ephemeral(const service_key& key, std::string_view client) {
-  {
-    const std::lock_guard lock(mutex_);
-    const auto found = slots_.find(key);
-    if (found == slots_.end() || !found->second->is_ephemeral()) return false;
-    change in(*this, key);
-    if (!erase_host(in, client)) return false;
-  }
+  std::unique_lock lock(mutex_);
+  if (!erase_if_ephemeral(key, client)) return false;
+  lock.unlock();
   committed();
   return true;
+}
+
+std::optional<ephemeral_refusal> catalogue::put_ephemeral(const service_key& key,
+                                                          const std::string& client, host_ptr h,
+                                                          std::size_t instances_max) {
+  change in(*this, key);
+  if (const auto refused = refusal_of(*in, client, instances_max)) return refused;
+  const auto known = in->entries.find(client);
+  // Clients that change nodes register anew: nobody has to hear of it.
+  if (known != in->entries.end() && *known->second.registered == *h) return std::nullopt;
+  put_host(in, client, std::move(h));
+  return std::nullopt;
+}
+
+bool catalogue::erase_if_ephemeral(const service_key& key, std::string_view client) {
+  const auto* s = slot_of(key);
+  if (s == nullptr || !s->is_ephemeral()) return false;
+  change in(*this, key);
+  return erase_host(in, client);
 }
 
 // ---- hosts -------------------------------------------------------------------------------------

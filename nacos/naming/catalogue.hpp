@@ -18,6 +18,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -63,6 +64,11 @@ class catalogue final : public processors::naming::naming_observer {
 
   /// Null when unknown: nobody registered and nobody created it.
   [[nodiscard]] service_ptr find(const service_key& key) const;
+  /// Nothing when unknown. Writes use this instead of find(), whose cost grows with the service.
+  [[nodiscard]] std::optional<service_summary> summary_of(const service_key& key) const;
+  /// The host with this address and cluster, as users see it; null if there is none.
+  [[nodiscard]] host_ptr find_host(const service_key& key, std::string_view ip, std::uint16_t port,
+                                   std::string_view cluster) const;
   /// What a client (see host::client) publishes there, as users see it; null when it does not.
   [[nodiscard]] host_ptr find_host(const service_key& key, std::string_view client) const;
   /// What an answer or a push about `shown`, which find() gave, is stamped with: `now_ms` or later,
@@ -102,8 +108,9 @@ class catalogue final : public processors::naming::naming_observer {
   /// Registers or replaces what `h.client()` publishes in the service. Nothing has changed when it
   /// is the same.
   std::optional<ephemeral_refusal> put_ephemeral(const service_key& key, host h);
-  /// Likewise, however many there are: another node has taken it already.
-  std::optional<ephemeral_refusal> show_ephemeral(const service_key& key, host_ptr h);
+  /// Likewise without a limit, because the owner has checked it; a null `h` erases. Does nothing in
+  /// a persistent service. Watchers are notified by the next committed().
+  void show_ephemeral(const service_key& key, const std::string& client, host_ptr h);
   /// False when there was none.
   bool erase_ephemeral(const service_key& key, std::string_view client);
 
@@ -158,6 +165,7 @@ class catalogue final : public processors::naming::naming_observer {
   static host_ptr shown_of(const slot& in, const host_ptr& registered);
   static service_ptr snapshot_of(const slot& s);
   // Under the lock:
+  [[nodiscard]] slot* slot_of(const service_key& key) const;
   [[nodiscard]] service_ptr find_locked(const service_key& key) const;
   [[nodiscard]] std::uint64_t stamp_locked(const service_key& key, const service_ptr& shown,
                                            std::uint64_t now_ms) const;
@@ -165,8 +173,9 @@ class catalogue final : public processors::naming::naming_observer {
   void put_host(change& in, const std::string& client, host_ptr registered);
   static std::optional<ephemeral_refusal> refusal_of(const slot& s, std::string_view client,
                                                      std::size_t instances_max);
-  std::optional<ephemeral_refusal> put_ephemeral(const service_key& key, host_ptr h,
-                                                 std::size_t instances_max);
+  std::optional<ephemeral_refusal> put_ephemeral(const service_key& key, const std::string& client,
+                                                 host_ptr h, std::size_t instances_max);
+  bool erase_if_ephemeral(const service_key& key, std::string_view client);
   bool erase_host(change& in, std::string_view client);
   /// The overlay of `tag` is another one now, or gone.
   static void show_again(change& in, std::string_view tag);
@@ -180,6 +189,10 @@ class catalogue final : public processors::naming::naming_observer {
   /// Not shared by readers: a lock that prefers them would let them keep the processors out.
   mutable std::mutex mutex_;
   std::map<service_key, std::unique_ptr<slot>> slots_;
+  /// The same slots, for look-ups. A key refers to that of its slot.
+  std::unordered_map<std::reference_wrapper<const service_key>, slot*, service_key_hash,
+                     std::equal_to<service_key>>  // NOLINT(modernize-use-transparent-functors)
+      index_;
   catalogue_counts counts_;
   std::uint64_t revision_ = 0;
   /// What services that are not here were last stamped with.

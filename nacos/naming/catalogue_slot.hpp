@@ -51,13 +51,12 @@ struct catalogue::slot {
 /// nothing is left in it.
 class catalogue::change {
  public:
-  change(catalogue& of, const service_key& key) : of_(of) {
-    auto& found = of_.slots_[key];
-    if (!found) {
-      found = std::make_unique<catalogue::slot>(key);
-      found->reference_ms = of_.floor_ms_;
+  change(catalogue& of, const service_key& key) : of_(of), slot_(of.slot_of(key)) {
+    if (slot_ == nullptr) {
+      slot_ = of_.slots_.emplace(key, std::make_unique<catalogue::slot>(key)).first->second.get();
+      slot_->reference_ms = of_.floor_ms_;
+      of_.index_.emplace(slot_->key, slot_);
     }
-    slot_ = found.get();
     existed_ = slot_->exists();
   }
   change(const change&) = delete;
@@ -72,7 +71,8 @@ class catalogue::change {
     }
     if (!slot_->is_empty()) return;
     of_.floor_ms_ = std::max(of_.floor_ms_, slot_->reference_ms + 1);
-    of_.slots_.erase(slot_->key);
+    of_.index_.erase(slot_->key);
+    of_.slots_.erase(of_.slots_.find(slot_->key));
   }
 
   slot* operator->() { return slot_; }

@@ -1,11 +1,23 @@
 #include "nacos/naming/service.hpp"
 
 #include <algorithm>
+#include <functional>
 
 namespace troupe::naming {
 
 service_key key_of(const processors::naming::service& s) {
   return {std::string(s.namespace_id), std::string(s.service_group), std::string(s.name)};
+}
+
+std::size_t service_key_hash::operator()(const service_key& key) const {
+  const std::hash<std::string_view> hash;
+  return (hash(key.namespace_id) * 31 + hash(key.service_group)) * 31 + hash(key.name);
+}
+
+bool service_summary::is_unchecked(const std::string& cluster) const {
+  if (!settings) return false;
+  const auto found = settings->clusters.find(cluster);
+  return found != settings->clusters.end() && found->second.checker.type == "NONE";
 }
 
 std::string host::address() const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -30,6 +31,10 @@ struct service_key {
 };
 
 service_key key_of(const processors::naming::service& s);
+
+struct service_key_hash {
+  std::size_t operator()(const service_key& key) const;
+};
 
 /// What was registered; `weight`, `enabled` and `metadata` with the overlay of the operators.
 struct host {
@@ -73,6 +78,16 @@ struct service {
   std::size_t healthy = 0;      ///< of the hosts
 };
 using service_ptr = std::shared_ptr<const service>;
+
+/// A service without its hosts: all that a write needs to know.
+struct service_summary {
+  bool ephemeral = false;
+  std::size_t instances = 0;
+  std::shared_ptr<const processors::naming::service_settings> settings;  ///< may be null
+
+  /// True if the cluster has the health checker NONE, so that clients set the health.
+  [[nodiscard]] bool is_unchecked(const std::string& cluster) const;
+};
 
 /// The host of this address and cluster; null when there is none.
 host_ptr find_host(const service& in, std::string_view ip, std::uint16_t port,

@@ -13,13 +13,13 @@ constexpr std::uint64_t count_mask = 4'095;
 
 }  // namespace
 
-std::string generated_id(const registration& r, const naming::service_ptr& known,
+std::string generated_id(const registration& r, const naming::catalogue& known,
                          const processors::naming::stamp& s) {
   const auto& h = r.instance;
   if (!h.generated_id.empty()) return h.generated_id;  // chosen by the client
   const auto wanted = h.metadata.find(generator_key);
   if (wanted == h.metadata.end() || wanted->second != "snowflake") return {};
-  const auto standing = known ? naming::find_host(*known, h.ip, h.port, h.cluster) : nullptr;
+  const auto standing = known.find_host(r.service, h.ip, h.port, h.cluster);
   if (standing && !standing->generated_id.empty()) return standing->generated_id;
   const auto number = ((s.proposer_ms & time_mask) << 22U) | ((s.node.value() & node_mask) << 12U) |
                       (s.request_id & count_mask);

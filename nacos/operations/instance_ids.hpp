@@ -4,15 +4,15 @@
 
 #include <string>
 
+#include "nacos/naming/catalogue.hpp"
 #include "nacos/operations/naming_requests.hpp"
 #include "nacos/state/naming/naming_messages.hpp"
 
 namespace troupe::http {
 
 /// Empty when the metadata asks for none. An instance that registers again keeps the id that it
-/// has: SDKs register often, and whoever knows it by its id goes on knowing it. `known` is its
-/// service as it stands, null when there is none.
-std::string generated_id(const registration& r, const naming::service_ptr& known,
+/// has: SDKs register often, and whoever knows it by its id goes on knowing it.
+std::string generated_id(const registration& r, const naming::catalogue& known,
                          const processors::naming::stamp& s);
 
 }  // namespace troupe::http

@@ -6,13 +6,6 @@ namespace troupe::http {
 
 namespace {
 
-/// In a cluster without health checks, the health that the client sends replaces the stored one.
-bool keeps_health(const registration& r, const naming::service_ptr& known) {
-  if (!known || !known->settings) return true;
-  const auto cluster = known->settings->clusters.find(r.instance.cluster);
-  return cluster == known->settings->clusters.end() || cluster->second.checker.type != "NONE";
-}
-
 std::optional<refusal> refusal_of(std::optional<naming::ephemeral_failure> why,
                                   const naming::service_key& s) {
   if (!why) return std::nullopt;
@@ -44,28 +37,27 @@ void naming_operations::register_instance(const caller& by, registration r,
     const auto failed = register_ephemeral(std::move(r));
     return failed ? by.refuse(*failed) : then();
   }
-  const auto known = services_.catalogue->find(r.service);
+  const auto known = services_.catalogue->summary_of(r.service);
   if (known && known->ephemeral) {
     return by.refuse(invalid(mixing_text(r.service, false), nacos_code::server_error));
   }
   const auto stamp = writes_.stamp();
-  r.instance.generated_id = generated_id(r, known, stamp);
+  r.instance.generated_id = generated_id(r, *services_.catalogue, stamp);
   propose(by, processors::naming::verb_add, r, stamp, then, options);
 }
 
 std::optional<refusal> naming_operations::register_ephemeral(registration r) {
-  r.instance.generated_id = generated_id(r, services_.catalogue->find(r.service), writes_.stamp());
+  r.instance.generated_id = generated_id(r, *services_.catalogue, writes_.stamp());
   return refusal_of(services_.ephemeral->enroll(r.service, std::move(r.instance)), r.service);
 }
 
 std::optional<refusal> naming_operations::publish(const std::string& connection,
                                                   const naming::service_key& service,
                                                   std::vector<registration> instances) {
-  const auto known = services_.catalogue->find(service);
   std::vector<naming::host> hosts;
   hosts.reserve(instances.size());
   for (auto& r : instances) {
-    r.instance.generated_id = generated_id(r, known, writes_.stamp());
+    r.instance.generated_id = generated_id(r, *services_.catalogue, writes_.stamp());
     hosts.push_back(std::move(r.instance));
   }
   return refusal_of(services_.ephemeral->publish(connection, service, std::move(hosts)), service);
@@ -86,7 +78,9 @@ void naming_operations::propose(const caller& by, std::string_view verb, const r
   c.verb = verb;
   c.service = r.service.view();
   c.stamp = stamp;
-  c.keep_health = keeps_health(r, services_.catalogue->find(r.service));
+  // In a cluster without health checks, the health that the client sends replaces the stored one.
+  const auto known = services_.catalogue->summary_of(r.service);
+  c.keep_health = !known || !known->is_unchecked(h.cluster);
   c.instance.ip = h.ip;
   c.instance.port = h.port;
   c.instance.cluster = h.cluster;

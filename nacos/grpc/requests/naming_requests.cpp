@@ -218,7 +218,7 @@ void naming_api::persistent(const call_ptr& call) {
   if (type == register_one) {
     return operations_.register_instance({call}, std::move(*r), done, options);
   }
-  const auto known = services_.catalogue->find(r->service);
+  const auto known = services_.catalogue->summary_of(r->service);
   known && known->ephemeral ? done() : operations_.deregister_persistent({call}, *r, done, options);
 }
 

@@ -33,8 +33,8 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
  private:
   void set_cluster(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void set_health(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
-  [[nodiscard]] naming::service_ptr find(const service_name& s) const {
-    return services_.catalogue->find(s);
+  [[nodiscard]] std::optional<naming::service_summary> find(const service_name& s) const {
+    return services_.catalogue->summary_of(s);
   }
 
   naming_services services_;
@@ -97,8 +97,7 @@ void cluster_api::set_health(const exchange_ptr& call, const naming_parameters& 
     return call->respond(says.refused(nacos_code::service_not_exist,
                                       told::service_not_found_text(r->service.view())));
   }
-  const bool was_set = known->settings && known->settings->clusters.contains(r->instance.cluster);
-  if (!was_set || cluster_of(*known, r->instance.cluster).checker.type != "NONE") {
+  if (!known->is_unchecked(r->instance.cluster)) {
     return call->respond(
         says.refused(nacos_code::health_check_still_running,
                      "health check is still working, service: " + r->service.grouped() +

@@ -101,7 +101,7 @@ void instance_api::withdraw(const exchange_ptr& call, const naming_parameters& p
   if (!r) return call->respond(r.error());
   const bool erased = r->ephemeral.value_or(true) &&
                       services_.ephemeral->withdraw(r->service, r->instance.ip, r->instance.port);
-  const auto known = services_.catalogue->find(r->service);
+  const auto known = services_.catalogue->summary_of(r->service);
   // A service that is unknown here may be known where the group is further.
   const bool may_be_persistent = !erased && !(known && known->ephemeral);
   if (r->ephemeral.value_or(!may_be_persistent)) return call->respond(says.done());

@@ -46,12 +46,10 @@ std::unique_lock<std::mutex> shared_instances::at_this_moment() const {
 // ---- visible instances ----
 
 void shared_instances::show(const instance_name& name) {
-  if (auto h = copies_.shown(name)) {
-    // A persistent service with the same name takes precedence; see review().
-    static_cast<void>(catalogue_->show_ephemeral(name.service, std::move(h)));
-  } else {
-    catalogue_->erase_ephemeral(name.service, name.address + std::string(ephemeral_mark));
-  }
+  // A persistent service with the same name takes precedence; see review().
+  catalogue_->show_ephemeral(name.service, name.address + std::string(ephemeral_mark),
+                             copies_.shown(name));
+  catalogue_->committed();
 }
 
 void shared_instances::show_changed() {

@@ -107,6 +107,31 @@ TEST_CASE("a snapshot of a service never changes, and is shared until the servic
   CHECK(after->hosts[0] == before->hosts[0]);
 }
 
+TEST_CASE("a summary and a host look-up follow the changes of their service") {
+  catalogue c;
+  CHECK_FALSE(c.summary_of(orders));
+  auto other_port = ephemeral("10.0.0.1");
+  other_port.port = 8;
+  auto other_cluster = ephemeral("10.0.0.1");
+  other_cluster.cluster = "east";
+  other_cluster.ordinal = 1;
+  for (const auto& h : {ephemeral("10.0.0.1"), other_port, other_cluster}) {
+    REQUIRE_FALSE(c.put_ephemeral(orders, h));
+  }
+  CHECK(c.summary_of(orders).value().ephemeral);
+  CHECK(c.summary_of(orders).value().instances == 3);
+  const auto listed = c.find(orders);
+  for (const auto& h : listed->hosts) {
+    CHECK(c.find_host(orders, h->ip, h->port, h->cluster) == h);
+  }
+  CHECK(c.find_host(orders, "10.0.0.1", 8, "east") == nullptr);
+  c.service_put(orders.view(), {});
+  CHECK_FALSE(c.summary_of(orders).value().ephemeral);
+  CHECK(c.summary_of(orders).value().instances == 0);
+  c.service_erased(orders.view());
+  CHECK_FALSE(c.summary_of(orders));
+}
+
 TEST_CASE("an overlay replaces weight and enabled and is merged over the metadata") {
   rig r;
   r.c.service_put(orders.view(), {});
