@@ -85,6 +85,9 @@ class catalogue final : public processors::naming::naming_observer {
   /// Calls `visit` for each service of a namespace, by service group and name, until it says false.
   void each(std::string_view namespace_id,
             const std::function<bool(const service_ptr&)>& visit) const;
+  using key_list = std::shared_ptr<const std::vector<service_key>>;
+  /// The services of a namespace, sorted. Visits them only after one was created or removed.
+  [[nodiscard]] key_list keys_in(const std::string& namespace_id) const;
   /// The next services in order, of all namespaces, at most `most`: for who looks at all of them
   /// and lets others have their turn between. Begins with {}.
   [[nodiscard]] std::vector<service_key> keys_after(const service_key& last,
@@ -193,6 +196,9 @@ class catalogue final : public processors::naming::naming_observer {
   std::unordered_map<std::reference_wrapper<const service_key>, slot*, service_key_hash,
                      std::equal_to<service_key>>  // NOLINT(modernize-use-transparent-functors)
       index_;
+  /// The results of keys_in() that are not empty: at most one key per service.
+  mutable std::map<std::string, key_list> keys_;
+  std::uint64_t keys_revision_ = 0;  ///< rises when a service is created or removed
   catalogue_counts counts_;
   std::uint64_t revision_ = 0;
   /// What services that are not here were last stamped with.

@@ -64,6 +64,10 @@ class catalogue::change {
   ~change() {
     of_.counts_.services += static_cast<std::size_t>(slot_->exists());
     of_.counts_.services -= static_cast<std::size_t>(existed_);
+    if (slot_->exists() != existed_) {
+      ++of_.keys_revision_;
+      of_.keys_.erase(slot_->key.namespace_id);
+    }
     if (touched_) {
       slot_->revision = ++of_.revision_;
       slot_->shown.reset();

@@ -132,6 +132,29 @@ TEST_CASE("a summary and a host look-up follow the changes of their service") {
   CHECK_FALSE(c.summary_of(orders));
 }
 
+TEST_CASE("the keys of a namespace are collected again only after a service comes or goes") {
+  using keys = std::vector<service_key>;
+  const service_key carts{"public", "g", "carts"};
+  rig r;
+  r.enroll("10.0.0.1");
+  r.c.settings_put(carts.view(), {});
+  const auto first = r.c.keys_in("public");
+  CHECK(*first == keys{orders});
+  r.enroll("10.0.0.2");
+  r.enroll("10.0.0.2", {"test", "g", "orders"});
+  CHECK(r.c.keys_in("public") == first);
+
+  REQUIRE_FALSE(r.c.put_ephemeral(carts, ephemeral("10.0.0.3")));
+  CHECK(*r.c.keys_in("public") == keys{carts, orders});
+  REQUIRE(r.c.erase_ephemeral(carts, "10.0.0.3:80#true"));
+  CHECK(*r.c.keys_in("public") == keys{orders});
+  for (int i = 0; i < 2'500; ++i) r.enroll("10.0.0.1", {"public", "h", std::to_string(i)});
+  CHECK(r.c.keys_in("public")->size() == 2'501);
+  r.c.instances_begin();
+  r.c.instances_loaded();
+  CHECK(r.c.keys_in("public")->empty());
+}
+
 TEST_CASE("an overlay replaces weight and enabled and is merged over the metadata") {
   rig r;
   r.c.service_put(orders.view(), {});
