@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/latency_histogram.hpp"
@@ -85,6 +86,10 @@ class cluster_view {
   [[nodiscard]] virtual troupe::group group(const std::string& name) = 0;
   /// `done` is called once, from any thread.
   virtual void status(std::function<void(node_status)> done) = 0;
+  /// Like status(), but may leave out every other group, and so not wait for them.
+  virtual void status_of(const std::string& /*group*/, std::function<void(node_status)> done) {
+    status(std::move(done));
+  }
   /// `peer` is a node id in decimal or a peer address (host:port). Possible errors: unknown_group,
   /// unparsable_peer, unknown_peer, not_leader, no_leader, read_timed_out (nothing was changed).
   virtual void transfer(const std::string& group, const std::string& peer,

@@ -77,9 +77,9 @@ groups::removal_parts removal_parts_of(const node::internals& node) {
   return {node.facts->self, node.others, node.stored, node.monitors};
 }
 
-void collect(const groups::directory& all, status_collector::completed done) {
+void collect(const std::vector<groups::group_entry_ptr>& asked, status_collector::completed done) {
   const auto collector = std::make_shared<status_collector>(std::move(done));
-  for (const auto& entry : all.all()) {
+  for (const auto& entry : asked) {
     const auto member = entry->actor();
     if (!member) {
       group_status away;
@@ -96,6 +96,25 @@ void collect(const groups::directory& all, status_collector::completed done) {
         });
     actors::send_urgent(*member, groups::status_request{std::move(answer)});
   }
+}
+
+void report_status(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
+                   std::function<void(node_status)> done) {
+  node_status s;
+  s.id = node.facts->self;
+  s.cluster = node.facts->cluster;
+  s.incarnation = node.incarnation;
+  groups::show(*node.figures, s);
+  const auto& states = *node.states;
+  s.queues.push_back({"unwritten_state_bytes", states.held_bytes(), states.held_bytes_max()});
+  for (const auto& [id, address] : node.facts->nodes->addresses()) {
+    s.members.push_back({id, address});
+  }
+  s.unregistered = node.stored->unregistered();
+  collect(asked, [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
+    s.groups = std::move(found);
+    done(std::move(s));
+  });
 }
 
 }  // namespace
@@ -157,22 +176,13 @@ troupe::group node::group(const std::string& name) {
 }
 
 void node::status(std::function<void(node_status)> done) {
-  node_status s;
-  s.id = internals_->facts->self;
-  s.cluster = internals_->facts->cluster;
-  s.incarnation = internals_->incarnation;
-  groups::show(*internals_->figures, s);
-  const auto& states = *internals_->states;
-  s.queues.push_back({"unwritten_state_bytes", states.held_bytes(), states.held_bytes_max()});
-  for (const auto& [id, address] : internals_->facts->nodes->addresses()) {
-    s.members.push_back({id, address});
-  }
-  s.unregistered = internals_->stored->unregistered();
-  collect(*internals_->groups,
-          [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
-            s.groups = std::move(found);
-            done(std::move(s));
-          });
+  report_status(*internals_, internals_->groups->all(), std::move(done));
+}
+
+void node::status_of(const std::string& group, std::function<void(node_status)> done) {
+  std::vector<groups::group_entry_ptr> asked;
+  if (auto entry = internals_->groups->find(group)) asked.push_back(std::move(entry));
+  report_status(*internals_, asked, std::move(done));
 }
 
 void node::transfer(const std::string& group, const std::string& peer,
@@ -218,7 +228,7 @@ void node::content(const std::string& group, std::function<void(content_result)>
 }
 
 void node::readiness(std::function<void(std::vector<std::string>)> done) {
-  collect(*internals_->groups,
+  collect(internals_->groups->all(),
           [done = std::move(done), without = internals_->dispensable](const auto&, auto reasons) {
             std::erase_if(reasons, [&](const std::string& why) {
               return std::any_of(without.begin(), without.end(),

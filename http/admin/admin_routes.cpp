@@ -59,13 +59,12 @@ auto any_group(const std::string& name) {
   };
 }
 
-void with_status(const exchange_ptr& call, cluster_view& view,
-                 std::function<response(const node_status&)> shape) {
-  view.status([call, shape = std::move(shape)](node_status status) {
+auto respond_with(const exchange_ptr& call, std::function<response(const node_status&)> shape) {
+  return [call, shape = std::move(shape)](node_status status) {
     const auto groups = status.groups.size();
     post_telling(groups, call,
                  [call, shape, status = std::move(status)] { call->respond(shape(status)); });
-  });
+  };
 }
 
 /// Answers with `done`, or with the error.
@@ -123,14 +122,14 @@ void show_content(const exchange_ptr& call, cluster_view& view, const std::strin
 
 void add_admin_routes(router& routes, const view_ptr& view) {
   routes.add("GET", "/admin/v1/node", [view](const exchange_ptr& call, const std::string&) {
-    with_status(call, *view, describe_node);
+    view->status_of({}, respond_with(call, describe_node));
   });
   routes.add("GET", "/admin/v1/groups", [view](const exchange_ptr& call, const std::string&) {
-    with_status(call, *view, describe_groups);
+    view->status(respond_with(call, describe_groups));
   });
   routes.add("GET", "/admin/v1/groups/{group}",
              [view](const exchange_ptr& call, const std::string& group) {
-               with_status(call, *view, any_group(group));
+               view->status_of(group, respond_with(call, any_group(group)));
              });
   routes.add("GET", "/admin/v1/groups/{group}/content",
              [view](const exchange_ptr& call, const std::string& group) {
@@ -138,7 +137,7 @@ void add_admin_routes(router& routes, const view_ptr& view) {
              });
   routes.add("GET", "/admin/v1/groups/{group}/members",
              [view](const exchange_ptr& call, const std::string& group) {
-               with_status(call, *view, one_group(group, describe_members));
+               view->status_of(group, respond_with(call, one_group(group, describe_members)));
              });
   routes.add("POST", "/admin/v1/groups/{group}/members",
              [view](const exchange_ptr& call, const std::string& group) {

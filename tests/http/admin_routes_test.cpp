@@ -114,6 +114,16 @@ TEST_CASE("groups are described, one or all") {
         R"({"code":"unknown_group","message":"there is no group none","retriable":false})");
 }
 
+TEST_CASE("describing the node or one group asks no other group for its status") {
+  running_server s;
+  show(s);
+  auto c = s.connect();
+  CHECK(c.get("/admin/v1/node").status == 200);
+  CHECK(c.get("/admin/v1/groups/kv").status == 200);
+  CHECK(c.get("/admin/v1/groups/kv/members").status == 200);
+  CHECK(s.cluster->groups_reported == 2);
+}
+
 TEST_CASE("a group without a leader and with an actor that restarts says so") {
   running_server s;
   show(s);

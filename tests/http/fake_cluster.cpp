@@ -101,7 +101,19 @@ troupe::group fake_cluster::group(const std::string& name) {
 }
 
 void fake_cluster::status(std::function<void(node_status)> done) {
-  enqueue("", [this, done = std::move(done)] { done(shown); });
+  enqueue("", [this, done = std::move(done)] {
+    groups_reported += shown.groups.size();
+    done(shown);
+  });
+}
+
+void fake_cluster::status_of(const std::string& group, std::function<void(node_status)> done) {
+  enqueue("", [this, group, done = std::move(done)] {
+    auto one = shown;
+    std::erase_if(one.groups, [&](const group_status& g) { return g.name != group; });
+    groups_reported += one.groups.size();
+    done(std::move(one));
+  });
 }
 
 void fake_cluster::transfer(const std::string&, const std::string& peer,

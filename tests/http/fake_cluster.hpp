@@ -2,6 +2,7 @@
 // thread, by the real processors over states in memory. Failures and delays can be asked for.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -32,6 +33,7 @@ class fake_cluster final : public cluster_view, public std::enable_shared_from_t
 
   [[nodiscard]] troupe::group group(const std::string& name) override;
   void status(std::function<void(node_status)> done) override;
+  void status_of(const std::string& group, std::function<void(node_status)> done) override;
   void transfer(const std::string& group, const std::string& peer,
                 std::function<void(error)> done) override;
   void change_members(const std::string& group, codec::membership_request wanted,
@@ -71,6 +73,7 @@ class fake_cluster final : public cluster_view, public std::enable_shared_from_t
   const std::shared_ptr<naming::switch_board> switches = std::make_shared<naming::switch_board>();
   /// What status() answers: the group of configurations, at the newest level.
   node_status shown;
+  std::atomic<std::size_t> groups_reported{0};  ///< by status() and status_of()
   std::vector<std::string> reasons;  ///< what readiness() answers
   error transfer_error;
   std::string transferred_to;
