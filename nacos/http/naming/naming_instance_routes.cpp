@@ -125,19 +125,20 @@ void instance_api::show(const exchange_ptr& call, const naming_parameters& p,
   const auto r = read_identity(p, says);
   if (!r) return call->respond(r.error());
   const auto& wanted = r->instance;
-  const auto known = services_.catalogue->find(r->service);
-  if (!known || known->hosts.empty()) {
+  const auto known = services_.catalogue->summary_of(r->service);
+  if (!known || known->instances == 0) {
     return call->respond(says.refused(
         nacos_code::resource_not_found,
         "no ips found for cluster " + wanted.cluster + " in service " + r->service.grouped(), 404));
   }
-  const auto found = naming::find_host(*known, wanted.ip, wanted.port, wanted.cluster);
+  const auto found =
+      services_.catalogue->find_host(r->service, wanted.ip, wanted.port, wanted.cluster);
   if (!found) {
     return call->respond(says.refused(nacos_code::resource_not_found, "no matched ip found!", 404));
   }
   if (says.is_v3()) {
     std::string host;
-    naming::append_host(host, known->key, *found, found->healthy);
+    naming::append_host(host, r->service, *found, found->healthy);
     return call->respond(json_text(says, std::move(host)));
   }
   call->respond(says.data(json{{says.is_v1() ? "service" : "serviceName", r->service.grouped()},
