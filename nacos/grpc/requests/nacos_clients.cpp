@@ -235,9 +235,10 @@ void nacos_clients::inside::acknowledged(const session_ptr& who, const message& 
   const auto now = steady_ms_();
   if (subscribers_->acknowledged(who, *request, now)) {
     if (subscribers_->has_work(now)) push();
-  } else if (!watchers_->acknowledged(who, *request, now) &&
-             (service_names_->acknowledged(who, *request) ||
-              config_names_->acknowledged(who, *request))) {
+  } else if (watchers_->acknowledged(who, *request, now)) {
+    if (watchers_->has_work(now)) push();
+  } else if (service_names_->acknowledged(who, *request) ||
+             config_names_->acknowledged(who, *request)) {
     push();
   }
 }

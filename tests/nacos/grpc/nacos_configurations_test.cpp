@@ -217,7 +217,7 @@ TEST_CASE("a change during an unacknowledged notification follows the acknowledg
   rig.pass(200);
   CHECK(slow.link->waiting() == 0);
   slow.acknowledge(first);
-  rig.pass_until([&] { return slow.link->waiting() != 0; });
+  // It arrives without another tick.
   CHECK(slow.next("ConfigChangeNotifyRequest")["requestId"] != first["requestId"]);
   rig.pass(1'000);
   CHECK_FALSE(slow.was_told());
