@@ -1,11 +1,12 @@
-# The library behind troupe-bench. compare_etcd builds the etcd load generator itself, so this build
-# does not depend on it.
+# The library behind troupe-bench. The benchmarks build their Go load generators themselves, so this
+# build does not depend on Go.
 find_package(nlohmann_json 3.11 REQUIRED)
 file(GLOB programs CONFIGURE_DEPENDS programs/*.cpp)
 file(GLOB actor_scenarios CONFIGURE_DEPENDS durable/*.cpp)
+file(GLOB nacos_loads CONFIGURE_DEPENDS nacos/*.cpp)
 troupe_folder(bench DEPENDS troupe::processors
               PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
-              WITHOUT ${programs} ${actor_scenarios})
+              WITHOUT ${programs} ${actor_scenarios} ${nacos_loads})
 
 if(TROUPE_APPS)
   add_executable(troupe-bench programs/troupe_bench.cpp)
@@ -16,6 +17,14 @@ if(TROUPE_APPS)
   add_executable(troupe-bench-node programs/troupe_bench_node.cpp)
   target_link_libraries(troupe-bench-node PRIVATE troupe_bench CLI11::CLI11
                         nlohmann_json::nlohmann_json spdlog::spdlog troupe_allocator)
+  # Links none of Troupe's code: it loads other servers too.
+  add_executable(troupe-bench-nacos programs/troupe_bench_nacos.cpp ${nacos_loads})
+  troupe_compile_together(troupe-bench-nacos ${nacos_loads})
+  set_source_files_properties(programs/troupe_bench_nacos.cpp PROPERTIES COMPILE_OPTIONS -O0)
+  target_include_directories(troupe-bench-nacos PRIVATE "${PROJECT_SOURCE_DIR}")
+  target_compile_features(troupe-bench-nacos PRIVATE cxx_std_20)
+  target_compile_options(troupe-bench-nacos PRIVATE -Wall -Wextra)
+  target_link_libraries(troupe-bench-nacos PRIVATE CLI11::CLI11)
   # Built on request, for bench/actors.
   add_executable(troupe-bench-actors EXCLUDE_FROM_ALL programs/troupe_bench_actors.cpp
                  ${actor_scenarios})
@@ -24,6 +33,12 @@ if(TROUPE_APPS)
   add_executable(troupe-bench-actors-node EXCLUDE_FROM_ALL programs/troupe_bench_actors_node.cpp)
   target_link_libraries(troupe-bench-actors-node PRIVATE troupe::server_core troupe_allocator)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
-                        troupe-bench-actors-node
+                        troupe-bench-actors-node troupe-bench-nacos
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
+  if(TROUPE_NACOS)  # built on request, for bench/growth
+    add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)
+    target_link_libraries(troupe-bench-growth-node PRIVATE troupe::server troupe_allocator)
+    set_target_properties(troupe-bench-growth-node
+                          PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
+  endif()
 endif()
