@@ -1,4 +1,5 @@
 // troupe-bench: loads a cluster and prints throughput and latencies.
+#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include <CLI/CLI.hpp>
@@ -22,6 +23,7 @@ using outcome = troupe::raft::expected<load_result, std::string>;
 struct arguments {
   std::string target = "native";
   std::string output = "text";
+  std::string log_level = "warn";
   std::string directory = std::filesystem::temp_directory_path().string();
   double seconds = 5;
   double warmup = 1;
@@ -84,6 +86,8 @@ void describe(CLI::App& app, arguments& given) {
                  "local, inprocess: where the nodes keep their data");
   app.add_option("--output", given.output, "text or json (default text)")
       ->check(CLI::IsMember({"text", "json"}));
+  app.add_option("--log-level", given.log_level, "of the log on stderr (default warn)")
+      ->check(CLI::IsMember({"debug", "info", "warn", "error"}));
 }
 
 outcome load_targets(const load_options& options, const std::vector<troupe::group>& targets) {
@@ -167,7 +171,8 @@ int main(int argc, char** argv) {
   arguments given;
   describe(app, given);
   CLI11_PARSE(app, argc, argv);
-  spdlog::set_level(spdlog::level::warn);
+  spdlog::set_default_logger(spdlog::stderr_logger_mt("bench"));
+  spdlog::set_level(spdlog::level::from_str(given.log_level));
   given.load.measured = as_duration(given.seconds);
   given.load.warmup = as_duration(given.warmup);
   given.load.local_reads = given.consistency == "local";

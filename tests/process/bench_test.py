@@ -5,6 +5,7 @@ import json
 import re
 import socket
 import subprocess
+import tempfile
 import threading
 import unittest
 
@@ -48,6 +49,15 @@ class Corrupter:
     def replace(self, found: re.Match[bytes]) -> bytes:
         self.seen += 1
         return found.expand(self.replacement) if self.seen - 1 in self.corrupted else found[0]
+
+
+class TroupeBenchTest(unittest.TestCase):
+    def test_log_lines_stay_out_of_the_json_output(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            done = run("troupe-bench", "--target=inprocess", "--directory", directory,
+                       "--log-level=info", "--output=json")
+        self.assertEqual(json.loads(done.stdout)["target"], "inprocess")
+        self.assertIn("[info]", done.stderr)
 
 
 class NacosLoadTest(unittest.TestCase):
