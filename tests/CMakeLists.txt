@@ -184,6 +184,8 @@ if(Python3_FOUND)
   endif()
   add_test(NAME "bench: a report states only what was measured"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench/report_test.py)
+  add_test(NAME "bench: the comparison with peers judges only full runs without failures"
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/bench/peer_table_test.py)
 endif()
 
 # A checker, not a test: simulations and process tests link it or run its tool.

@@ -1,15 +1,15 @@
 """build: everything that a comparison runs, installed and built."""
 
 import collections
-import os
 import shutil
 import subprocess
 import sys
 
+from . import peer_programs
+
 Programs = collections.namedtuple(
     "Programs", "etcd etcd_load trouped troupe_bench troupe_bench_node")
 
-GO_BUILD_SECONDS = 600
 # They install and build for ./run and ./test, too.
 SCRIPTS = ("set -u; TROUPE_ROOT=$PWD; "
            ". scripts/say.sh; . scripts/packages.sh; . scripts/build.sh; ")
@@ -34,13 +34,10 @@ def install(root, args, package_list):
         raise SystemExit(f"missing packages: {' '.join(missing)}")
 
 
-def build_etcd_load(root, output):
-    """In Go's old way, from packages' sources only: nothing is downloaded."""
-    settings = {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
-                "GOCACHE": str(output.parent / "go-cache")}
-    subprocess.run(["go", "build", "-o", str(output), "./bench/etcd_load"], check=True, cwd=root,
-                   stdout=sys.stderr, env=os.environ | settings, stdin=subprocess.DEVNULL,
-                   timeout=GO_BUILD_SECONDS)
+def etcd_program(args):
+    if args.etcd_program:
+        return shutil.which(args.etcd_program) or args.etcd_program
+    return args.peers / "etcd" / "etcd"
 
 
 def build_troupe(root, preset):
@@ -53,16 +50,12 @@ def build_troupe(root, preset):
 def prepare(root, args, etcd=True, troupe=True):
     """Installs and builds what is measured, as far as `args` allow it."""
     apps = root / "build" / args.preset / "apps"
-    etcd_load = root / "build" / "etcd_load"
-    if etcd:
-        install(root, args, "packages-bench.txt")
-        if not args.no_build:
-            etcd_load.parent.mkdir(exist_ok=True)
-            build_etcd_load(root, etcd_load)
+    if etcd and not args.no_build:
+        peer_programs.build_etcd(args.peers)
     if troupe and not args.no_build:
         install(root, args, "packages.txt")
         build_troupe(root, args.preset)
-    return Programs(shutil.which(args.etcd_program) or args.etcd_program, etcd_load,
+    return Programs(etcd_program(args), args.peers / "etcd" / "load",
                     apps / "trouped", apps / "troupe-bench", apps / "troupe-bench-node")
 
 
@@ -76,14 +69,15 @@ def first_line(command):
 
 
 def commit(root):
-    """What stands in docs/ is no part of a build: bench/all itself writes there."""
+    """What stands in docs/ and the READMEs is no part of a build: bench/all writes there."""
     git = ["git", "-C", str(root)]
-    is_changed = first_line([*git, "status", "--porcelain", "--", ".", ":!docs"]) != "?"
+    is_changed = first_line([*git, "status", "--porcelain", "--", ".", ":!docs",
+                             ":!README*.md"]) != "?"
     return first_line([*git, "describe", "--always"]) + ("-dirty" if is_changed else "")
 
 
 def versions(root, args):
-    return {"etcd": first_line([args.etcd_program, "--version"]),
+    return {"etcd": first_line([etcd_program(args), "--version"]),
             "go": first_line(["go", "version"]),
             "troupe": commit(root),
             "preset": args.preset}

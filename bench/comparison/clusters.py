@@ -61,6 +61,9 @@ def bytes_written(pid):
 class Cluster:
     """What etcd and Troupe have in common. A subclass gives command(), is_ready(), leads()."""
 
+    nodes = NODES
+    ready_seconds = READY_SECONDS
+
     def __init__(self, programs, directory, options=(), homes=None):
         """`homes`: where each node lives when not on loopback, see tests/process/network.py."""
         self.programs = programs
@@ -82,11 +85,11 @@ class Cluster:
 
     @property
     def endpoints(self):
-        return [self.client_address(n) for n in NODES]
+        return [self.client_address(n) for n in self.nodes]
 
     @property
     def peer_endpoints(self):
-        return [self.peer_address(n) for n in NODES]
+        return [self.peer_address(n) for n in self.nodes]
 
     def log(self, node):
         return self.directory / f"node-{node}.log"
@@ -94,7 +97,7 @@ class Cluster:
     def __enter__(self):
         self.directory.mkdir(parents=True)
         try:
-            for node in NODES:
+            for node in self.nodes:
                 self.start(node)
             self.wait_ready()
         except BaseException:
@@ -124,26 +127,26 @@ class Cluster:
 
     def leader(self):
         """The node that leads; waits for there to be one."""
-        end = time.monotonic() + READY_SECONDS
+        end = time.monotonic() + self.ready_seconds
         while time.monotonic() < end:
-            for node in NODES:
+            for node in self.nodes:
                 if self.processes[node].poll() is None and self.leads(node):
                     return node
             time.sleep(0.02)
-        raise SystemExit(f"no leader within {READY_SECONDS} s")
+        raise SystemExit(f"no leader within {self.ready_seconds} s")
 
     def __exit__(self, *_):
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def wait_ready(self):
-        end = time.monotonic() + READY_SECONDS
-        while not all(self.is_ready(node) for node in NODES):
+        end = time.monotonic() + self.ready_seconds
+        while not all(self.is_ready(node) for node in self.nodes):
             for node, process in self.processes.items():
                 if process.poll() is not None:
                     raise SystemExit(f"node {node} exited:\n{self.last_words(node)}")
             if time.monotonic() > end:
-                raise SystemExit(f"not ready within {READY_SECONDS} s:\n{self.last_words(1)}")
+                raise SystemExit(f"not ready within {self.ready_seconds} s:\n{self.last_words(1)}")
             time.sleep(0.05)
 
     def last_words(self, node):
@@ -171,7 +174,7 @@ class Etcd(Cluster):
     def command(self, node):
         peer = f"http://{self.peer_address(node)}"
         client = f"http://{self.client_address(node)}"
-        members = ",".join(f"n{n}=http://{self.peer_address(n)}" for n in NODES)
+        members = ",".join(f"n{n}=http://{self.peer_address(n)}" for n in self.nodes)
         return [self.programs.etcd, "--name", f"n{node}", "--data-dir",
                 self.directory / f"node-{node}", "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", peer, "--listen-client-urls", client,
@@ -191,7 +194,7 @@ class Etcd(Cluster):
 
 class Troupe(Cluster):
     def command(self, node):
-        members = ",".join(f"{n}={self.peer_address(n)}" for n in NODES)
+        members = ",".join(f"{n}={self.peer_address(n)}" for n in self.nodes)
         return [self.programs.trouped, "--node-id", node, "--members", members,
                 "--http", self.client_address(node),
                 "--data-dir", self.data(node), *self.options]

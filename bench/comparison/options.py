@@ -12,14 +12,16 @@ from . import build, machine
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 # Where things lie on the machine that measured: of no use to a reader.
-PATHS = ("directory", "etcd_program", "program", "apps")
+PATHS = ("directory", "etcd_program", "peers", "program", "apps")
 
 
 def parser_for(description):
     parser = argparse.ArgumentParser(description=description,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--etcd-program", default="etcd", help="the etcd to start (default: the one in PATH)")
+    add("--etcd-program", help="the etcd to start (default: the one built in --peers)")
+    add("--peers", type=lambda path: pathlib.Path(path).resolve(), default=ROOT / "build" / "peers",
+        help="where etcd and other peers are built (default build/peers)")
     add("--preset", default="release", help="CMake preset to build and measure (default release)")
     add("--directory", default=str(ROOT / "build"), help="data location (default build/)")
     add("--no-install", action="store_true", help="fail rather than install packages")

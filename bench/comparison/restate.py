@@ -3,13 +3,12 @@
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import sys
 import time
 import urllib.request
 
-from comparison import clusters
+from comparison import clusters, isolation
 
 PACKAGES = ("@restatedev/restate-server@1.8.1", "@restatedev/restate-sdk@1.17.2")
 COUNTER = pathlib.Path(__file__).resolve().parent.parent / "restate" / "counter.mjs"
@@ -25,16 +24,6 @@ def install(installation: pathlib.Path) -> None:
                    env=os.environ | NO_TELEMETRY, stdout=sys.stderr, check=True)
 
 
-def is_isolated() -> bool:
-    return [name for _, name in socket.if_nameindex()] == ["lo"]
-
-
-def run_isolated() -> None:
-    """Replaces this process with the same command in a network namespace with only loopback."""
-    os.execvp("unshare", ["unshare", "--map-root-user", "--net", "sh", "-c",
-                          'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
-
-
 def post(url: str, body: object) -> bytes | None:
     request = urllib.request.Request(url, headers={"Content-Type": "application/json"})
     response: bytes | None = clusters.answers(request, json.dumps(body).encode())
@@ -45,7 +34,7 @@ class Restate(clusters.Cluster):
     """Default settings, except that each log record is on two nodes before it is acknowledged."""
 
     def __init__(self, installation: pathlib.Path, directory: pathlib.Path) -> None:
-        if not is_isolated():
+        if not isolation.is_isolated():
             raise SystemExit("Restate runs only in a network namespace without other interfaces")
         super().__init__(None, directory)
         self.installation = installation

@@ -1,5 +1,5 @@
 // etcd_load: runs troupe-bench's load on etcd through etcd's Go client, with the same options and
-// JSON output. Built by ../compare_etcd from Debian's Go and client packages.
+// JSON output. Built by ../comparison/peer_programs.py.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 type options struct {

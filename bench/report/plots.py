@@ -1,6 +1,5 @@
 """plots: a run of all benchmarks as pictures, drawn by gnuplot."""
 
-import statistics
 import subprocess
 
 SETTINGS = """set terminal svg size 720,380 dynamic font "sans-serif,13" background "#ffffff"
@@ -15,41 +14,21 @@ set key below
 set yrange [0:*]
 {more}
 """
-NAMES = {"etcd": "etcd", "native": "native client", "http": "HTTP"}
-COLOURS = {"etcd": "#7a7a7a", "native": "#1f6fb2", "http": "#c8641b"}
-COMPARED = ("writes", "reads", "mixed")
+NAMES = {"etcd": "etcd", "native": "native client"}
+COLOURS = {"etcd": "#7a7a7a", "native": "#1f6fb2"}
 
 
-def draw(path, title, axes, series, more="", style="linespoints pointtype 7"):
-    """`series`: (name, colour, points); a point is (x, y) or (x, y, least, most)."""
+def draw(path, title, axes, series, style, more=""):
+    """`series`: (name, colour, points); a point is (x, y)."""
     blocks, plots = [], []
     for number, (name, colour, points) in enumerate(series):
         rows = "\n".join(" ".join(f"{part:.6g}" for part in point) for point in points)
         blocks.append(f"$s{number} << EOD\n{rows}\nEOD\n")
         look = f'linecolor "{colour}" linewidth 2'
         plots.append(f'$s{number} using 1:2 with {style} {look} title "{name}"')
-        if len(points[0]) == 4:
-            plots.append(f'$s{number} with yerrorbars pointtype 0 linecolor "{colour}" notitle')
     script = "".join(blocks) + SETTINGS.format(path=path, title=title, x=axes[0], y=axes[1],
                                                more=more) + "plot " + ", ".join(plots) + "\n"
     subprocess.run(["gnuplot"], input=script, text=True, check=True)
-
-
-def by_clients(report, target, value):
-    """(clients, median, least, most) for each number of clients."""
-    found = {}
-    for run in report["runs"]:
-        if run["target"] == target:
-            found.setdefault(run["clients"], []).append(value(run))
-    return [(clients, statistics.median(values), min(values), max(values))
-            for clients, values in sorted(found.items())]
-
-
-def compared(path, title, y, report, value):
-    targets = [t for t in NAMES if any(run["target"] == t for run in report["runs"])]
-    draw(path, title, ("clients", y),
-         [(NAMES[t], COLOURS[t], by_clients(report, t, value)) for t in targets],
-         more="set logscale x 2\nset xrange [0.8:*]")
 
 
 def memory(path, report):
@@ -74,21 +53,13 @@ def gaps(path, report):
 def all_of(results, directory):
     """Draws what there is; (name of the file, what it shows) of each."""
     directory.mkdir(parents=True, exist_ok=True)
-    reports = {name: result["report"] for name, result in results.items()
-               if "report" in result and "superseded" not in result}
+    reports = {name: result["report"] for name, result in results.items() if "report" in result}
     drawn = []
 
     def add(name, shows, plot, *what):
         plot(directory / f"bench-{name}.svg", *what)
         drawn.append((f"bench-{name}.svg", shows))
 
-    for name in COMPARED:
-        if name in reports:
-            add(name, f"{name}: operations per second by clients", compared,
-                f"{name.capitalize()}: throughput", "operations per second", reports[name],
-                lambda run: run["per_second"])
-            add(f"{name}-p99", f"{name}: p99 by clients", compared, f"{name.capitalize()}: p99",
-                "ms", reports[name], lambda run: run["latency_ms"]["p99"])
     if "memory" in reports:
         add("memory", "resident memory over time", memory, reports["memory"])
     if "failover" in reports:

@@ -7,8 +7,6 @@ Target = collections.namedtuple("Target", "claim wanted source values form is_me
                                 defaults=[lambda report: True])
 Verdict = collections.namedtuple("Verdict", "claim wanted measured noise met")
 
-BUSY = 256  # clients of a busy cluster
-
 
 def at_least(bound):
     return lambda values: statistics.median(values) >= bound
@@ -19,42 +17,16 @@ def at_most(bound, worst=None):
                            and (worst is None or max(values) <= worst))
 
 
+def no_target(_):
+    return None
+
+
 def none_over(bound):
     return lambda values: max(values) <= bound
 
 
 def rate(run):
     return run["per_second"]
-
-
-def p50(run):
-    return run["latency_ms"]["p50"]
-
-
-def p99(run):
-    return run["latency_ms"]["p99"]
-
-
-def ratio_to_etcd(clients, target, value):
-    """In each round: Troupe's value divided by etcd's."""
-    def values(report):
-        def by_round(which):
-            return {run["round"]: value(run) for run in report["runs"]
-                    if run["clients"] == clients and run["target"] == which}
-
-        ours, etcds = by_round(target), by_round("etcd")
-        return [ours[number] / etcds[number] for number in ours if etcds.get(number)]
-    return values
-
-
-def in_process(load, value=rate):
-    return lambda report: [value(run) for run in report["loads"][load]]
-
-
-def many_groups_to_one(report):
-    loads = report["loads"]
-    return [rate(many) / rate(one) for many, one
-            in zip(loads["pipelined_many_groups"], loads["pipelined"])]
 
 
 def overload_to_peak(report):
@@ -106,7 +78,7 @@ def size(wanted, *path):
     return lambda report: at(report, path) >= wanted
 
 
-RATIO, COUNT, SECONDS, PERCENT, KIB = "{:.2f} x", "{:,.0f}/s", "{:.2f} s", "{:.2f} %", "{:.1f} KiB"
+RATIO, SECONDS, PERCENT, KIB = "{:.2f} x", "{:.2f} s", "{:.2f} %", "{:.1f} KiB"
 
 IDLE = size(1_000, "idle", "groups")
 KILLED = size(1_000, "conditions", "groups")
@@ -115,26 +87,12 @@ LOG = size(1_000_000, "entries")
 LONG = size(600, "conditions", "seconds")
 
 TARGETS = [
-    Target("256 writers, native client: throughput, ratio to etcd", ">= 8 x", "writes",
-           ratio_to_etcd(BUSY, "native", rate), RATIO, at_least(8)),
-    Target("256 writers, native client: p99, ratio to etcd", "<= 0.2 x", "writes",
-           ratio_to_etcd(BUSY, "native", p99), RATIO, at_most(0.2)),
-    Target("256 writers, HTTP: throughput, ratio to etcd", ">= 3 x", "writes",
-           ratio_to_etcd(BUSY, "http", rate), RATIO, at_least(3)),
-    Target("1 writer, native client: p50, ratio to etcd", "<= 0.5 x", "writes",
-           ratio_to_etcd(1, "native", p50), RATIO, at_most(0.5)),
-    Target("256 readers, native client, linearizable: throughput, ratio to etcd", ">= 10 x",
-           "reads", ratio_to_etcd(BUSY, "native", rate), RATIO, at_least(10)),
-    Target("in one process: 64 writers", ">= 40,000/s", "inprocess", in_process("writes"), COUNT,
-           at_least(40_000)),
-    Target("in one process: pipelined writes, one group", ">= 150,000/s", "inprocess",
-           in_process("pipelined"), COUNT, at_least(150_000)),
-    Target("in one process: the same over 100 groups, ratio to one group", ">= 0.9 x", "inprocess",
-           many_groups_to_one, RATIO, at_least(0.9)),
-    Target("in one process: four times the peak offered, ratio to the peak", ">= 0.8 x",
+    Target("four times the peak offered, ratio to the peak", ">= 0.8 x",
            "inprocess", overload_to_peak, RATIO, at_least(0.8)),
     Target("leader killed: longest time without a write", "median <= 0.2 s, none > 0.6 s",
            "failover", gaps("killed"), SECONDS, at_most(0.2, worst=0.6)),
+    Target("etcd's leader killed: the same", "", "failover", gaps("etcd_killed"), SECONDS,
+           no_target),
     Target("leader partitioned: longest time without a write", "<= 1.5 s (election timeout 1 s)",
            "failover", gaps("cut_off"), SECONDS, none_over(1.5)),
     Target("1,000 idle groups: CPU of a node, of one core", "<= 2 %", "idle_groups",
@@ -153,6 +111,8 @@ TARGETS = [
            SECONDS, at_most(1), LOG),
     Target("restart, 1,000,000 entries not applied: until ready", "<= 5 s", "restart",
            restart_seconds("not_applied"), SECONDS, at_most(5), LOG),
+    Target("256 writers: resident memory of the largest node", "", "memory",
+           of_memory("resident_mib"), "{:.0f} MiB", no_target, LONG),
     Target("256 writers: resident memory, ratio to etcd", "<= 0.3 x", "memory", memory_to_etcd,
            RATIO, none_over(0.3), LONG),
     Target("256 writers: growth of memory after the first third", "<= 1.1 x", "memory",
@@ -182,5 +142,7 @@ def judge(target, result):
                    target.is_met(values) if is_full_size else None)
 
 
-def verdicts(results):
-    return [judge(target, results.get(target.source)) for target in TARGETS]
+def verdicts(results, source=None):
+    """Of all benchmarks, or of one."""
+    return [judge(target, results.get(target.source)) for target in TARGETS
+            if source in (None, target.source)]

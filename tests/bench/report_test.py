@@ -12,17 +12,15 @@ from report import page, targets  # noqa: E402  (found through the path above)
 MACHINE = {"cores": 2, "processor": "one", "memory_gib": 4, "kernel": "6", "file_system": "ext4"}
 
 
-def load(target, clients, number, per_second, p50=1.0, p99=2.0):
-    return {"target": target, "clients": clients, "round": number, "per_second": per_second,
-            "latency_ms": {"p50": p50, "p99": p99}, "errors": {}, "cpu_us_per_operation": 5}
+def overload(*rounds):
+    """`rounds`: (the peak rate, the rate under overload)."""
+    def load(per_second):
+        return {"per_second": per_second, "latency_ms": {"p50": 1, "p99": 2}, "errors": {},
+                "cpu_us_per_operation": 5}
 
-
-def writes(*rounds):
-    """`rounds`: (etcd's rate, the native client's) at 256 clients."""
-    runs = []
-    for number, (etcd, native) in enumerate(rounds, 1):
-        runs += [load("etcd", 256, number, etcd), load("native", 256, number, native)]
-    return {"command": "bench/compare_etcd", "report": {"machine": MACHINE, "runs": runs}}
+    runs = [{"peak": load(peak), "overload": load(over)} for peak, over in rounds]
+    return {"command": "bench/inprocess",
+            "report": {"machine": MACHINE, "loads": {"overload": runs}}}
 
 
 def restart(entries, seconds):
@@ -36,10 +34,10 @@ def failover(*gaps_ms):
         "rounds": [{"longest_gap_ms": gap} for gap in gaps_ms]}}}
 
 
-def run_of(results):
-    return {"date": "2026-01-02", "quick": False, "sync_ms": 0.1, "load_average": 0.5,
-            "versions": {"etcd": "etcd Version: 3", "troupe": "abc", "preset": "release"},
-            "results": results}
+def page_of(results, plots=()):
+    versions = {"etcd": "etcd Version: 3", "troupe": "abc", "preset": "release"}
+    return page.of({name: {"versions": versions} | result for name, result in results.items()},
+                   {}, plots)
 
 
 def judged(claim, results):
@@ -48,19 +46,16 @@ def judged(claim, results):
 
 class ReportTest(unittest.TestCase):
     def test_a_ratio_is_taken_in_each_round_and_its_median_is_judged(self):
-        found = judged("256 writers, native client: throughput",
-                       {"writes": writes((100, 700), (1000, 9000), (10, 100))})
-        self.assertEqual(found.measured, "9.00 x")
-        self.assertEqual(found.noise, "7.00 x .. 10.00 x")
+        found = judged("four times", {"inprocess": overload((100, 70), (1000, 900), (10, 10))})
+        self.assertEqual(found.measured, "0.90 x")
+        self.assertEqual(found.noise, "0.70 x .. 1.00 x")
         self.assertTrue(found.met)
-        self.assertFalse(judged("256 writers, native client: throughput",
-                                {"writes": writes((100, 700), (100, 790))}).met)
+        self.assertFalse(judged("four times", {"inprocess": overload((100, 70), (100, 79))}).met)
 
-    def test_without_any_writes_of_etcd_there_is_no_ratio_and_still_a_page(self):
-        results = {"writes": writes((0, 700))}
-        self.assertEqual(judged("256 writers, native client: throughput", results).measured,
-                         "not measured")
-        self.assertIn("| 256 | native | 700 |", page.of(run_of(results), []))
+    def test_without_a_peak_there_is_no_ratio_and_still_a_page(self):
+        results = {"inprocess": overload((0, 700))}
+        self.assertEqual(judged("four times", results).measured, "not measured")
+        self.assertIn("offered | 700 |", page_of(results))
 
     def test_one_long_gap_misses_the_target_whatever_the_median(self):
         claim = "leader killed"
@@ -77,18 +72,10 @@ class ReportTest(unittest.TestCase):
 
     def test_what_was_measured_with_another_build_says_with_which(self):
         old, new = restart(1_000_000, [1.0]), failover(100)
-        old["report"]["versions"] = {"troupe": "old"}
-        new["report"]["versions"] = {"troupe": "abc"}
-        shown = page.of(run_of({"restart": old, "failover": new}), [])
-        self.assertIn("`bench/restart`, at commit old", shown)
-        self.assertNotIn("`bench/failover`,", shown)
-
-    def test_a_superseded_comparison_shows_its_note_and_ratios_but_no_rates(self):
-        results = {"writes": writes((100, 700)) | {"superseded": "Now 500 writes/s."}}
-        shown = page.of(run_of(results), [])
-        self.assertIn("Now 500 writes/s.", shown)
-        self.assertIn("| 256 | native | 7.00 |", shown)
-        self.assertNotIn("700", shown.partition("## Separate measurements")[0])
+        old["versions"] = {"troupe": "old"}
+        shown = page_of({"restart": old, "failover": new})
+        self.assertIn("`bench/restart`, commit old", shown)
+        self.assertIn("`bench/failover`, commit abc, etcd 3", shown)
 
     def test_what_was_not_measured_or_failed_is_not_judged(self):
         for found in targets.verdicts({}):
@@ -99,16 +86,17 @@ class ReportTest(unittest.TestCase):
         self.assertIsNone(judged("leader partitioned", {"failover": failover(100)}).met)
 
     def test_the_page_has_a_line_for_each_target_and_says_what_failed(self):
-        run = run_of({"writes": writes((100, 900), (100, 800)),
-                      "restart": {"command": "bench/restart", "error": "no room"}})
-        text = page.of(run, [("bench-writes.svg", "writes"), ("bench-reads.svg", "reads")])
+        text = page_of({"failover": failover(100), "inprocess": overload((1000, 900), (1000, 800)),
+                        "restart": {"command": "bench/restart", "error": "no room"}},
+                       [("bench-failover.svg", "gaps"), ("bench-memory.svg", "memory")])
         for target in targets.TARGETS:
-            self.assertIn(f"| {target.claim} | {target.wanted} |", text)
-        self.assertIn("## Writes", text)
-        self.assertIn("| 256 | native | 850 (800 .. 900) |", text)
-        self.assertIn("![writes](../images/bench-writes.svg)", text)
-        self.assertNotIn("bench-reads.svg", text)
-        self.assertIn("Failed: no room", text)
+            self.assertEqual(text.count(f"| {target.claim} | {target.wanted} |"),
+                             target.source in ("failover", "inprocess"))
+        self.assertLessEqual({target.source for target in targets.TARGETS}, set(page.TITLES))
+        self.assertIn("offered | 850 (800 .. 900) |", text)
+        self.assertIn("![gaps](../images/bench-failover.svg)", text)
+        self.assertNotIn("bench-memory.svg", text)
+        self.assertIn("failed: no room", text)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,62 @@
+"""peer_programs: builds the systems that Troupe is compared with, from their package registries.
+
+Each has a folder of its own. After changing a version here, delete that folder.
+"""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+BENCH = pathlib.Path(__file__).resolve().parent.parent
+RNACOS = "0.8.8"
+ETCD = "v3.7.5"
+DRAGONBOAT = "v4.0.0-20250723143628-076c7f6497dc"
+ETCD_SERVER = "go.etcd.io/etcd/server/v3"
+TOOLS = {"go": "Go 1.21 or later", "cargo": "a current Rust toolchain"}
+
+
+def run(folder: pathlib.Path, tool: str, *arguments: str) -> None:
+    if not shutil.which(tool):
+        raise SystemExit(f"{tool} is not in PATH; building {folder.name} needs {TOOLS[tool]}")
+    folder.mkdir(parents=True, exist_ok=True)
+    # Go then fetches the newer toolchain that a module may ask for.
+    environment = {"GOTOOLCHAIN": "auto", **os.environ, "GOWORK": "off"}
+    if subprocess.run([tool, *arguments], cwd=folder, env=environment, stdout=sys.stderr,
+                      stdin=subprocess.DEVNULL, check=False).returncode != 0:
+        raise SystemExit(f"{tool} {arguments[0]} failed; building {folder.name} needs "
+                         f"{TOOLS[tool]} and its package registry")
+
+
+def build_go(folder: pathlib.Path, program: str, package: str) -> None:
+    run(folder, "go", "build", "-mod=mod", "-buildvcs=false", "-o", program, package)
+
+
+def build_go_load(folder: pathlib.Path, source: str, *modules: str) -> None:
+    """Builds bench/SOURCE as FOLDER/load, in a module that requires `modules`."""
+    if not (folder / "go.mod").exists():
+        run(folder, "go", "mod", "init", "load")
+    run(folder, "go", "get", *modules)
+    shutil.copy(BENCH / source / "main.go", folder)
+    build_go(folder, "load", ".")
+
+
+def build_etcd(peers: pathlib.Path) -> None:
+    build_go_load(peers / "etcd", "etcd_load", f"{ETCD_SERVER}@{ETCD}",
+                  f"go.etcd.io/etcd/client/v3@{ETCD}")
+    build_go(peers / "etcd", "etcd", ETCD_SERVER)
+
+
+def build_dragonboat(peers: pathlib.Path) -> None:
+    build_go_load(peers / "dragonboat", "dragonboat_load",
+                  f"github.com/lni/dragonboat/v4@{DRAGONBOAT}")
+
+
+def build_rnacos(peers: pathlib.Path) -> None:
+    if not (peers / "rnacos" / "bin" / "rnacos").exists():
+        run(peers / "rnacos", "cargo", "install", "rnacos", "--version", RNACOS, "--locked",
+            "--root", ".")
+
+
+BUILDERS = {"r-nacos": build_rnacos, "etcd": build_etcd, "dragonboat": build_dragonboat}

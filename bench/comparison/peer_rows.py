@@ -1,0 +1,108 @@
+"""peer_rows: the loads of bench/peers, the systems that run each, and Troupe's targets."""
+
+import dataclasses
+
+from comparison.peer_loads import Load, actors, dragonboat, idle_memory, in_process, nacos, puts
+
+PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", "baseline")
+
+
+@dataclasses.dataclass(frozen=True)
+class Side:
+    """A system under a load. `system` names a cluster of the pool; None needs no cluster."""
+
+    name: str
+    system: str | None
+    load: Load
+
+
+@dataclasses.dataclass(frozen=True)
+class Comparison:
+    """A figure of the side `ours`, divided by that of `theirs` if there is one."""
+
+    theirs: str | None
+    at_least: float | None = None
+    at_most: float | None = None
+    ours: str = "Troupe"
+    figure: str = "rate"
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    title: str
+    sides: list[Side]
+    comparisons: list[Comparison]
+
+
+def beside(load: Load, *systems: str) -> list[Side]:
+    return [Side(system, system, load) for system in ("Troupe", *systems)]
+
+
+def beside_both(title: str, load: str, at_least: float) -> Row:
+    return Row(title, beside(nacos(load), "r-nacos", "Nacos"),
+               [Comparison("r-nacos", at_least), Comparison("Nacos")])
+
+
+def beside_rnacos(title: str, load: Load, at_least: float | None = None) -> Row:
+    return Row(title, beside(load, "r-nacos"), [Comparison("r-nacos", at_least)])
+
+
+def two_threads(title: str, load: str) -> Row:
+    """Eight calls in flight per connection leave more of the cores to the node."""
+    return Row(title, [Side(name, name, nacos(load, "--depth", 8))
+                       for name in ("2 threads", "1 thread")],
+               [Comparison("1 thread", 1.8, ours="2 threads")])
+
+
+ONE_PER_NODE = ("--connections", 3)
+MIXED = ("--write-every", 100)
+
+# Neighbouring rows share their clusters. Memory is first, so that its clusters are empty.
+ROWS = {
+    "memory": Row("idle memory of three nodes", beside(idle_memory, "r-nacos"),
+                  [Comparison("r-nacos", at_most=1, figure="mib")]),
+    "query": beside_both("service query, 10 instances", "query", 3),
+    "read": beside_both("configuration read, 1 KB", "read", 2),
+    "ephemeral": beside_both("ephemeral registration", "ephemeral", 2.3),
+    "persistent": beside_both("persistent registration", "persistent", 1.3),
+    "publish": beside_both("publish, 1 KB", "publish", 3),
+    "publish_single": beside_rnacos("publish, one client per node",
+                                    nacos("publish", *ONE_PER_NODE), 1),
+    "read_single": Row(
+        "configuration read, one client per node",
+        [*beside(nacos("read", *ONE_PER_NODE), "r-nacos"),
+         Side("`--lease-reads`", "lease", nacos("read", *ONE_PER_NODE))],
+        [Comparison("r-nacos"), Comparison("r-nacos", 1, ours="`--lease-reads`")]),
+    "query_http": beside_rnacos("service query over HTTP", nacos("query", over_http=True), 1.6),
+    "read_http": beside_rnacos("configuration read over HTTP", nacos("read", over_http=True), 1.6),
+    "query_mixed": beside_rnacos("service query, 1% writes", nacos("query", *MIXED)),
+    "read_mixed": beside_rnacos("configuration read, 1% writes", nacos("read", *MIXED)),
+    "group": Row(
+        "4,096 writes in flight",
+        [Side("one group", None, in_process(64)), Side("100 groups", None, in_process(64, 100)),
+         Side("dragonboat", None, dragonboat(64))],
+        [Comparison("dragonboat", 1.6, ours="one group"),
+         Comparison("one group", 0.9, ours="100 groups")]),
+    "group_shallow": Row(
+        "64 writes in flight",
+        [Side("one group", None, in_process(1)), Side("100 groups", None, in_process(1, 100))],
+        [Comparison("one group", 0.7, ours="100 groups")]),
+    "kv": Row(
+        "key-value puts, 256 clients",
+        [Side("native client", "Troupe", puts("native")), Side("HTTP", "Troupe", puts("http")),
+         Side("etcd", "etcd", puts("etcd"))],
+        [Comparison("etcd", 13, ours="native client"), Comparison("etcd", 5, ours="HTTP")]),
+    "actors": Row(
+        "durable actors, 256 clients",
+        [Side("calls", "actors", actors("call")), Side("`kv` puts", "actors", actors("put"))],
+        [Comparison("`kv` puts", 0.7, ours="calls")]),
+    "push": Row("push to a subscriber on another node",
+                beside(nacos("push", "--connections", 1, to_other_node=True), "baseline"),
+                [Comparison(None, at_most=5, figure="p50_ms"),
+                 Comparison("baseline", figure="p50_ms")]),
+    "push_1000": Row("push to 1,000 subscribers",
+                     beside(nacos("push", "--connections", 1000), "baseline"),
+                     [Comparison("baseline", at_most=0.5, figure="p99_ms")]),
+    "query_threads": two_threads("service query, one node", "query"),
+    "read_threads": two_threads("configuration read, one node", "read"),
+}
