@@ -76,6 +76,7 @@ endforeach()
 troupe_tests(raft COUNTS_MUCH DEPENDS troupe_raft_script
              WITHOUT ${raft_script_main} ${raft_script_sources})
 troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
+troupe_tests(placement COUNTS_MUCH DEPENDS troupe::placement)
 troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
 troupe_tests(groups DEPENDS troupe::groups RocksDB::rocksdb-shared)

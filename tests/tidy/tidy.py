@@ -11,8 +11,8 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "persistence", "actors", "groups", "durable", "processors", "http",
-         "server", "nacos", "apps"]
+ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "durable", "processors",
+         "http", "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
           "client": "groups", "node": "groups", "test_replica": "groups", "caf": "groups",
@@ -109,8 +109,8 @@ def public_only(file):
 
 
 def purity(file):
-    """The core knows neither libraries nor clocks, threads and chance."""
-    if file.folder != "raft":
+    """The core and the placement rules use no library, clock, thread or randomness."""
+    if file.folder not in ("raft", "placement"):
         return
     for number, line in enumerate(file.lines, 1):
         if IMPURE.search(line):

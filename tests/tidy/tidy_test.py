@@ -29,6 +29,8 @@ class RulesTest(unittest.TestCase):
             ("arrow", "troupe/processor.hpp", '// processor\n#include "actors/caf.hpp"\n'),
             ("purity", "raft/a.cpp", "#include <chrono>\n"),
             ("purity", "raft/a.cpp", "#include <caf/all.hpp>\n"),
+            ("purity", "placement/a.cpp", "#include <random>\n"),
+            ("arrow", "placement/a.cpp", '#include "persistence/state.hpp"\n'),
             ("line", "http/a.cpp", "//" + "x" * 99 + "\n"),
             ("tab", "http/a.cpp", "\tint x;\n"),
             ("blank", "http/a.cpp", "int x; \n"),

@@ -1,0 +1,185 @@
+// The commands that create, adopt and remove apps and groups.
+#include <bit>
+#include <set>
+#include <utility>
+
+#include "placement/directory/apply.hpp"
+#include "placement/directory/group_changes.hpp"
+
+namespace troupe::placement {
+namespace {
+
+bool is_valid_app(const std::string& name, std::size_t shard_count) {
+  return !name.empty() && std::has_single_bit(shard_count) && shard_count <= shards_max;
+}
+
+std::string shard_name(const std::string& app, std::size_t shard) {
+  return app + ':' + std::to_string(shard);
+}
+
+outcome check_new_group(const directory& state, const std::string& name, const new_group& group) {
+  if (name.empty() || group.id.is_none()) return reject(rejection_code::invalid_argument);
+  if (state.groups.size() >= groups_max) return reject(rejection_code::too_many_groups);
+  if (const auto* other = lookup(state.group_ids, name)) {
+    return reject(rejection_code::name_in_use, {}, *other);
+  }
+  if (state.groups.contains(group.id) || state.removed.contains(group.id)) {
+    return reject(rejection_code::id_in_use, {}, group.id);
+  }
+  return check_node_list(state, group.voters);
+}
+
+outcome check_shards(const directory& state, const create_app& asked) {
+  std::set<group_id> ids;
+  for (std::size_t i = 0; i < asked.shards.size(); ++i) {
+    const auto& shard = asked.shards[i];
+    if (auto valid = check_new_group(state, shard_name(asked.name, i), shard); !valid) return valid;
+    if (!ids.insert(shard.id).second) return reject(rejection_code::id_in_use, {}, shard.id);
+    for (const node_id id : shard.voters) {
+      if (!state.nodes.at(id).supports(asked.name, asked.version)) {
+        return reject(rejection_code::unsupported_version, id, shard.id);
+      }
+    }
+  }
+  return {};
+}
+
+group_record& insert_group(directory& state, group_id id, const std::string& name,
+                           const std::string& app) {
+  state.group_ids[name] = id;
+  auto& group = state.groups[id];
+  group.id = id;
+  group.name = name;
+  group.app = app;
+  return group;
+}
+
+void found_group(directory& state, group_record& group, const node_list& voters, generation now) {
+  for (const node_id id : voters) {
+    group.initial_voters[id] = state.nodes.at(id).description.storage_id;
+  }
+  group.settled_voters = voters;
+  set_desired(group, state.placement_of(group, voters), now);
+}
+
+/// A rescue may have rolled the directory back, so its deletion orders are withdrawn. Replicas
+/// outside `peers` get new orders when the new generation converges.
+void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
+                     generation now) {
+  end_move(state, group);
+  for (const auto& [id, order] : std::exchange(group.retiring, {})) {
+    group.leaving = with(std::move(group.leaving), id);
+  }
+  for (const node_id id : peers.learners) group.leaving = with(std::move(group.leaving), id);
+  group.settled_voters = peers.voters;
+  group.possible_voters.clear();
+  set_desired(group, state.placement_of(group, peers.voters), now);
+}
+
+outcome check_unregistered(const directory& state, const std::string& name) {
+  for (const auto& [id, node] : state.nodes) {
+    if (!node.is_down() && node.description.supported.contains(name)) {
+      return reject(rejection_code::still_registered, id);
+    }
+  }
+  return {};
+}
+
+void replace_with_tombstone(directory& state, group_id id, generation now) {
+  auto& group = state.groups.at(id);
+  end_move(state, group);
+  state.group_ids.erase(group.name);
+  state.groups.erase(id);
+  state.removed[id] = now;
+}
+
+}  // namespace
+
+outcome apply(directory& state, const entry_stamp& entry, const create_app& asked) {
+  const auto count = asked.shards.size();
+  if (!is_valid_app(asked.name, count)) return reject(rejection_code::invalid_argument);
+  if (state.apps.contains(asked.name) || state.group_ids.contains(asked.name)) {
+    return reject(rejection_code::name_in_use);
+  }
+  if (state.groups.size() + count > groups_max) return reject(rejection_code::too_many_groups);
+  if (auto valid = check_shards(state, asked); !valid) return valid;
+
+  state.apps[asked.name] = {asked.name, static_cast<std::uint32_t>(count), asked.version};
+  for (std::size_t i = 0; i < count; ++i) {
+    auto& shard = insert_group(state, asked.shards[i].id, shard_name(asked.name, i), asked.name);
+    found_group(state, shard, asked.shards[i].voters, entry.position);
+  }
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const create_group& asked) {
+  if (state.apps.contains(asked.name)) return reject(rejection_code::name_in_use);
+  if (auto valid = check_new_group(state, asked.name, asked.group); !valid) return valid;
+  auto& group = insert_group(state, asked.group.id, asked.name, {});
+  found_group(state, group, asked.group.voters, entry.position);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const adopt_group& asked) {
+  const auto& peers = asked.peers;
+  if (peers.is_joint() || (asked.app && !is_valid_app(asked.app->name, asked.app->shard_count))) {
+    return reject(rejection_code::invalid_argument);
+  }
+  if (auto valid = check_node_list(state, peers.voters); !valid) return valid;
+  if (auto valid = check_node_list(state, peers.members()); !valid) return valid;
+
+  auto* group = lookup(state.groups, asked.id);
+  if (group == nullptr) {
+    if (auto valid = check_new_group(state, asked.name, {asked.id, peers.voters}); !valid) {
+      return valid;
+    }
+    if (asked.app) state.apps.try_emplace(asked.app->name, *asked.app);
+    group = &insert_group(state, asked.id, asked.name, asked.app ? asked.app->name : "");
+  } else if (group->name != asked.name) {
+    return reject(rejection_code::id_in_use, {}, asked.id);
+  } else if (state.mode == placement_mode::running) {
+    return reject(rejection_code::placement_running, {}, asked.id);
+  }
+  reset_placement(state, *group, peers, entry.position);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& /*entry*/, const activate_version& asked) {
+  auto* app = lookup(state.apps, asked.app);
+  if (app == nullptr) return reject(rejection_code::unknown_app);
+  for (const auto& [id, node] : state.nodes) {
+    if (node.description.supported.contains(asked.app) &&
+        !node.supports(asked.app, asked.version)) {
+      return reject(rejection_code::unsupported_version, id);
+    }
+  }
+  app->active_version = asked.version;
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const remove_app& asked) {
+  if (!state.apps.contains(asked.name)) return reject(rejection_code::unknown_app);
+  if (auto unregistered = check_unregistered(state, asked.name); !unregistered) return unregistered;
+  std::vector<group_id> shards;
+  for (const auto& [id, group] : state.groups) {
+    if (group.app == asked.name) shards.push_back(id);
+  }
+  for (const group_id id : shards) replace_with_tombstone(state, id, entry.position);
+  state.apps.erase(asked.name);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const remove_group& asked) {
+  const auto* group = lookup(state.groups, asked.group);
+  if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
+  if (group->is_shard() || asked.group == directory_group) {
+    return reject(rejection_code::invalid_argument, {}, asked.group);
+  }
+  if (auto unregistered = check_unregistered(state, group->name); !unregistered) {
+    return unregistered;
+  }
+  replace_with_tombstone(state, asked.group, entry.position);
+  return {};
+}
+
+}  // namespace troupe::placement

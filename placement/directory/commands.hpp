@@ -1,0 +1,129 @@
+// commands: the entries of the directory's log. Independent of their encoding and of who proposes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "placement/directory/records.hpp"
+
+namespace troupe::placement {
+
+// ---- nodes --------------------------------------------------------------------------------------
+
+/// Adds a node, as a learner of the groups that are on every node, or updates its description.
+/// A new storage ID is accepted only if the node could be removed.
+struct register_node {
+  node_id node;
+  node_description description;
+};
+
+/// The node must be no voter, and no member of a shard: drain it first.
+struct remove_node {
+  node_id node;
+};
+
+struct set_down {
+  node_id node;
+  bool is_down = true;
+};
+
+struct set_draining {
+  node_id node;
+  bool is_draining = true;
+};
+
+// ---- apps and groups ----------------------------------------------------------------------------
+
+/// The proposer chooses the id: a counter would repeat ids after a rescue of the directory.
+struct new_group {
+  group_id id;
+  node_list voters;
+};
+
+/// Shard `i` is named `NAME:i`.
+struct create_app {
+  std::string name;
+  std::uint32_t version = 0;
+  std::vector<new_group> shards;
+};
+
+/// A group that is on every node.
+struct create_group {
+  std::string name;
+  new_group group;
+};
+
+/// Records a group's actual configuration as its desired placement. For a group that the directory
+/// knows already, which is needed after a rescue, placement must be paused or disabled.
+struct adopt_group {
+  group_id id;
+  std::string name;
+  raft::configuration peers;
+  std::optional<app_record> app;  ///< of a shard; recorded unless the app is known
+};
+
+/// Every node that registers the app must support the version, even one that is down.
+struct activate_version {
+  std::string app;
+  std::uint32_t version = 0;
+};
+
+/// No node that is up may still register the app.
+struct remove_app {
+  std::string name;
+};
+
+/// For a group that is no shard. No node that is up may still register its processor.
+struct remove_group {
+  group_id group;
+};
+
+// ---- placement ----------------------------------------------------------------------------------
+
+/// Repeating it changes the settings, and does not end a pause. There is no way back.
+struct enable_placement {
+  std::uint32_t replicas = 3;
+  std::uint64_t repair_after_ms = 300'000;
+};
+
+struct set_paused {
+  bool is_paused = true;
+};
+
+/// A repair or an operator's move replaces a move in progress.
+struct move_group {
+  group_id group;
+  generation expected;  ///< the generation that the proposer saw
+  node_list voters;
+  move_reason reason = move_reason::requested;
+};
+
+/// Returns the group to its settled voters, under a new generation.
+struct cancel_move {
+  group_id group;
+  generation expected;
+};
+
+/// From a group's leader; see reconcile.hpp.
+struct report_converged {
+  group_id group;
+  generation reached;
+  raft::log_position entry;
+};
+
+/// From a node that has synced its tombstone and erased the state; see replica_rule.hpp.
+struct confirm_deletion {
+  group_id group;
+  node_id node;
+  generation order;
+};
+
+using command =
+    std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
+                 adopt_group, activate_version, remove_app, remove_group, enable_placement,
+                 set_paused, move_group, cancel_move, report_converged, confirm_deletion>;
+
+}  // namespace troupe::placement

@@ -1,0 +1,32 @@
+#include "placement/directory/move_limits.hpp"
+
+namespace troupe::placement {
+
+bool holds_slot(const group_record& group, node_id node, move_reason reason) {
+  return group.move && is_balancing(group.move->reason) == is_balancing(reason) &&
+         has(group.move->nodes, node);
+}
+
+node_list nodes_of_move(const directory& state, const group_record& group, const node_list& voters,
+                        std::uint64_t now_ms) {
+  const auto& from = group.desired;
+  const auto to = state.placement_of(group, voters);
+  node_list nodes;
+  for (const auto& [id, node] : state.nodes) {
+    const bool is_involved = from.is_voter(id) != to.is_voter(id) ||
+                             from.is_learner(id) != to.is_learner(id) ||
+                             (group.move && has(group.move->nodes, id));
+    if (is_involved && !state.is_lost(node, now_ms)) nodes.push_back(id);
+  }
+  return nodes;
+}
+
+bool is_half_down(const directory& state) {
+  return 2 * state.down_count() >= state.nodes.size();
+}
+
+bool is_cooling_down(const group_record& group, std::uint64_t now_ms) {
+  return group.balanced_at_ms && !has_passed(balancing_cooldown_ms, *group.balanced_at_ms, now_ms);
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,171 @@
+// records: the state of the directory: which nodes, apps and groups exist, and where each group
+// should be. Only apply.hpp changes it. Independent of storage, encoding and clocks.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "raft/configuration.hpp"
+#include "raft/types.hpp"
+#include "raft/vote_guard.hpp"
+
+namespace troupe::placement {
+
+using raft::group_id;
+using raft::node_id;
+
+/// Sorted and free of duplicates, like the lists of raft::configuration.
+using node_list = std::vector<node_id>;
+
+inline constexpr std::size_t nodes_max = 25;
+inline constexpr std::size_t groups_max = 10'000;
+inline constexpr std::size_t shards_max = 256;
+
+inline constexpr group_id directory_group{1};
+
+/// The term and index of the directory entry that made a decision. A distinct type, because it must
+/// never be compared with a position in the log of the group that it places.
+struct generation {
+  raft::term term;
+  raft::log_index index;
+  friend auto operator<=>(const generation&, const generation&) = default;
+};
+
+/// Both ends are included.
+struct version_range {
+  std::uint32_t first = 0;
+  std::uint32_t last = 0;
+  friend bool operator==(const version_range&, const version_range&) = default;
+};
+
+/// What a node declares about itself.
+struct node_description {
+  std::uint64_t storage_id = 0;
+  std::string zone;
+  std::uint32_t weight = 1;
+  std::map<std::string, version_range> supported;  ///< apps and processors, by name
+  friend bool operator==(const node_description&, const node_description&) = default;
+};
+
+/// The moves in progress that count against one node; see move_limits.hpp.
+struct move_counts {
+  std::uint32_t repairs = 0;
+  std::uint32_t balancing = 0;
+  friend bool operator==(const move_counts&, const move_counts&) = default;
+};
+
+struct node_record {
+  node_id id;
+  node_description description;
+  std::optional<std::uint64_t> down_since_ms;
+  bool is_draining = false;
+  move_counts moves;  ///< always the sum over the groups' `move`
+
+  [[nodiscard]] bool is_down() const { return down_since_ms.has_value(); }
+  [[nodiscard]] bool supports(const std::string& app, std::uint32_t version) const;
+  friend bool operator==(const node_record&, const node_record&) = default;
+};
+
+struct app_record {
+  std::string name;
+  std::uint32_t shard_count = 1;
+  std::uint32_t active_version = 0;
+  friend bool operator==(const app_record&, const app_record&) = default;
+};
+
+enum class move_reason : std::uint8_t {
+  node_lost,
+  node_draining,
+  requested,    ///< by an operator
+  voter_count,  ///< the group has too many or too few voters, or a shard has learners
+  zone_spread,
+  load,
+};
+
+struct move_record {
+  move_reason reason = move_reason::requested;
+  node_list nodes;  ///< those that the move counts against
+  friend bool operator==(const move_record&, const move_record&) = default;
+};
+
+struct deletion_order {
+  placement::generation generation;
+  /// A committed entry of the group's log, from which on the node is no member.
+  raft::log_position converged;
+  friend bool operator==(const deletion_order&, const deletion_order&) = default;
+};
+
+struct group_record {
+  group_id id;
+  std::string name;
+  std::string app;  ///< empty: not a shard, so the group is on every node
+  /// With their storage IDs. Never changes; empty if the group is older than the directory.
+  std::map<node_id, std::uint64_t> initial_voters;
+
+  raft::configuration desired;       ///< never joint
+  placement::generation generation;  ///< of `desired`
+  bool is_converged = false;         ///< the leader has reported reaching `generation`
+  node_list settled_voters;          ///< as last converged; a cancelled move returns to them
+  node_list possible_voters;         ///< those, and every voter that was desired since
+  std::optional<move_record> move;
+  std::optional<std::uint64_t> balanced_at_ms;  ///< the start of the latest move but a repair
+
+  /// No longer desired, but possibly still members. They keep their replicas.
+  node_list leaving;
+  /// No longer members. The group is not placed on them until they confirm the deletion.
+  std::map<node_id, deletion_order> retiring;
+
+  [[nodiscard]] bool is_shard() const { return !app.empty(); }
+  /// Whether the node is, or may still be, a member.
+  [[nodiscard]] bool counts_on(node_id node) const;
+  friend bool operator==(const group_record&, const group_record&) = default;
+};
+
+enum class placement_mode : std::uint8_t {
+  disabled,  ///< every group is on every node, and leaders do not reconcile
+  running,
+  paused,  ///< moves in progress finish, and only an operator starts new ones
+};
+
+struct directory {
+  placement_mode mode = placement_mode::disabled;
+  std::uint32_t replicas = 3;  ///< voters per shard
+  std::uint64_t repair_after_ms = 300'000;
+  std::optional<std::uint64_t> load_moved_at_ms;  ///< when a move for load last converged
+
+  std::map<node_id, node_record> nodes;
+  std::map<std::string, app_record> apps;
+  std::map<group_id, group_record> groups;
+  std::map<std::string, group_id> group_ids;  ///< `groups` by name
+  std::map<group_id, generation> removed;     ///< tombstones; these ids are never used again
+
+  [[nodiscard]] bool is_lost(const node_record& node, std::uint64_t now_ms) const;
+  [[nodiscard]] std::size_t down_count() const;
+  /// The configuration with these voters and the learners that the group needs.
+  [[nodiscard]] raft::configuration placement_of(const group_record& group, node_list voters) const;
+  friend bool operator==(const directory&, const directory&) = default;
+};
+
+/// Whether `span_ms` have passed since `since_ms`. False if the time went backwards.
+constexpr bool has_passed(std::uint64_t span_ms, std::uint64_t since_ms, std::uint64_t now_ms) {
+  return now_ms >= since_ms && now_ms - since_ms >= span_ms;
+}
+
+bool has(std::span<const node_id> nodes, node_id node);
+node_list with(node_list nodes, node_id node);
+node_list without(node_list nodes, node_id node);
+
+/// The record with this key, or null.
+template <class Map>
+auto* lookup(Map& records, const typename Map::key_type& key) {
+  const auto found = records.find(key);
+  return found == records.end() ? nullptr : &found->second;
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,89 @@
+// The stages that transfer leadership.
+#include <algorithm>
+#include <cstdint>
+#include <unordered_map>
+
+#include "placement/planner/stages.hpp"
+
+namespace troupe::placement {
+namespace {
+
+/// How many groups each node will lead once the plan's transfers have happened.
+class leader_counts {
+ public:
+  leader_counts(load_table& table, plan& out) : table_(&table), out_(&out) {
+    for (const auto& group : table.groups()) {
+      if (group.report != nullptr) ++nodes_[group.report->leader].led;
+    }
+    for (const auto& transfer : out.transfers) count(transfer);
+  }
+
+  std::uint32_t led_by(node_id node) { return nodes_[node].led; }
+
+  /// The up-to-date voter that leads the fewest groups, if fewer than `led_below`; otherwise none.
+  node_id successor(const group_load& group, std::uint32_t led_below) {
+    const auto& report = *group.report;
+    node_id best;
+    if (is_busy(report.leader)) return best;
+    for (const node_id id : group.voters()) {
+      if (id == report.leader || led_by(id) >= led_below) continue;
+      if (!is_busy(id) && table_->node(id).is_available() && report.peers.is_voter(id) &&
+          has(report.caught_up, id)) {
+        best = id;
+        led_below = led_by(id);
+      }
+    }
+    return best;
+  }
+
+  void transfer(const group_load& group, node_id to, transfer_reason reason) {
+    out_->transfers.push_back({group.record->id, group.report->leader, to, reason});
+    count(out_->transfers.back());
+  }
+
+ private:
+  struct counts {
+    std::uint32_t led = 0;
+    std::uint32_t transfers = 0;
+  };
+
+  bool is_busy(node_id node) { return nodes_[node].transfers >= transfers_per_node_max; }
+
+  void count(const leader_transfer& transfer) {
+    --nodes_[transfer.from].led;
+    ++nodes_[transfer.from].transfers;
+    ++nodes_[transfer.to].led;
+    ++nodes_[transfer.to].transfers;
+  }
+
+  const load_table* table_;
+  plan* out_;
+  std::unordered_map<node_id, counts> nodes_;
+};
+
+}  // namespace
+
+void move_leaders_off_draining_nodes(load_table& table, plan& out) {
+  if (std::ranges::none_of(table.nodes(), &node_load::is_draining)) return;
+  leader_counts leaders(table, out);
+  for (const auto& group : table.groups()) {
+    if (group.report == nullptr || !table.node(group.report->leader).is_draining) continue;
+    const node_id to = leaders.successor(group, UINT32_MAX);
+    if (!to.is_none()) leaders.transfer(group, to, transfer_reason::node_draining);
+  }
+}
+
+void balance_leaders(load_table& table, plan& out) {
+  leader_counts leaders(table, out);
+  for (const auto& group : table.groups()) {
+    if (group.report == nullptr || group.is_planned || !group.record->is_converged) continue;
+    const node_id from = group.report->leader;
+    if (table.node(from).is_draining) continue;
+    // The successor must lead at least 2 groups fewer, and over 5% fewer.
+    const auto led = leaders.led_by(from);
+    const node_id to = leaders.successor(group, led - std::max(led / 20, 1U));
+    if (!to.is_none()) leaders.transfer(group, to, transfer_reason::leader_count);
+  }
+}
+
+}  // namespace troupe::placement

@@ -1,0 +1,36 @@
+// node_checks: whether an operator can stop or drain a node, and if not, why. Changes nothing, and
+// is independent of the move limits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "placement/directory/records.hpp"
+#include "placement/directory/rejection.hpp"
+#include "placement/planner/plan.hpp"
+#include "placement/planner/reports.hpp"
+#include "raft/expected.hpp"
+
+namespace troupe::placement {
+
+/// The groups that would, or might, have no quorum without the node. Empty: it can stop.
+raft::expected<std::vector<wait>, rejection> check_stop(const directory& state,
+                                                        const cluster_reports& reports,
+                                                        node_id node);
+
+struct drain_status {
+  std::size_t groups_left = 0;  ///< shards that count on the node, and other groups it may vote in
+  std::size_t leaders_left = 0;
+  std::vector<wait> obstacles;  ///< empty: the drain can finish
+
+  /// Then the node can be removed.
+  [[nodiscard]] bool is_done() const { return groups_left == 0 && leaders_left == 0; }
+};
+
+/// The node need not be draining yet.
+raft::expected<drain_status, rejection> check_drain(const directory& state,
+                                                    const cluster_reports& reports, node_id node,
+                                                    std::uint64_t now_ms);
+
+}  // namespace troupe::placement
