@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <memory>
 
+#include "actors/striped_cache.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
@@ -12,6 +13,7 @@ namespace troupe::http {
 namespace {
 
 constexpr std::size_t key_bytes_min = 32;
+constexpr std::size_t verified_bytes_max = 4U << 20U;
 constexpr const char* user_claim = "sub";
 constexpr const char* expiry_claim = "exp";
 constexpr const char* revision_claim = "rev";
@@ -39,7 +41,39 @@ jwt_ptr decode(const std::string& token, const std::string& key) {
   return jwt_ptr(failed == 0 ? raw : nullptr);
 }
 
+struct verified_token {
+  token_claims claims;
+  std::uint64_t expiry_s = 0;
+};
+
+/// Checks everything but the expiry.
+raft::expected<verified_token, token_fault> verify_token(const std::string& token,
+                                                         const std::string& key) {
+  if (token.find('\0') != std::string::npos || !decode(token, {})) {
+    return raft::unexpected(token_fault::invalid);
+  }
+  const auto read = decode(token, key);
+  // The algorithm is ours to choose and not the token's.
+  if (!read || jwt_get_alg(read.get()) != algorithm_for(key)) {
+    return raft::unexpected(token_fault::bad_signature);
+  }
+  const char* user = jwt_get_grant(read.get(), user_claim);
+  const long expiry = jwt_get_grant_int(read.get(), expiry_claim);
+  const long revision = jwt_get_grant_int(read.get(), revision_claim);
+  // What a token lacks is read as -1.
+  if (user == nullptr || expiry < 0 || revision < 0) return raft::unexpected(token_fault::invalid);
+  return verified_token{{user, static_cast<std::uint64_t>(revision)},
+                        static_cast<std::uint64_t>(expiry)};
+}
+
 }  // namespace
+
+struct token_signer::verified_tokens {
+  actors::striped_cache<verified_token> by_text{verified_bytes_max};
+};
+
+token_signer::token_signer(token_key key, std::chrono::seconds lifetime)
+    : key_(std::move(key)), lifetime_(lifetime), verified_(std::make_shared<verified_tokens>()) {}
 
 raft::expected<token_key, std::string> token_key::parse(std::string_view base64) {
   auto bytes = base64_decode(base64);
@@ -86,21 +120,15 @@ std::optional<std::string> token_signer::sign(const token_claims& claims,
 
 raft::expected<token_claims, token_fault> token_signer::read(const std::string& token,
                                                              std::uint64_t now_s) const {
-  if (token.find('\0') != std::string::npos || !decode(token, {})) {
-    return raft::unexpected(token_fault::invalid);
+  auto known = verified_->by_text.find(token);
+  if (!known) {
+    auto checked = verify_token(token, key_.bytes());
+    if (!checked) return raft::unexpected(checked.error());
+    known = std::make_shared<const verified_token>(std::move(*checked));
+    verified_->by_text.put(token, known, known->claims.user.capacity());
   }
-  const auto read = decode(token, key_.bytes());
-  // The algorithm is ours to choose and not the token's.
-  if (!read || jwt_get_alg(read.get()) != algorithm_for(key_.bytes())) {
-    return raft::unexpected(token_fault::bad_signature);
-  }
-  const char* user = jwt_get_grant(read.get(), user_claim);
-  const long expiry = jwt_get_grant_int(read.get(), expiry_claim);
-  const long revision = jwt_get_grant_int(read.get(), revision_claim);
-  // What a token lacks is read as -1.
-  if (user == nullptr || expiry < 0 || revision < 0) return raft::unexpected(token_fault::invalid);
-  if (static_cast<std::uint64_t>(expiry) <= now_s) return raft::unexpected(token_fault::expired);
-  return token_claims{user, static_cast<std::uint64_t>(revision)};
+  if (known->expiry_s <= now_s) return raft::unexpected(token_fault::expired);
+  return known->claims;
 }
 
 }  // namespace troupe::http

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,8 +43,7 @@ class token_signer {
  public:
   /// The algorithm follows the length of the key: HS256 from 32 bytes, HS384 from 48, HS512 from
   /// 64.
-  token_signer(token_key key, std::chrono::seconds lifetime)
-      : key_(std::move(key)), lifetime_(lifetime) {}
+  token_signer(token_key key, std::chrono::seconds lifetime);
 
   /// Nothing when the user's name is no UTF-8, which JSON cannot hold.
   [[nodiscard]] std::optional<std::string> sign(const token_claims& claims,
@@ -53,8 +53,12 @@ class token_signer {
   [[nodiscard]] std::chrono::seconds lifetime() const { return lifetime_; }
 
  private:
+  struct verified_tokens;
+
   token_key key_;
   std::chrono::seconds lifetime_;
+  /// Clients send the same token with every request. Limit: 4 MiB, least recently used first.
+  std::shared_ptr<verified_tokens> verified_;
 };
 
 }  // namespace troupe::http

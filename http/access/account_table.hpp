@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/read_mostly_mutex.hpp"
 #include "processors/configuration/account_observer.hpp"
 
 namespace troupe::http {
@@ -97,7 +97,7 @@ class account_table final : public processors::auth::account_observer {
   /// What is being told anew stands beside what is known until it is complete.
   tables& told() { return loading_ ? *loading_ : known_; }
 
-  mutable std::mutex guard_;
+  mutable actors::read_mostly_mutex guard_;
   tables known_;
   std::optional<tables> loading_;
   bool loaded_ = false;

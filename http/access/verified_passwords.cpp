@@ -2,7 +2,9 @@
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/rand.h>
+#include <sys/random.h>
+
+#include <shared_mutex>
 
 #include "codec/invariant.hpp"
 
@@ -10,7 +12,8 @@ namespace troupe::http {
 
 verified_passwords::verified_passwords(std::chrono::milliseconds lifetime, std::size_t entries_max)
     : lifetime_(lifetime), entries_max_(entries_max) {
-  if (RAND_bytes(secret_.data(), static_cast<int>(secret_.size())) != 1) {
+  // Initializing OpenSSL's generator would cost memory on nodes that never check a password.
+  if (getentropy(secret_.data(), secret_.size()) != 0) {
     codec::broken_invariant("the system provides no random numbers");
   }
 }
@@ -18,7 +21,7 @@ verified_passwords::verified_passwords(std::chrono::milliseconds lifetime, std::
 bool verified_passwords::contains(std::string_view user, std::string_view password,
                                   std::string_view hash, clock::time_point now) const {
   const auto key = digest(user, password, hash);
-  const std::lock_guard lock(guard_);
+  const std::shared_lock lock(guard_);
   const auto found = until_.find(key);
   return found != until_.end() && now < found->second;
 }

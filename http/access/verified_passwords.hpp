@@ -10,10 +10,11 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+
+#include "actors/read_mostly_mutex.hpp"
 
 namespace troupe::http {
 
@@ -37,7 +38,7 @@ class verified_passwords {
   std::chrono::milliseconds lifetime_;
   std::size_t entries_max_;
   std::array<unsigned char, 32> secret_{};
-  mutable std::mutex guard_;
+  mutable actors::read_mostly_mutex guard_;
   std::unordered_map<std::string, clock::time_point> until_;
   std::deque<std::string> oldest_first_;
 };
