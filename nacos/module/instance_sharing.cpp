@@ -1,5 +1,8 @@
 #include "nacos/module/instance_sharing.hpp"
 
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <random>
 
 #include "actors/system_clock.hpp"
@@ -46,6 +49,17 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
   };
   o.ask = [others](raft::node_id to, raft::bytes question, completion done) {
     others->ask(to, naming::copies_part, std::move(question), share_timeout, std::move(done));
+  };
+  o.after = [&io = on->io()](std::uint64_t delay_ms, std::function<void()> work) {
+    if (delay_ms == 0) {
+      boost::asio::post(io, std::move(work));
+      return;
+    }
+    const auto timer =
+        std::make_shared<boost::asio::steady_timer>(io, std::chrono::milliseconds(delay_ms));
+    timer->async_wait([timer, work = std::move(work)](const boost::system::error_code& failure) {
+      if (!failure) work();
+    });
   };
   // A group activates a level only when every node supports it.
   o.has_level_2 = [groups = on->inside().groups] {

@@ -16,7 +16,7 @@
 namespace troupe::naming {
 
 struct ephemeral_registration {
-  host instance;
+  host_ptr instance;
   /// In µs. Increases with each registration, also across nodes as far as their clocks agree. The
   /// latest registration of an address wins.
   std::uint64_t registered_us = 0;
@@ -30,7 +30,7 @@ class ephemeral_display {
   ephemeral_display& operator=(const ephemeral_display&) = delete;
   virtual ~ephemeral_display() = default;
 
-  /// Registers or replaces what `r.instance.client()` publishes in the service.
+  /// Registers or replaces what `r.instance->client()` publishes in the service.
   virtual std::optional<ephemeral_refusal> put_ephemeral(const service_key& key,
                                                          ephemeral_registration r) = 0;
   /// Returns false if there was no such instance.
@@ -64,7 +64,7 @@ class own_catalogue final : public ephemeral_display {
   explicit own_catalogue(std::shared_ptr<catalogue> shown) : catalogue_(std::move(shown)) {}
   std::optional<ephemeral_refusal> put_ephemeral(const service_key& key,
                                                  ephemeral_registration r) override {
-    return catalogue_->put_ephemeral(key, std::move(r.instance));
+    return catalogue_->put_ephemeral(key, *r.instance);
   }
   bool erase_ephemeral(const service_key& key, std::string_view client) override {
     return catalogue_->erase_ephemeral(key, client);

@@ -17,12 +17,9 @@ std::string address_of(const std::string& ip, std::uint16_t port) {
   return ip + ':' + std::to_string(port);
 }
 
-/// Hosts of a service are sorted by client.
-bool shows(const service& s, const std::string& client) {
-  const auto found =
-      std::lower_bound(s.hosts.begin(), s.hosts.end(), client,
-                       [](const host_ptr& h, const std::string& c) { return h->client() < c; });
-  return found != s.hosts.end() && (*found)->client() == client;
+host_ptr with_health(host h, bool healthy) {
+  h.healthy = healthy;
+  return std::make_shared<const host>(std::move(h));
 }
 
 /// Numbers the instances that share an address, and drops exact duplicates.
@@ -46,12 +43,12 @@ std::map<std::string, host> by_address(std::vector<host> batch) {
 
 }  // namespace
 
-const host* ephemeral_instances::entry::current() const {
-  if (publications.empty()) return registered ? &*registered : nullptr;
+const host_ptr& ephemeral_instances::entry::current() const {
+  if (publications.empty()) return registered;
   const auto& latest = publications.back();
   const bool beats_later =
       registered && registered->healthy && registered_us > latest.registered_us;
-  return beats_later ? &*registered : &latest.published;
+  return beats_later ? registered : latest.published;
 }
 
 std::uint64_t ephemeral_instances::entry::due_ms() const {
@@ -115,13 +112,14 @@ void ephemeral_instances::drop(entry& e) {
 }
 
 void ephemeral_instances::rearm(entry& e, std::uint64_t due_ms) {
+  if (e.due->first == due_ms) return;
   deadlines_.erase(e.due);
   e.due = deadlines_.emplace(due_ms, &e);
 }
 
 beat_times ephemeral_instances::learn_times(entry& e) const {
   const auto shown = catalogue_->find_host(*e.service, *e.address + "#true");
-  const bool is_shown = shown && e.current() == &*e.registered;
+  const bool is_shown = shown && e.current() == e.registered;
   const auto times = beat_times::of(is_shown ? shown->metadata : e.registered->metadata);
   e.unhealthy_after_ms = times.unhealthy_after_ms;
   e.removed_after_ms = times.removed_after_ms;
@@ -129,10 +127,10 @@ beat_times ephemeral_instances::learn_times(entry& e) const {
 }
 
 std::optional<ephemeral_failure> ephemeral_instances::show(entry& e) {
-  const auto* current = e.current();
-  const bool beats = e.registered && current == &*e.registered;
+  const auto& current = e.current();
+  const bool beats = current == e.registered;
   const auto registered_us = beats ? e.registered_us : e.publications.back().registered_us;
-  const auto refused = display_->put_ephemeral(*e.service, {*current, registered_us, beats});
+  const auto refused = display_->put_ephemeral(*e.service, {current, registered_us, beats});
   if (refused) {
     drop(e);
     return *refused == ephemeral_refusal::persistent_service
@@ -170,7 +168,7 @@ std::optional<ephemeral_failure> ephemeral_instances::enroll(const service_key& 
     e = &insert(service, address);
   }
   h.ephemeral = true;
-  e->registered = std::move(h);
+  e->registered = std::make_shared<const host>(std::move(h));
   e->registered_us = next_registration();
   e->beaten_ms = now;
   return show(*e);
@@ -212,7 +210,7 @@ void ephemeral_instances::visited_elsewhere(const service_key& service, const st
 beat_answer ephemeral_instances::hear(const service_key& service, const std::string& address,
                                       std::uint64_t now) {
   auto* e = find(service, address);
-  const auto known = catalogue_->find(service);
+  const auto known = catalogue_->summary_of(service);
   if (known && !known->ephemeral) {
     // A group agreed on it meanwhile, and that counts.
     if (e) {
@@ -239,9 +237,10 @@ beat_answer ephemeral_instances::hear(const service_key& service, const std::str
     return {beat_outcome::alive, its.own_interval ? std::optional(its.interval_ms) : std::nullopt};
   }
   e->beaten_ms = now;
-  const bool revives = !std::exchange(e->registered->healthy, true);
+  const bool revives = !e->registered->healthy;
+  if (revives) e->registered = with_health(*e->registered, true);
   // The persistent service that had taken its place may be gone again.
-  if ((revives || !known || !shows(*known, e->registered->client())) && show(*e)) return {};
+  if ((revives || !catalogue_->find_host(service, address + "#true")) && show(*e)) return {};
   const auto times = learn_times(*e);
   // Less patience than when it was last looked at.
   if (e->due_ms() < e->due->first) rearm(*e, e->due_ms());
@@ -254,14 +253,14 @@ beat_answer ephemeral_instances::hear(const service_key& service, const std::str
 std::optional<ephemeral_failure> ephemeral_instances::refusal_of(
     const service_key& service, const std::map<std::string, host>& wanted) {
   if (wanted.empty()) return std::nullopt;
-  const auto known = catalogue_->find(service);
+  const auto known = catalogue_->summary_of(service);
   if (known && !known->ephemeral) return ephemeral_failure::persistent_service;
   const auto added =
       static_cast<std::size_t>(std::count_if(wanted.begin(), wanted.end(), [&](const auto& each) {
         return find(service, each.first) == nullptr;
       }));
   if (added == 0) return std::nullopt;
-  if ((known ? known->hosts.size() : 0) + added > processors::naming::instances_per_service_max) {
+  if ((known ? known->instances : 0) + added > processors::naming::instances_per_service_max) {
     return ephemeral_failure::too_many_in_service;
   }
   if (deadlines_.size() + added > options_.instances_max)
@@ -279,7 +278,8 @@ std::optional<ephemeral_failure> ephemeral_instances::hold(const std::string& co
   });
   doubt_publisher(*e);
   h.ephemeral = true;
-  e->publications.push_back({connection, next_registration(), std::move(h)});
+  e->publications.push_back(
+      {connection, next_registration(), std::make_shared<const host>(std::move(h))});
   return show(*e);
 }
 
@@ -322,13 +322,10 @@ std::optional<ephemeral_failure> ephemeral_instances::publish(const std::string&
   const std::lock_guard lock(mutex_);
   advance();
   if (const auto refused = refusal_of(service, wanted)) return refused;
-  std::vector<std::string> before;
-  if (const auto of = connections_.find(connection); of != connections_.end()) {
-    if (const auto there = of->second.find(service); there != of->second.end()) {
-      before = there->second;
-    }
-  }
-  std::vector<std::string> now;
+  const auto of = connections_.try_emplace(connection).first;
+  const auto there = of->second.try_emplace(service).first;
+  auto& now = there->second;
+  const auto before = std::exchange(now, {});
   std::optional<ephemeral_failure> failed;
   for (auto& [address, h] : wanted) {
     failed = hold(connection, service, address, std::move(h));
@@ -339,12 +336,8 @@ std::optional<ephemeral_failure> ephemeral_instances::publish(const std::string&
   for (const auto& address : before) {
     if (!std::binary_search(now.begin(), now.end(), address)) release(connection, service, address);
   }
-  if (!now.empty()) {
-    connections_[connection][service] = std::move(now);
-  } else if (const auto of = connections_.find(connection); of != connections_.end()) {
-    of->second.erase(service);
-    if (of->second.empty()) connections_.erase(of);
-  }
+  if (now.empty()) of->second.erase(there);
+  if (of->second.empty()) connections_.erase(of);
   return failed;
 }
 
@@ -352,7 +345,8 @@ std::map<service_key, std::vector<std::string>> ephemeral_instances::published_b
     const std::string& connection) const {
   const std::lock_guard lock(mutex_);
   const auto of = connections_.find(connection);
-  return of == connections_.end() ? published() : of->second;
+  if (of == connections_.end()) return {};
+  return {of->second.begin(), of->second.end()};
 }
 
 void ephemeral_instances::leave(const std::string& connection) {
@@ -420,7 +414,7 @@ void ephemeral_instances::judge(entry& e) {
     e.registered.reset();
     return settle(e);
   }
-  e.registered->healthy = false;
+  e.registered = with_health(*e.registered, false);
   show(e);
 }
 

@@ -21,6 +21,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "nacos/naming/beat_times.hpp"
@@ -107,13 +108,13 @@ class ephemeral_instances {
   struct publication {
     std::string connection;
     std::uint64_t registered_us = 0;  ///< rises with each registration
-    host published;
+    host_ptr published;
   };
 
   struct entry {
     const service_key* service = nullptr;
     const std::string* address = nullptr;
-    std::optional<host> registered;         ///< by a client that beats
+    host_ptr registered;                    ///< by a client that beats
     std::uint64_t registered_us = 0;        ///< of that registration
     std::vector<publication> publications;  ///< oldest first
     std::uint64_t beaten_ms = 0;
@@ -122,11 +123,11 @@ class ephemeral_instances {
     deadlines::iterator due;
 
     /// Whose registration counts; null: gone.
-    [[nodiscard]] const host* current() const;
+    [[nodiscard]] const host_ptr& current() const;
     [[nodiscard]] std::uint64_t due_ms() const;
   };
   /// What a connection has published: addresses by service.
-  using published = std::map<service_key, std::vector<std::string>>;
+  using published = std::unordered_map<service_key, std::vector<std::string>, service_key_hash>;
 
   std::uint64_t advance();
   std::uint64_t next_registration();
@@ -159,8 +160,8 @@ class ephemeral_instances {
   const options options_;
 
   mutable std::mutex mutex_;  ///< taken before those of the display and the catalogue
-  std::map<service_key, entries> services_;
-  std::map<std::string, published> connections_;
+  std::unordered_map<service_key, entries, service_key_hash> services_;
+  std::unordered_map<std::string, published> connections_;
   std::set<std::string, std::less<>> left_;  ///< of these
   std::set<std::string> ended_;              ///< of these, while the node was waking
   std::set<std::string> doubted_;            ///< of these

@@ -51,7 +51,8 @@ const owner_records::record* copies::visited(const instance_name& name, bool der
     visits_[owner].insert({name, deregisters});
     if (deregisters) {
       r->is_withdrawn = true;
-      changed_.insert(name);
+      urgent_.insert(owner);
+      changed_.push_back(name);
     }
     // A superseded registration is of no use to the node that takes over.
     if (r->superseded_ms != 0) continue;
@@ -76,7 +77,8 @@ bool copies::is_without_owner(const instance_name& name) const {
 std::vector<instance_name> copies::take_changed() {
   std::vector<instance_name> out;
   while (!changed_.empty() && out.size() < at_once) {
-    out.push_back(std::move(changed_.extract(changed_.begin()).value()));
+    out.push_back(std::move(changed_.front()));
+    changed_.pop_front();
   }
   return out;
 }
@@ -154,11 +156,8 @@ std::vector<raft::node_id> copies::due() const {
   std::vector<raft::node_id> out;
   for (const auto node : peers_.all()) {
     const auto owner = peers_.owner_at(node);
-    const auto visits = owner ? visits_.find(*owner) : visits_.end();
     // Heartbeats can wait for the next request.
-    const bool is_urgent =
-        visits != visits_.end() && std::any_of(visits->second.begin(), visits->second.end(),
-                                               [](const auto& v) { return v.deregisters; });
+    const bool is_urgent = owner && urgent_.contains(*owner);
     if (peers_.is_due(node, now_ms_, is_urgent)) out.push_back(node);
   }
   return out;
@@ -193,7 +192,10 @@ sync_request copies::ask(raft::node_id node) {
       q.visits.push_back(std::move(waiting.extract(waiting.begin()).value()));
       sent.push_back(q.visits.back());
     }
-    if (waiting.empty()) visits_.erase(*owner);
+    if (waiting.empty()) {
+      visits_.erase(*owner);
+      urgent_.erase(*owner);
+    }
   }
   peers_.asked(node, now_ms_);
   return q;
@@ -225,7 +227,10 @@ void copies::failed(raft::node_id node, bool has_no_copies) {
   const auto owner = peers_.owner_at(node);
   const auto sent = sent_visits_.extract(node);
   if (!owner || !sent) return;
-  visits_[*owner].insert(sent.mapped().begin(), sent.mapped().end());
+  for (const auto& v : sent.mapped()) {
+    visits_[*owner].insert(v);
+    if (v.deregisters) urgent_.insert(*owner);
+  }
 }
 
 void copies::take(raft::node_id node, const sync_response& answer) {
@@ -246,12 +251,12 @@ void copies::apply_update(const instance_owner& source, const owner_update& upda
   auto& copy = copies_.try_emplace(owner, owner, heard_ms).first->second;
   if (copy.is_over) return;  // a new copy starts once the old one is removed
   copy.is_leaving = update.of.leaving;
-  std::vector<instance_name> changed;
-  copy.take(source.node, update, now_ms_, changed);
-  changed_.insert(changed.begin(), changed.end());
+  copy.take(source.node, update, now_ms_, changed_);
   if (copy.is_leaving) return;
   // Instances that were hidden while their owner was unresponsive may be visible now.
-  if (auto hidden = hidden_.extract(owner)) changed_.merge(hidden.mapped());
+  if (const auto hidden = hidden_.extract(owner)) {
+    changed_.insert(changed_.end(), hidden.mapped().begin(), hidden.mapped().end());
+  }
 }
 
 // ---- serving requests ----
@@ -311,11 +316,12 @@ bool copies::expire() {
     if (!copy.is_over) continue;
     for (auto& name : copy.records.first_names(at_once)) {
       copy.records.drop(*copy.records.find(name.service, name.address));
-      changed_.insert(std::move(name));
+      changed_.push_back(std::move(name));
     }
     if (copy.records.is_empty()) {
       hidden_.erase(at->first);
       visits_.erase(at->first);
+      urgent_.erase(at->first);
       over_[at->first] = now_ms_;
       copies_.erase(at);
     }

@@ -82,7 +82,8 @@ class copies {
   bool save_some(saved_copies& to) const;
 
   // ---- visible instances
-  /// Returns one batch of the names whose visible instance may have changed.
+  /// Returns one batch of the names whose visible instance may have changed. Call it after each
+  /// call that changes records: it removes as many names as one response adds.
   std::vector<instance_name> take_changed();
   /// Returns the next registered names, cycling through all of them.
   std::vector<instance_name> next_names(std::size_t most);
@@ -93,6 +94,10 @@ class copies {
   void set_peers(const std::vector<raft::node_id>& others) { peers_.set_peers(others); }
   /// The peers that are due for a request.
   [[nodiscard]] std::vector<raft::node_id> due() const;
+  /// The time until the peer may be asked again; 0 if it may be asked now.
+  [[nodiscard]] std::uint64_t pause_left_ms(raft::node_id node) const {
+    return peers_.pause_left_ms(node, now_ms_);
+  }
   sync_request ask(raft::node_id node);
   void take(raft::node_id node, const sync_response& answer);
   void failed(raft::node_id node, bool has_no_copies);
@@ -155,13 +160,14 @@ class copies {
   /// Expired owners and when they expired. Peers may remember them a little longer.
   std::map<instance_owner, std::uint64_t> over_;
   peer_liveness peers_;
-  std::set<instance_name> changed_;
+  std::deque<instance_name> changed_;
   std::set<instance_name> contested_;
   std::deque<owner_update> recalled_;  ///< saved instances not merged yet
   copy_position named_;              ///< where next_names() continues
   /// Per owner, the instances that become visible again if it responds.
   std::map<instance_owner, std::set<instance_name>> hidden_;
   std::map<instance_owner, std::set<visit>> visits_;
+  std::set<instance_owner> urgent_;  ///< owners with a deregistration among their visits
   std::map<raft::node_id, std::vector<visit>> sent_visits_;  ///< sent but not acknowledged
 };
 

@@ -1,6 +1,7 @@
 #include "nacos/naming/copies/owner_copy.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace troupe::naming {
 
@@ -11,7 +12,7 @@ copy_position owner_copy::position_for(raft::node_id node) const {
 }
 
 void owner_copy::take(raft::node_id source, const owner_update& update, std::uint64_t now_ms,
-                      std::vector<instance_name>& changed) {
+                      std::deque<instance_name>& changed) {
   if (update.from_start) {
     begin_full(source);
   } else if ((in_full_ && source_ != source) || update.after > revision_) {
@@ -39,7 +40,7 @@ void owner_copy::begin_full(raft::node_id source) {
   ++full_syncs_;
 }
 
-void owner_copy::finish_full(const owner_update& update, std::vector<instance_name>& changed) {
+void owner_copy::finish_full(const owner_update& update, std::deque<instance_name>& changed) {
   std::vector<const owner_records::record*> gone;
   records.each_after(0, [&](const auto& r) {
     if (r.revision > update.revision) return false;

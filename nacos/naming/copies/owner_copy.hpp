@@ -7,7 +7,7 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <deque>
 
 #include "nacos/naming/copies/copy_messages.hpp"
 #include "nacos/naming/copies/owner_records.hpp"
@@ -32,7 +32,7 @@ class owner_copy {
 
   /// Applies an update from `source` and adds the changed names to `changed`.
   void take(raft::node_id source, const owner_update& update, std::uint64_t now_ms,
-            std::vector<instance_name>& changed);
+            std::deque<instance_name>& changed);
 
   /// When the owner was last known to have exactly these instances.
   [[nodiscard]] std::uint64_t confirmed_ms() const { return confirmed_ms_; }
@@ -43,7 +43,7 @@ class owner_copy {
 
  private:
   void begin_full(raft::node_id source);
-  void finish_full(const owner_update& update, std::vector<instance_name>& changed);
+  void finish_full(const owner_update& update, std::deque<instance_name>& changed);
   void check_count(const owner_update& update, std::uint64_t now_ms);
 
   instance_owner owner_;

@@ -36,7 +36,7 @@ owner_records::record& owner_records::put(const copied_instance& c, std::uint64_
   r.beats = c.beats;
   r.is_withdrawn = false;
   r.is_hidden = false;
-  by_revision_.emplace(c.revision, &r);
+  by_revision_.emplace_hint(by_revision_.end(), c.revision, &r);
   return r;
 }
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "nacos/naming/copies/copy_messages.hpp"
@@ -83,7 +84,9 @@ class owner_records {
     std::uint64_t at_ms = 0;
   };
 
-  std::map<service_key, std::map<std::string, record, std::less<>>> services_;
+  using by_address = std::map<std::string, record, std::less<>>;
+
+  std::unordered_map<service_key, by_address, service_key_hash> services_;
   std::map<std::uint64_t, record*> by_revision_;
   std::deque<removal> removals_;  ///< some may have been registered again
   std::uint64_t forgotten_ = 0;

@@ -6,13 +6,29 @@ namespace troupe::naming {
 
 namespace {
 
-/// Changes that occur close together are fetched together.
-constexpr std::uint64_t pause_ms = 20;
+/// The pause between two requests grows with the number of services that the first one found
+/// changed. A single change is therefore fetched at once, and a busy owner's changes in batches.
+constexpr std::uint64_t pause_per_service_ms = 1;
+constexpr std::uint64_t pause_ms_max = 20;
 constexpr std::uint64_t pause_after_failure_ms = 500;
 /// The peer may be starting, or may be upgraded.
 constexpr std::uint64_t pause_after_refusal_ms = 1'000;
 /// One request waits for changes; a second one carries urgent visits.
 constexpr std::uint32_t unanswered_max = 2;
+
+std::uint64_t pause_after(const sync_response& response) {
+  std::uint64_t pause_ms = 0;
+  for (const auto& update : response.updates) {
+    if (!update.complete) return 0;
+    const service_key* last = nullptr;
+    for (const auto& change : update.changes) {
+      if (last == nullptr || *last != change.name.service) pause_ms += pause_per_service_ms;
+      last = &change.name.service;
+    }
+  }
+  // A peer that responds at once without changes must not be asked in a tight loop.
+  return pause_ms == 0 ? pause_ms_max : std::min(pause_ms, pause_ms_max);
+}
 
 }  // namespace
 
@@ -36,10 +52,16 @@ bool peer_liveness::is_due(raft::node_id node, std::uint64_t now_ms, bool is_urg
   return found->second.unanswered < (is_urgent ? unanswered_max : 1);
 }
 
+std::uint64_t peer_liveness::pause_left_ms(raft::node_id node, std::uint64_t now_ms) const {
+  const auto found = others_.find(node);
+  return found == others_.end() ? 0 : std::max(found->second.next_ms, now_ms) - now_ms;
+}
+
 void peer_liveness::asked(raft::node_id node, std::uint64_t now_ms) {
   auto& o = others_[node];
   ++o.unanswered;
-  o.next_ms = now_ms + pause_ms;
+  o.asked_ms = now_ms;
+  o.next_ms = now_ms + pause_ms_max;
 }
 
 void peer_liveness::answered(raft::node_id node, const sync_response& response,
@@ -53,9 +75,7 @@ void peer_liveness::answered(raft::node_id node, const sync_response& response,
   o.has_failed = false;
   o.has_copies = true;
   o.response = {response.from, response.time_ms, response.ready, response.known_owners, {}};
-  const bool has_more = std::any_of(response.updates.begin(), response.updates.end(),
-                                    [](const auto& update) { return !update.complete; });
-  if (has_more) o.next_ms = now_ms;
+  o.next_ms = o.asked_ms + pause_after(response);
 }
 
 void peer_liveness::failed(raft::node_id node, bool has_no_copies, std::uint64_t now_ms) {

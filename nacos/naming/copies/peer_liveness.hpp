@@ -26,6 +26,8 @@ class peer_liveness {
   void set_peers(const std::vector<raft::node_id>& others);
 
   [[nodiscard]] bool is_due(raft::node_id node, std::uint64_t now_ms, bool is_urgent) const;
+  /// The time until the peer may be asked again; 0 if it may be asked now.
+  [[nodiscard]] std::uint64_t pause_left_ms(raft::node_id node, std::uint64_t now_ms) const;
   [[nodiscard]] std::vector<raft::node_id> all() const;
   void asked(raft::node_id node, std::uint64_t now_ms);
   void answered(raft::node_id node, const sync_response& response, std::uint64_t now_ms);
@@ -53,6 +55,7 @@ class peer_liveness {
  private:
   struct other {
     std::uint32_t unanswered = 0;
+    std::uint64_t asked_ms = 0;
     std::uint64_t next_ms = 0;  ///< earliest time of the next request
     std::uint64_t answered_ms = 0;
     bool has_answered = false;

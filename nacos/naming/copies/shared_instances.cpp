@@ -49,7 +49,6 @@ void shared_instances::show(const instance_name& name) {
   // A persistent service with the same name takes precedence; see review().
   catalogue_->show_ephemeral(name.service, name.address + std::string(ephemeral_mark),
                              copies_.shown(name));
-  catalogue_->committed();
 }
 
 void shared_instances::show_changed() {
@@ -77,8 +76,7 @@ void shared_instances::publish_withheld() {
   for (std::size_t i = 0; i < reviewed_at_once && !withheld_.empty(); ++i) {
     const auto first = withheld_.extract(withheld_.begin());
     auto& r = first.mapped();
-    copies_.publish(first.key(), std::make_shared<const host>(std::move(r.instance)),
-                    r.registered_us, r.beats);
+    copies_.publish(first.key(), std::move(r.instance), r.registered_us, r.beats);
     show(first.key());
     ++changes_;
   }
@@ -98,48 +96,53 @@ void shared_instances::warn_about_clocks() {
 
 std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_key& key,
                                                                  ephemeral_registration r) {
-  const auto client = r.instance.client();
+  const auto client = r.instance->client();
   const auto name = name_of(key, client);
-  if (r.instance.ordinal != 0) {
-    const std::lock_guard lock(mutex_);
+  auto lock = at_this_moment();
+  if (r.instance->ordinal != 0) {
     if (!options_.has_level_2()) {
       withheld_.insert_or_assign(name, std::move(r));
       return std::nullopt;
     }
     withheld_.erase(name);
   }
-  auto h = std::make_shared<const host>(std::move(r.instance));
-  ready_answers ready;
-  std::optional<ephemeral_refusal> refused;
-  {
-    const auto lock = at_this_moment();
-    refused = catalogue_->refusal_of(key, client);
-    if (refused) {
-      copies_.withdraw(name);
-    } else {
-      copies_.publish(name, std::move(h), r.registered_us, r.beats);
-    }
-    show(name);
-    ++changes_;
-    ready = answers(false);
+  const auto refused = catalogue_->refusal_of(key, client);
+  if (refused) {
+    copies_.withdraw(name);
+  } else {
+    copies_.publish(name, std::move(r.instance), r.registered_us, r.beats);
   }
-  give(std::move(ready));
+  show(name);
+  ++changes_;
+  schedule_flush(std::move(lock));
   return refused;
 }
 
 bool shared_instances::erase_ephemeral(const service_key& key, std::string_view client) {
   const auto name = name_of(key, client);
-  ready_answers ready;
-  {
-    const auto lock = at_this_moment();
-    const bool was_withheld = withheld_.erase(name) != 0;
-    if (!copies_.withdraw(name)) return was_withheld;
-    show(name);
-    ++changes_;
-    ready = answers(false);
-  }
-  give(std::move(ready));
+  auto lock = at_this_moment();
+  const bool was_withheld = withheld_.erase(name) != 0;
+  if (!copies_.withdraw(name)) return was_withheld;
+  show(name);
+  ++changes_;
+  schedule_flush(std::move(lock));
   return true;
+}
+
+void shared_instances::schedule_flush(std::unique_lock<std::mutex> lock) {
+  if (std::exchange(is_flush_scheduled_, true)) return;
+  lock.unlock();
+  options_.after(0, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->flush();
+  });
+}
+
+void shared_instances::flush() {
+  auto lock = at_this_moment();
+  is_flush_scheduled_ = false;
+  auto ready = answers(false);
+  ask_due(std::move(lock));
+  give(std::move(ready));
 }
 
 ephemeral_display::elsewhere shared_instances::beaten_here(const service_key& key,
@@ -155,7 +158,7 @@ bool shared_instances::withdrawn_here(const service_key& key, const std::string&
   auto lock = at_this_moment();
   if (!copies_.visited({key, address}, true)) return false;
   show_changed();
-  ask_due(std::move(lock));
+  schedule_flush(std::move(lock));
   return true;
 }
 
@@ -203,6 +206,7 @@ shared_instances::ready_answers shared_instances::answers(bool all) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): destroyed here, outside the lock
 void shared_instances::give(ready_answers all) {
   for (const auto& [done, a] : all) done(response{raft::bytes(encode(a)), {}, {}});
+  catalogue_->committed();
 }
 
 void shared_instances::answer(const raft::bytes& question, completion done) {
@@ -267,8 +271,13 @@ void shared_instances::answered(raft::node_id node, const result& r) {
   show_changed();
   // Waiting requests may need the changes from this response.
   auto ready = answers(false);
+  const auto pause_ms = copies_.pause_left_ms(node);
   ask_due(std::move(lock));
   give(std::move(ready));
+  if (pause_ms == 0) return;
+  options_.after(pause_ms, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->ask_due(self->at_this_moment());
+  });
 }
 
 void shared_instances::tick() {

@@ -2,6 +2,9 @@
 // serves its own to the peers. The logic is in copies.hpp; this class adds a clock, a lock and a
 // transport. Independent of links and clients.
 //
+// A change is in the catalogue when its call returns. One flush then notifies peers and watchers of
+// all changes since the previous one, so batches form only under load.
+//
 // Thread-safe. Waits only for its lock, which is held at most for the time to process one response.
 // Limit: one waiting request per peer; a newer one completes the older.
 #pragma once
@@ -31,6 +34,9 @@ struct shared_instances_options {
   std::function<std::vector<raft::node_id>()> others;
   /// Sends a request to the same component on another node.
   std::function<void(raft::node_id, raft::bytes question, completion done)> ask;
+  /// Runs `work` after `delay_ms`, and never inside this call. With 0, it runs behind the requests
+  /// that have already arrived.
+  std::function<void(std::uint64_t delay_ms, std::function<void()> work)> after;
   /// Whether all nodes support feature level 2, which allows several instances at one address.
   std::function<bool()> has_level_2 = [] { return true; };
 };
@@ -100,9 +106,12 @@ class shared_instances final : public ephemeral_display,
   void warn_about_clocks();
   [[nodiscard]] ready_answers answers(bool all);
   void ask_due(std::unique_lock<std::mutex> lock);
-  void answered(raft::node_id node, const result& r);
+  void schedule_flush(std::unique_lock<std::mutex> lock);
 
-  static void give(ready_answers all);
+  void answered(raft::node_id node, const result& r);
+  void flush();
+  /// Also notifies the catalogue's watchers.
+  void give(ready_answers all);
 
   const std::shared_ptr<catalogue> catalogue_;
   const shared_instances_options options_;
@@ -116,6 +125,7 @@ class shared_instances final : public ephemeral_display,
   /// Instances with an ordinal, until the cluster has the level for them. Older nodes would confuse
   /// them with the other instance at their address. Bounded by the instances of this node.
   std::map<instance_name, ephemeral_registration> withheld_;
+  bool is_flush_scheduled_ = false;
   bool has_warned_of_level_ = false;
   std::uint64_t warned_ms_ = 0;  ///< the clock difference that was last logged
 };

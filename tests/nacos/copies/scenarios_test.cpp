@@ -87,6 +87,47 @@ TEST_CASE("a registration and its removal reach every node within a second") {
   CHECK(w.run_until([&] { return w.all_show(""); }, second / 2));
 }
 
+TEST_CASE("consecutive changes of one service reach every node without waiting for a tick") {
+  world w(3);
+  w.set_delay(0);
+  w.run_for(2 * second);
+  for (int i = 0; i < 100; ++i) {
+    const auto version = std::to_string(i);
+    w.connect(0, "10.0.0.1", version);
+    REQUIRE(w.run_until([&] { return w.all_show("10.0.0.1=" + version); }, 1));
+  }
+}
+
+TEST_CASE("a batch registration notifies each node's subscribers once") {
+  world w(3);
+  w.run_for(2 * second);
+  std::vector<naming::host> batch(10);
+  for (int i = 0; i < 10; ++i) batch[i].ip = ip_of(i);
+  REQUIRE_FALSE(w.own(0).publish("one", orders, batch));
+  w.run_for(1);
+  for (std::size_t n = 0; n < 3; ++n) {
+    CHECK(w.ips(n).size() == 10);
+    CHECK(w.changes(n) == 1);
+  }
+}
+
+TEST_CASE("the changes of a busy node are fetched in batches") {
+  world w(2);
+  w.set_delay(0);
+  w.run_for(2 * second);
+  const auto before = w.requests_sent();
+  for (int ms = 0; ms < 200; ++ms) {
+    for (int i = 0; i < 5; ++i) {
+      const naming::service_key service{"public", "g", std::to_string(ms * 5 + i)};
+      REQUIRE_FALSE(w.own(0).publish("one", service, std::vector<naming::host>(1)));
+    }
+    w.run_for(1);
+  }
+  w.run_for(20);
+  CHECK(w.changes(1) == 1'000);
+  CHECK(w.requests_sent() - before < 20);
+}
+
 TEST_CASE(
     "after a node crash, clients that move stay listed and the others expire after the grace "
     "period") {
@@ -309,6 +350,17 @@ TEST_CASE("heartbeats sent to any node keep an instance alive") {
     w.run_for(16 * second);
     CHECK(w.all_show(""));
   }
+}
+
+TEST_CASE("a deregistration at another node does not wait for the end of the long poll") {
+  world w(3);
+  w.run_for(2 * second);
+  naming::host h;
+  h.ip = "10.0.0.1";
+  REQUIRE_FALSE(w.own(0).enroll(orders, h));
+  w.run_for(100);
+  REQUIRE(w.own(1).withdraw(orders, h.ip, h.port));
+  CHECK(w.run_until([&] { return w.all_show(""); }, 10));
 }
 
 TEST_CASE("an address that two nodes publish is listed once, with the latest registration") {

@@ -83,6 +83,10 @@ void world::start(std::size_t n) {
   s.ask = [this, n](raft::node_id to, const raft::bytes& question, completion done) {
     ask(n, index_of(to), question, std::move(done));
   };
+  s.after = [this, n, run = o.run](std::uint64_t delay_ms, std::function<void()> work) {
+    at(now_ms_ + delay_ms,
+       [this, n, run, work = std::move(work)] { on(n, run, [work](node&) { work(); }); });
+  };
   o.shared = std::make_shared<naming::shared_instances>(o.shown, std::move(s));
   if (!o.file.empty()) o.shared->recall(naming::decode_saved(o.file).value());
   o.own = std::make_unique<naming::ephemeral_instances>(
@@ -169,6 +173,7 @@ void world::ask(std::size_t from, std::size_t to, const raft::bytes& question, c
     return;
   }
   if (cut_.contains({from, to})) return;
+  ++requests_;
   bytes_ += question.size();
   const auto answer = [this, from, to, hear](const result& r) {
     if (cut_.contains({to, from})) return;

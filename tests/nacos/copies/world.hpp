@@ -68,6 +68,7 @@ class world {
   void set_delay(std::uint64_t ms) { delay_ms_ = ms; }
   /// The total size of all requests and responses.
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_; }
+  [[nodiscard]] std::uint64_t requests_sent() const { return requests_; }
 
   // ---- clients
   /// Registers an instance over a connection to node `n` that is named after the address.
@@ -113,6 +114,7 @@ class world {
   bool has_level_2_ = true;
   std::uint64_t delay_ms_ = 1;
   std::uint64_t bytes_ = 0;
+  std::uint64_t requests_ = 0;
   std::multimap<std::uint64_t, std::function<void()>> events_;
   std::vector<node> nodes_;
   std::set<std::pair<std::size_t, std::size_t>> cut_;
