@@ -197,7 +197,7 @@ void service_subscribers::due(const naming::service_key& key, std::uint64_t time
 bool service_subscribers::has_work(std::uint64_t time_ms) const {
   if (noted_) return true;
   const std::lock_guard lock(mutex_);
-  return (!repeats_.empty() && repeats_.begin()->first <= time_ms) ||
+  return (!repeats_.empty() && repeats_.front().due_ms <= time_ms) ||
          std::any_of(due_.begin(), due_.end(),
                      [time_ms](const auto& each) { return each.second <= time_ms; });
 }
@@ -230,19 +230,24 @@ void service_subscribers::work(std::uint64_t time_ms) {
 
 /// Schedules the push for a changed service.
 void service_subscribers::look(const naming::service_key& key, std::uint64_t time_ms) {
-  const auto shown = catalogue_->find(key);
-  const std::lock_guard lock(mutex_);
+  const auto known = catalogue_->summary_of(key);
+  std::unique_lock lock(mutex_);
   const auto in = services_.find(key);
   if (in == services_.end()) return;
-  due(key, only_got_shorter(in->second.seen, shown) ? time_ms + options_.merged_ms : time_ms);
+  const auto seen = in->second.seen;
+  if (!seen || (known && known->instances >= seen->hosts.size())) return due(key, time_ms);
+  lock.unlock();
+  const bool is_delayed = only_got_shorter(seen, catalogue_->find(key));
+  lock.lock();
+  due(key, is_delayed ? time_ms + options_.merged_ms : time_ms);
 }
 
 /// Resends the current list to clients that have not acknowledged a push.
 void service_subscribers::repeat(std::uint64_t time_ms) {
   const std::lock_guard lock(mutex_);
-  while (!repeats_.empty() && repeats_.begin()->first <= time_ms) {
-    const auto late = repeats_.begin()->second;
-    repeats_.erase(repeats_.begin());
+  while (!repeats_.empty() && repeats_.front().due_ms <= time_ms) {
+    const auto late = std::move(repeats_.front());
+    repeats_.pop_front();
     const auto s = late.of.lock();
     if (!s || s->awaits != late.request) continue;
     const auto of = clients_.find(s->to.get());
@@ -261,11 +266,20 @@ void service_subscribers::push_all(const naming::service_key& key, std::uint64_t
     const std::lock_guard lock(mutex_);
     const auto in = services_.find(key);
     if (in == services_.end()) return;
-    for (const auto& s : in->second.by) rendered.try_emplace(s->clusters);
+    for (const auto& s : in->second.by) {
+      if (s->is_busy()) {
+        s->behind = true;
+      } else {
+        rendered.try_emplace(s->clusters);
+      }
+    }
   }
+  if (rendered.empty()) return;
   const auto found = catalogue_->find_stamped(key, now_ms_());
-  for (auto& [clusters, list] : rendered) {
-    list = std::make_shared<const service_list>(render(key, found, clusters));
+  for (auto& [clusters, body] : rendered) {
+    const auto list = render(key, found, clusters);
+    body.members.json("serviceInfo", list.json);
+    body.digest = list.digest;
   }
   std::vector<push> pushes;
   {
@@ -273,9 +287,7 @@ void service_subscribers::push_all(const naming::service_key& key, std::uint64_t
     pushes = pushes_of(key, found.shown, rendered, time_ms);
   }
   for (const auto& p : pushes) {
-    json_members more;
-    more.json("serviceInfo", p.list->json);
-    p.to->push("NotifySubscriberRequest", "naming", p.request, more);
+    p.to->push("NotifySubscriberRequest", "naming", p.request, *p.members);
   }
 }
 
@@ -288,18 +300,18 @@ std::vector<service_subscribers::push> service_subscribers::pushes_of(
   in->second.seen = shown;
   for (const auto& s : in->second.by) {
     const auto list = rendered.find(s->clusters);
-    if (s->answering || s->awaits != 0) {
+    if (s->is_busy()) {
       s->behind = true;
     } else if (list == rendered.end()) {
-      due(key, time_ms);  // subscribed while the lists for the others were being built
-    } else if (s->shown != list->second->digest) {
-      s->shown = list->second->digest;
+      due(key, time_ms);  // became ready while the lists for the others were being built
+    } else if (s->shown != list->second.digest) {
+      s->shown = list->second.digest;
       s->awaits = s->to->next_request();
       s->pushed_ms = time_ms;
       ++counts_.pushed;
       clients_[s->to.get()].awaited.emplace(s->awaits, s);
-      repeats_.emplace(time_ms + options_.repeated_ms, unanswered{s, s->awaits});
-      out.push_back({s->to, s->awaits, list->second});
+      repeats_.push_back({s, s->awaits, time_ms + options_.repeated_ms});
+      out.push_back({s->to, s->awaits, &list->second.members});
     }
   }
   return out;

@@ -14,6 +14,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -88,6 +89,8 @@ class service_subscribers {
     std::uint64_t pushed_ms = 0;
     bool answering = true;  ///< the subscribe request has no response yet
     bool behind = false;    ///< changed again since the push
+
+    [[nodiscard]] bool is_busy() const { return answering || awaits != 0; }
   };
   using subscription_ptr = std::shared_ptr<subscription>;
   struct client {
@@ -101,13 +104,18 @@ class service_subscribers {
   struct unanswered {
     std::weak_ptr<subscription> of;
     std::uint64_t request = 0;
+    std::uint64_t due_ms = 0;
   };
+  struct push_body {
+    json_members members;
+    std::uint64_t digest = 0;
+  };
+  using lists = std::map<std::string, push_body>;  ///< by clusters
   struct push {
     session_ptr to;
     std::uint64_t request = 0;
-    std::shared_ptr<const service_list> list;
+    const json_members* members = nullptr;  ///< points into `lists`
   };
-  using lists = std::map<std::string, std::shared_ptr<const service_list>>;  ///< by clusters
 
   [[nodiscard]] service_list render(const naming::service_key& key,
                                     const naming::catalogue::stamped& found,
@@ -129,9 +137,9 @@ class service_subscribers {
   naming::changed_services changed_;
   mutable std::mutex mutex_;
   std::unordered_map<const session*, client> clients_;
-  std::map<naming::service_key, watched> services_;
+  std::unordered_map<naming::service_key, watched, naming::service_key_hash> services_;
   std::map<naming::service_key, std::uint64_t> due_;
-  std::multimap<std::uint64_t, unanswered> repeats_;
+  std::deque<unanswered> repeats_;  ///< oldest first
   std::size_t size_ = 0;
   naming::push_counts counts_;      ///< except for its last two fields
   std::atomic<bool> noted_{false};  ///< changed_ is not empty
