@@ -286,6 +286,13 @@ bool find_more_to_see(checker_state& s) {
   return !s.to_see.empty();
 }
 
+/// Null if none of its instances can be probed, which saves a walk over them.
+service_ptr probed_service(const checker_state& s, const service_key& key) {
+  if (!s.book.switches().probes(key)) return nullptr;
+  const auto known = s.options.services->summary_of(key);
+  return known && !known->ephemeral ? s.options.services->find(key) : nullptr;
+}
+
 void see_changed(self_pointer self) {
   auto& s = self->state;
   const auto now = self->clock().now();
@@ -294,7 +301,7 @@ void see_changed(self_pointer self) {
   auto steps = steps_per_look;
   while (steps > 0 && (!s.to_see.empty() || find_more_to_see(s))) {
     const auto& key = s.to_see.back();
-    if (!s.book.see(key, s.options.services->find(key), now, steps)) break;
+    if (!s.book.see(key, probed_service(s, key), now, steps)) break;
     s.to_see.pop_back();
   }
   s.look_wanted = steps == 0;

@@ -43,7 +43,7 @@ const pace_limits& probe_switches::limits_of(std::string_view checker_type) cons
 std::optional<probe_target> target_of(const service& s, const host& h,
                                       const probe_switches& switches) {
   if (h.ephemeral || !h.enabled) return std::nullopt;
-  if (!switches.enabled && !switches.white_list.contains(s.key.grouped())) return std::nullopt;
+  if (!switches.probes(s.key)) return std::nullopt;
   auto settings = settings_of(s, h.cluster);
   if (!is_probed(settings.checker.type)) return std::nullopt;
   const auto port = settings.use_instance_port ? h.port : settings.check_port;

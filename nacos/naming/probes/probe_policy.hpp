@@ -25,6 +25,10 @@ struct probe_switches {
   pace_limits mysql{3000, 2000, 0.65};
 
   [[nodiscard]] const pace_limits& limits_of(std::string_view checker_type) const;
+  /// False if probing is switched off for this service.
+  [[nodiscard]] bool probes(const service_key& key) const {
+    return enabled || white_list.contains(key.grouped());
+  }
   /// What decides which instances are probed is as in `other`.
   [[nodiscard]] bool probes_the_same(const probe_switches& other) const {
     return enabled == other.enabled && white_list == other.white_list;
