@@ -68,7 +68,7 @@ if(TROUPE_APPS)
     install(TARGETS troupe_naming troupe_nacos troupe_grpc troupe_nacos_settings
             EXPORT troupeServerTargets)
     install(FILES cmake/NacosDependencies.cmake DESTINATION ${troupe_package_dir})
-    set(troupe_nacos_packages "zlib libmariadb libnghttp2 yaml-0.1 libzip")
+    set(troupe_nacos_packages "zlib libmariadb libnghttp2 simdjson yaml-0.1 libzip")
     set(troupe_nacos_flags "-ltroupe_nacos_settings -ltroupe_grpc -ltroupe_nacos -ltroupe_naming")
   endif()
   foreach(targets troupeServerCoreTargets troupeServerTargets)

@@ -11,5 +11,6 @@ endif()
 
 troupe_unit(grpc * */*)
 troupe_folder(grpc DEPENDS troupe::nacos nlohmann_json::nlohmann_json
-              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2)
+              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2
+                              PkgConfig::SIMDJSON)
 troupe_use_precompiled(json troupe_grpc)
