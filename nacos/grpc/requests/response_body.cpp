@@ -35,7 +35,9 @@ json_members& json_members::json(std::string_view name, std::string_view json) {
 message succeeded(std::string_view type, const json_members& more) {
   message m;
   m.type = type;
-  m.body = R"({"resultCode":200,"errorCode":0,"success":true)" + more.str() + '}';
+  constexpr std::string_view head = R"({"resultCode":200,"errorCode":0,"success":true)";
+  m.body.reserve(head.size() + more.str().size() + 1);
+  m.body.append(head).append(more.str()).push_back('}');
   return m;
 }
 
@@ -59,7 +61,9 @@ message pushed(std::string_view type, std::string_view module, std::uint64_t req
   message m;
   m.type = type;
   m.body = R"({"headers":{},"requestId":")" + std::to_string(request) + R"(","module":")";
-  m.body.append(module).append("\"").append(more.str()).append("}");
+  m.body.append(module).append("\"");
+  m.body.reserve(m.body.size() + more.str().size() + 1);
+  m.body.append(more.str()).push_back('}');
   return m;
 }
 

@@ -1,7 +1,6 @@
 #include "nacos/grpc/wire/connection.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <string>
@@ -146,7 +145,8 @@ class connection final : public client_link, public std::enable_shared_from_this
   void await_bytes() { stream_.wait_to_read(then(&connection::read)); }
 
   void read() {
-    static thread_local std::array<char, read_bytes> buffer;  // an idle connection needs none
+    // An idle connection needs no buffer, and an array would take this memory in every thread.
+    static thread_local std::vector<char> buffer(read_bytes);
     error_code failure;
     const auto size = stream_.read_some(asio::buffer(buffer), failure);
     if (failure && failure != asio::error::would_block) return close("closed by the client");
@@ -236,22 +236,23 @@ class connection final : public client_link, public std::enable_shared_from_this
     }
   }
 
-  void answer(call_id call, const message& m);
+  void answer(call_id call, message m);
   void warn_about_size(const message& m, std::size_t bytes);
 
   void write() {
+    static thread_local std::string buffer;
     for (int i = 0; i < writes_max && !is_blocked_; ++i) {
-      if (written_.empty()) {
-        out_.clear();
-        session_.write_to(out_, write_bytes);
-        written_ = out_;
-      }
-      if (written_.empty()) return all_written();
+      const auto rest = std::exchange(unwritten_, {});
+      buffer.assign(rest);
+      if (buffer.empty()) session_.write_to(buffer, write_bytes);
+      if (buffer.empty()) return all_written();
       error_code failure;
-      const auto size = stream_.write_some(asio::buffer(written_), failure);
+      const auto size = stream_.write_some(asio::buffer(std::as_const(buffer)), failure);
       if (failure && failure != asio::error::would_block) return close("closed by the client");
-      written_.remove_prefix(size);
-      if (!written_.empty()) return await_room();
+      if (size < buffer.size()) {
+        unwritten_ = buffer.substr(size);
+        return await_room();
+      }
     }
     if (is_blocked_ || std::exchange(goes_on_, true)) return;
     on_strand([this] {
@@ -273,7 +274,6 @@ class connection final : public client_link, public std::enable_shared_from_this
   }
 
   void all_written() {
-    std::string().swap(out_);
     if (is_leaving_ && !std::exchange(is_silent_, true)) stream_.end_writing();
   }
 
@@ -310,8 +310,7 @@ class connection final : public client_link, public std::enable_shared_from_this
   h2_session session_;
   actors::byte_stream stream_;
   http::moving_deadline<actors::byte_stream::executor> deadline_;
-  std::string out_;
-  std::string_view written_;  ///< the unwritten rest of `out_`
+  std::string unwritten_;  ///< the rest of a partial write
   clock::time_point calls_checked_;
   bool is_accepted_ = false;  ///< nothing is written until it is known whether TLS is used
   bool has_spoken_ = false;
@@ -334,8 +333,8 @@ class connection::request {
   request(const request&) = delete;
   request& operator=(const request&) = delete;
 
-  void answer(const message& m) {
-    if (!is_answered_.exchange(true)) from_->answer(call_, m);
+  void answer(message m) {
+    if (!is_answered_.exchange(true)) from_->answer(call_, std::move(m));
   }
 
  private:
@@ -369,19 +368,21 @@ void connection::hand_out_request(arrival& asked) {
     return call->answer(error_response("the client has too much unread data"));
   }
   parts_->events->requested(shared_from_this(), std::move(asked.said),
-                            [call](const message& m) { call->answer(m); });
+                            [call](message m) { call->answer(std::move(m)); });
 }
 
-void connection::answer(call_id call, const message& m) {
-  auto bytes = encode_message(m);
-  if (bytes.size() > answer_bytes_usual) warn_about_size(m, bytes.size());
+void connection::answer(call_id call, message m) {
+  auto head = encode_message_head(m);
+  const auto bytes = head.size() + m.body.size();
+  if (bytes > answer_bytes_usual) warn_about_size(m, bytes);
   client_claim memory(outgoing_);
   // A small response may confirm a write, so it is always sent.
-  if (bytes.size() > actors::memory_budget::small_bytes_max && !memory.grow_to(bytes.size())) {
-    bytes = encode_message(error_response("unread responses exceed the memory limit"));
+  if (bytes > actors::memory_budget::small_bytes_max && !memory.grow_to(bytes)) {
+    head = encode_message(error_response("unread responses exceed the memory limit"));
+    std::string().swap(m.body);
   }
-  memory.hold(bytes.size());
-  put({call, {std::move(bytes), std::move(memory), clock::now()}});
+  memory.hold(head.size() + m.body.size());
+  put({call, {std::move(head), std::move(memory), clock::now(), std::move(m.body)}});
 }
 
 void connection::warn_about_size(const message& m, std::size_t bytes) {

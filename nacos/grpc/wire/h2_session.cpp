@@ -28,6 +28,7 @@ constexpr std::size_t settings_max = 32;             ///< in one frame
 constexpr std::int32_t call_window_bytes = 1 << 20;
 constexpr std::int32_t connection_window_bytes = 4 << 20;
 
+constexpr std::size_t frame_head_bytes = 9;  ///< RFC 9113 §4.1
 /// The overhead per header, as in RFC 9113 §6.5.2.
 constexpr std::size_t header_overhead_bytes = 32;
 /// Messages below this size are not counted, so that a node with a full memory budget still
@@ -82,12 +83,17 @@ struct h2_session::call {
     std::string_view why;
   };
 
+  static kind kind_of(std::string_view path) {
+    if (path == unary_path) return kind::unary;
+    return path == stream_path ? kind::stream : kind::unknown;
+  }
+
   call(call_id of, std::size_t message_bytes_max, client_memory& incoming)
       : id(of), in(message_bytes_max), in_memory(incoming) {}
 
   const call_id id;
   kind what = kind::unknown;
-  std::string path;
+  kind wanted = kind::unknown;  ///< by its path; becomes `what` if the call is accepted
   std::vector<std::string> traceparents;
   std::size_t header_bytes = 0;
 
@@ -134,7 +140,7 @@ struct h2_session::callbacks {
     }
     return enclosed([&] {
       const auto which = text_of(name, name_size);
-      if (which == ":path") c->path = text_of(value, value_size);
+      if (which == ":path") c->wanted = call::kind_of(text_of(value, value_size));
       if (which == "traceparent") c->traceparents.emplace_back(text_of(value, value_size));
       return 0;
     });
@@ -183,20 +189,32 @@ struct h2_session::callbacks {
     });
   }
 
-  static ssize_t write(nghttp2_session* h2, call_id id, std::uint8_t* to, std::size_t room,
-                       std::uint32_t* flags, nghttp2_data_source* source, void*) {
+  /// Only decides the length of a DATA frame. write_data() follows at once and copies the bytes.
+  static ssize_t plan_data(nghttp2_session* h2, call_id id, std::uint8_t*, std::size_t room,
+                           std::uint32_t* flags, nghttp2_data_source* source, void*) {
     auto& c = *static_cast<call*>(source->ptr);
-    const auto written = c.out.write_to(reinterpret_cast<char*>(to), room);
-    if (c.out.is_empty() && c.ends_by) {
+    const auto waiting = c.out.size_up_to(room + 1);
+    *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    if (waiting <= room && c.ends_by) {
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
       const std::array last{grpc::header("grpc-status", c.ends_by->status),
                             grpc::header("grpc-message", c.ends_by->why)};
       nghttp2_submit_trailer(h2, id, last.data(), c.ends_by->why.empty() ? 1 : 2);
-    } else if (written == 0) {
+    } else if (waiting == 0) {
       c.is_idle = true;
       return NGHTTP2_ERR_DEFERRED;
     }
-    return static_cast<ssize_t>(written);
+    return static_cast<ssize_t>(std::min(waiting, room));
+  }
+
+  static int write_data(nghttp2_session*, nghttp2_frame*, const std::uint8_t* head,
+                        std::size_t length, nghttp2_data_source* source, void* self) {
+    return enclosed([&]() -> int {
+      const auto& s = session_of(self);
+      *s.output_ += text_of(head, frame_head_bytes);
+      static_cast<call*>(source->ptr)->out.write_to(*s.output_, length);
+      return s.output_->size() < s.output_bytes_goal_ ? 0 : NGHTTP2_ERR_PAUSE;
+    });
   }
 
   static const nghttp2_session_callbacks* all() {
@@ -209,6 +227,7 @@ struct h2_session::callbacks {
       nghttp2_session_callbacks_set_on_data_chunk_recv_callback(c, data_received);
       nghttp2_session_callbacks_set_on_frame_send_callback(c, frame_sent);
       nghttp2_session_callbacks_set_on_stream_close_callback(c, stream_closed);
+      nghttp2_session_callbacks_set_send_data_callback(c, write_data);
       return std::unique_ptr<nghttp2_session_callbacks, decltype(&nghttp2_session_callbacks_del)>(
           c, nghttp2_session_callbacks_del);
     }();
@@ -247,13 +266,12 @@ std::vector<arrival> h2_session::take_arrivals() {
 }
 
 void h2_session::opened(call& c) {
-  const auto path = std::exchange(c.path, {});
-  if (path == unary_path) {
+  if (c.wanted == call::kind::unary) {
     c.what = call::kind::unary;
     c.incomplete_since = now_;
     return;
   }
-  if (path != stream_path) {
+  if (c.wanted != call::kind::stream) {
     end(c, call_status::unimplemented, "no such method");
   } else if (stream_ != nullptr) {
     end(c, call_status::failed_precondition, "this connection already has a stream");
@@ -380,7 +398,7 @@ void h2_session::respond(call& c) {
                                header("content-type", "application/grpc")};
   nghttp2_data_provider data{};
   data.source.ptr = &c;
-  data.read_callback = callbacks::write;
+  data.read_callback = callbacks::plan_data;
   nghttp2_submit_response(h2_.get(), c.id, head.data(), head.size(), &data);
 }
 
@@ -398,6 +416,8 @@ void h2_session::ping() {
 }
 
 void h2_session::write_to(std::string& to, std::size_t bytes_goal) {
+  output_ = &to;
+  output_bytes_goal_ = bytes_goal;
   while (to.size() < bytes_goal && !broken_) {
     const std::uint8_t* frame = nullptr;
     const auto size = nghttp2_session_mem_send(h2_.get(), &frame);

@@ -117,8 +117,10 @@ class h2_session {
   std::unordered_map<call_id, std::unique_ptr<call>> calls_;
   call* stream_ = nullptr;
   std::vector<arrival> arrivals_;
-  std::size_t in_work_ = 0;  ///< requests without a response
-  time_point now_;           ///< when the current bytes were received
+  std::size_t in_work_ = 0;        ///< requests without a response
+  time_point now_;                 ///< when the current bytes were received
+  std::string* output_ = nullptr;  ///< valid during write_to()
+  std::size_t output_bytes_goal_ = 0;
   bool had_stream_ = false;
   bool stream_has_spoken_ = false;
   bool spent_ = false;

@@ -7,13 +7,30 @@
 
 namespace troupe::grpc {
 
-std::string encode_message(const message& m) {
-  const auto size = payload_size(m);
+namespace {
+
+/// Has capacity for `following_bytes` more.
+std::string length_prefix(std::size_t size, std::size_t following_bytes) {
   std::string bytes;
-  bytes.reserve(message_prefix_bytes + size);
+  bytes.reserve(message_prefix_bytes + following_bytes);
   bytes.push_back('\0');
   for (const unsigned shift : {24U, 16U, 8U, 0U}) bytes.push_back(static_cast<char>(size >> shift));
+  return bytes;
+}
+
+}  // namespace
+
+std::string encode_message(const message& m) {
+  const auto size = payload_size(m);
+  auto bytes = length_prefix(size, size);
   append_payload(bytes, m);
+  return bytes;
+}
+
+std::string encode_message_head(const message& m) {
+  const auto size = payload_size(m);
+  auto bytes = length_prefix(size, size - m.body.size());
+  append_payload_head(bytes, m);
   return bytes;
 }
 

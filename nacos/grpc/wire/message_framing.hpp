@@ -16,6 +16,8 @@ constexpr std::size_t message_prefix_bytes = 5;
 
 /// Returns the message with its prefix.
 std::string encode_message(const message& m);
+/// The same without the body, which must follow.
+std::string encode_message_head(const message& m);
 
 /// Reassembles a message that arrives in pieces.
 class message_reader {

@@ -1,10 +1,9 @@
 // outgoing: an encoded message for a client, and the queue of such messages. Independent of HTTP/2.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <deque>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +17,14 @@ struct outgoing {
   std::string bytes;
   client_claim memory;
   std::chrono::steady_clock::time_point since;  ///< when it was queued
+  std::string body{};                           ///< follows `bytes`; separate to avoid a copy
+
+  [[nodiscard]] std::size_t size() const { return bytes.size() + body.size(); }
+  /// The contiguous bytes from `offset` on.
+  [[nodiscard]] std::string_view piece_at(std::size_t offset) const {
+    if (offset < bytes.size()) return std::string_view(bytes).substr(offset);
+    return std::string_view(body).substr(offset - bytes.size());
+  }
 };
 
 class outgoing_queue {
@@ -28,18 +35,26 @@ class outgoing_queue {
     return waiting_.empty() ? std::nullopt : std::optional(waiting_.front().since);
   }
 
-  /// Copies up to `room` bytes.
-  std::size_t write_to(char* to, std::size_t room) {
-    std::size_t written = 0;
-    while (written < room && !waiting_.empty()) {
-      const auto left = std::string_view(waiting_.front().bytes).substr(written_of_first_);
-      const auto piece = left.substr(0, room - written);
-      std::copy(piece.begin(), piece.end(), to + written);
-      written += piece.size();
-      written_of_first_ += piece.size();
-      if (piece.size() == left.size()) drop_first();
+  /// The number of unwritten bytes, but at most `bytes_max`.
+  [[nodiscard]] std::size_t size_up_to(std::size_t bytes_max) const {
+    std::size_t bytes = 0;
+    for (const auto& m : waiting_) {
+      bytes += m.size();
+      if (bytes - written_of_first_ >= bytes_max) return bytes_max;
     }
-    return written;
+    return bytes - written_of_first_;
+  }
+
+  /// Appends the next `count` bytes, which must be available.
+  void write_to(std::string& to, std::size_t count) {
+    while (count > 0) {
+      const auto& first = waiting_.front();
+      const auto piece = first.piece_at(written_of_first_).substr(0, count);
+      to += piece;
+      count -= piece.size();
+      written_of_first_ += piece.size();
+      if (written_of_first_ == first.size()) drop_first();
+    }
   }
 
   /// Drops messages that have not been started. A partly written one must be completed.
@@ -51,7 +66,7 @@ class outgoing_queue {
     written_of_first_ = 0;
   }
 
-  std::deque<outgoing> waiting_;
+  std::list<outgoing> waiting_;  ///< most hold one message; a deque would allocate twice
   std::size_t written_of_first_ = 0;
 };
 

@@ -172,7 +172,7 @@ std::size_t payload_size(const message& m) {
   return field_size(metadata_size(m)) + field_size(text_size(m.body));
 }
 
-void append_payload(std::string& to, const message& m) {
+void append_payload_head(std::string& to, const message& m) {
   append_tag(to, 2, metadata_size(m));
   append_text(to, 3, m.type);
   for (const auto& header : m.headers) {
@@ -182,7 +182,12 @@ void append_payload(std::string& to, const message& m) {
   }
   append_text(to, 8, m.client_ip);
   append_tag(to, 3, text_size(m.body));
-  append_text(to, 2, m.body);
+  if (!m.body.empty()) append_tag(to, 2, m.body.size());
+}
+
+void append_payload(std::string& to, const message& m) {
+  append_payload_head(to, m);
+  to += m.body;
 }
 
 }  // namespace troupe::grpc

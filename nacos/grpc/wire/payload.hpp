@@ -24,6 +24,8 @@ constexpr std::size_t fields_max = 4'096;
 std::optional<message> decode_payload(std::string_view bytes);
 
 [[nodiscard]] std::size_t payload_size(const message& m);
+/// Appends all that precedes the body, which is the end of a payload.
+void append_payload_head(std::string& to, const message& m);
 void append_payload(std::string& to, const message& m);
 
 }  // namespace troupe::grpc

@@ -84,6 +84,26 @@ TEST_CASE("a request is answered with one message and status 0") {
   CHECK(reply.closed == NGHTTP2_NO_ERROR);
 }
 
+TEST_CASE("a response with a separate body is written in frames, pausing at the goal") {
+  constexpr std::size_t frame_bytes = 16U << 10U;
+  connected both;
+  const auto call = both.client.ask(said("ConfigQueryRequest"));
+  auto response = said("ConfigQueryResponse");
+  response.body.assign(frame_bytes, 'x');
+  const auto filled = 3 * frame_bytes - encode_message_head(response).size();
+  response.body.resize(filled + GENERATE(-1, 0, 1), 'y');
+  both.session.answer(both.arrivals().at(0).call,
+                      {encode_message_head(response), {}, both.now, response.body});
+  std::string first;
+  both.session.write_to(first, frame_bytes);
+  CHECK(first.size() >= frame_bytes);
+  CHECK(first.size() < 2 * frame_bytes);
+  both.client.put_bytes(first);
+  both.exchange();
+  CHECK(both.client.reply(call).messages() == std::vector{response});
+  CHECK(both.client.reply(call).status() == "0");
+}
+
 TEST_CASE("a request is not dispatched until the client has finished sending") {
   connected both;
   const auto call = both.client.open(test::unary_path);
