@@ -2,6 +2,7 @@
 // Independent of sockets, HTTP/2 and the meaning of messages.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,6 +11,8 @@
 #include "nacos/grpc/message.hpp"
 
 namespace troupe::grpc {
+
+class session;
 
 /// The unary calls and the stream of one client. All methods are thread-safe and do not block.
 class client_link {
@@ -29,6 +32,11 @@ class client_link {
   virtual bool push(const message& m) = 0;
   /// Closes the stream with status UNAVAILABLE, then the TCP connection.
   virtual void end() = 0;
+
+ private:
+  friend class session_table;
+  /// Lets a request find its session without locking the table.
+  std::atomic<std::weak_ptr<session>> session_of_link_;
 };
 
 using client_link_ptr = std::shared_ptr<client_link>;

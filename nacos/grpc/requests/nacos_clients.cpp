@@ -352,6 +352,7 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   if (auto closed = http::closed_to(call->request(), naming_, takes_part_in_)) {
     return call->respond(std::move(*closed));
   }
+  if (!guard_->is_enabled()) return kind->handle(call);
   // A password check may finish after this object is gone, and still needs the guard.
   guard_->permit(
       call, kind->mode,

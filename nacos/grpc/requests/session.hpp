@@ -39,6 +39,10 @@ class session {
   [[nodiscard]] const client& info() const { return info_; }
   [[nodiscard]] bool is_java() const { return info_.version.starts_with("Nacos-Java-Client"); }
 
+  void note_activity() { is_active_.store(true, std::memory_order_relaxed); }
+  /// Whether there was activity since the last call.
+  bool take_activity() { return is_active_.exchange(false, std::memory_order_relaxed); }
+
   /// Records a configuration listen request. Returns true for the first one.
   bool note_listen() { return !has_listened_.exchange(true); }
 
@@ -62,6 +66,7 @@ class session {
   const std::string name_;
   const client info_;
   std::atomic<std::uint64_t> requests_{0};
+  std::atomic<bool> is_active_{false};
   std::atomic<bool> ended_{false};
   std::atomic<bool> redirected_{false};
   std::atomic<bool> has_listened_{false};

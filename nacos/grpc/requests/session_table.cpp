@@ -20,16 +20,20 @@ session_ptr session_table::begin(const client_link_ptr& link, session::client in
   auto of =
       std::make_shared<session>(link, link->id() + '_' + std::to_string(++begun_), std::move(info));
   by_link_.emplace(link->id(), entry{of, time_ms_, {}});
+  link->session_of_link_.store(of);
   return of;
 }
 
 session_ptr session_table::touch(const client_link_ptr& link) {
-  const std::lock_guard lock(mutex_);
-  const auto found = by_link_.find(link->id());
-  if (found == by_link_.end()) return nullptr;
-  found->second.active_ms = time_ms_;
-  found->second.asked_ms.reset();
-  return found->second.of;
+  auto of = link->session_of_link_.load().lock();
+  if (of) of->note_activity();
+  return of;
+}
+
+void session_table::collect_activity(entry& e, std::uint64_t at_ms) {
+  if (!e.of->take_activity()) return;
+  e.active_ms = at_ms;
+  e.asked_ms.reset();
 }
 
 session_ptr session_table::end(const client_link_ptr& link) {
@@ -38,6 +42,7 @@ session_ptr session_table::end(const client_link_ptr& link) {
   if (found == by_link_.end()) return nullptr;
   auto of = std::move(found->second.of);
   by_link_.erase(found);
+  link->session_of_link_.store({});
   return of;
 }
 
@@ -50,7 +55,9 @@ void session_table::advance() {
 void session_table::doubt(const std::string& name) {
   std::unique_lock lock(mutex_);
   const auto found = by_link_.find(name.substr(0, name.rfind('_')));
-  if (found == by_link_.end() || found->second.asked_ms) return;
+  if (found == by_link_.end()) return;
+  collect_activity(found->second, time_ms_);
+  if (found->second.asked_ms) return;
   if (found->second.of->is_redirected()) return;  // it is about to be disconnected anyway
   advance();
   found->second.asked_ms = time_ms_;
@@ -64,8 +71,10 @@ std::vector<session_ptr> session_table::unresponsive() {
   std::vector<session_ptr> asked;
   {
     const std::lock_guard lock(mutex_);
+    const auto before_ms = time_ms_;
     advance();
     for (auto& [id, e] : by_link_) {
+      collect_activity(e, before_ms);
       if (e.asked_ms) {
         if (time_ms_ - *e.asked_ms >= options_.answer_wait_ms) gone.push_back(e.of);
       } else if (time_ms_ - e.active_ms >= options_.asked_after_ms) {

@@ -37,7 +37,7 @@ class session_table {
 
   /// Returns null if the table is full, and the existing session if the link has one.
   session_ptr begin(const client_link_ptr& link, session::client info);
-  /// Records activity on the link. Returns null if it has no session.
+  /// Records activity on the link without locking the table. Returns null if it has no session.
   session_ptr touch(const client_link_ptr& link);
   /// Removes and returns the link's session; null if it had none.
   session_ptr end(const client_link_ptr& link);
@@ -60,6 +60,7 @@ class session_table {
   };
 
   void advance();
+  static void collect_activity(entry& e, std::uint64_t at_ms);
 
   const clock clock_;
   const options options_;
