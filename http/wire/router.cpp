@@ -53,6 +53,19 @@ void router::add(std::string method, std::string pattern, handler handle, gate o
     e.tail = pattern.compare(close - 3, 3, "...") == 0;
     e.after = pattern.substr(close + 1);
   }
+  std::string_view captured;
+  if (e.captures) {
+    capturing_.push_back(entries_.size());
+    for (auto& [path, routes] : by_path_) {
+      if (e.matches(path, captured)) routes.push_back(entries_.size());
+    }
+  } else {
+    const auto [known, is_new] = by_path_.try_emplace(pattern);
+    for (const auto i : capturing_) {
+      if (is_new && entries_[i].matches(pattern, captured)) known->second.push_back(i);
+    }
+    known->second.push_back(entries_.size());
+  }
   entries_.push_back(std::move(e));
 }
 
@@ -93,7 +106,9 @@ bool router::entry::matches(std::string_view path, std::string_view& captured) c
 void router::route(const exchange_ptr& call) const {
   const auto& r = call->request();
   std::string allowed;
-  for (const auto& e : entries_) {
+  const auto known = by_path_.find(r.path);
+  for (const auto i : known != by_path_.end() ? known->second : capturing_) {
+    const auto& e = entries_[i];
     std::string_view captured;
     if (!e.matches(r.path, captured)) continue;
     if (e.method == r.method || (r.method == "HEAD" && e.method == "GET")) {

@@ -1,10 +1,12 @@
 // router: finds the handler for a method and path. Knows nothing of what handlers do.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -56,7 +58,16 @@ class router {
 
     [[nodiscard]] bool matches(std::string_view path, std::string_view& captured) const;
   };
+  struct path_hash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
+  /// Indexes into `entries_`, ascending: the first route that matches wins.
+  using candidates = std::vector<std::size_t>;
+
   std::vector<entry> entries_;
+  candidates capturing_;  ///< the routes with braces
+  /// For each pattern without braces, all routes that match it.
+  std::unordered_map<std::string, candidates, path_hash, std::equal_to<>> by_path_;
   gate gate_;
   std::shared_ptr<request_counts> counts_;  ///< owns the tallies; null: nothing is counted
   route_tally* unknown_tally_ = nullptr;
