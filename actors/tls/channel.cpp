@@ -8,6 +8,7 @@
 #include <boost/asio/error.hpp>
 #include <cerrno>
 #include <utility>
+#include <vector>
 
 #include "actors/tls/handshakes.hpp"
 #include "actors/tls/pem.hpp"
@@ -56,7 +57,8 @@ class tls_category final : public boost::system::error_category {
 /// Small buffers, such as a response's head and body, share one record and one system call.
 boost::asio::const_buffer next_record(std::span<const boost::asio::const_buffer> pieces,
                                       std::size_t skipped) {
-  thread_local std::array<char, SSL3_RT_MAX_PLAIN_LENGTH> joined;
+  // An array would take this memory in every thread of the process.
+  thread_local std::vector<char> joined(SSL3_RT_MAX_PLAIN_LENGTH);
   const auto first = pieces.front() + skipped;
   if (pieces.size() == 1 || first.size() >= joined.size()) {
     return boost::asio::buffer(first, joined.size());

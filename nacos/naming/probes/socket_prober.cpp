@@ -1,5 +1,7 @@
 #include "nacos/naming/probes/socket_prober.hpp"
 
+#include <mutex>
+#include <optional>
 #include <utility>
 
 namespace troupe::naming {
@@ -10,9 +12,7 @@ namespace asio = boost::asio;
 class socket_prober::route {
  public:
   route(asio::io_context& io, socket_prober_options options)
-      : io_(io),
-        options_(std::move(options)),
-        mysql_(options_.mysql_threads, options_.mysql_jobs_max) {}
+      : io_(io), options_(std::move(options)) {}
 
   [[nodiscard]] const socket_prober_options& options() const { return options_; }
 
@@ -32,8 +32,10 @@ class socket_prober::route {
 
  private:
   void ask_database(const probe_target& target, std::string address, probe_done done) {
+    std::call_once(mysql_started_,
+                   [this] { mysql_.emplace(options_.mysql_threads, options_.mysql_jobs_max); });
     const bool taken =
-        mysql_.post([target, address = std::move(address), done, limits = options_.mysql] {
+        mysql_->post([target, address = std::move(address), done, limits = options_.mysql] {
           done(probe_mysql(target, address, limits));
         });
     if (!taken) done({probe_verdict::inconclusive, {}, "too many database probes are in progress"});
@@ -41,7 +43,8 @@ class socket_prober::route {
 
   asio::io_context& io_;
   socket_prober_options options_;
-  actors::blocking_work mysql_;
+  std::once_flag mysql_started_;
+  std::optional<actors::blocking_work> mysql_;  ///< most nodes never need its threads
 };
 
 socket_prober::socket_prober(asio::io_context& io, socket_prober_options options)
