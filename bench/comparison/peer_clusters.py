@@ -6,8 +6,10 @@ No server probes its instances, logs each request or contacts another host.
 import itertools
 import json
 import pathlib
+import re
 import shutil
 import socket
+import sys
 import time
 import urllib.parse
 import urllib.request
@@ -136,11 +138,11 @@ class Nacos(Disposable):
 
     is_foreign = True
     ready_seconds = 240
-    # If its first query meets an election, a starting node deadlocks or exits. It is restarted.
-    FAILED_QUERY = "An exception occurred during the query operation"
+    # A node deadlocks or exits if this thread's first query meets the first election.
+    FAILED_START = re.compile(r"core\.common\.\d+ An exception occurred during the query")
     LOGGING = """<configuration>
       <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
-        <encoder><pattern>%date %level %logger %msg%n</pattern></encoder>
+        <encoder><pattern>%date %level %thread %msg%n</pattern></encoder>
       </appender>
       <root level="WARN"><appender-ref ref="out"/></root>
     </configuration>"""
@@ -161,17 +163,19 @@ class Nacos(Disposable):
                 "--nacos.core.protocol.distro.data.load.retryDelayMs=1000"]
 
     def wait_ready(self) -> None:
+        """Restarts failed nodes one at a time, so that the others keep their leader."""
         deadline = time.monotonic() + self.ready_seconds
         while starting := [node for node in self.nodes if not self.is_listening(node)]:
-            if time.monotonic() > deadline:
-                raise SystemExit(f"node {starting[0]} hangs:\n{self.last_words(starting[0])}")
-            for node in starting:
-                if self.FAILED_QUERY in self.log(node).read_text(errors="replace"):
-                    self.kill(node)
-                    self.log(node).unlink()
-                    self.start(node)
-                elif self.processes[node].poll() is not None:
-                    raise SystemExit(f"node {node} exited:\n{self.last_words(node)}")
+            failed = [node for node in starting
+                      if self.FAILED_START.search(self.log(node).read_text(errors="replace"))]
+            for node in set(starting) - set(failed):
+                if self.processes[node].poll() is not None or time.monotonic() > deadline:
+                    raise SystemExit(f"node {node} does not start:\n{self.last_words(node)}")
+            if failed == starting:
+                print(f"  restarting Nacos node {failed[0]}", file=sys.stderr, flush=True)
+                self.kill(failed[0])
+                self.log(failed[0]).unlink()
+                self.start(failed[0])
             time.sleep(0.5)
         super().wait_ready()
 

@@ -20,6 +20,7 @@ Sample = dict[str, Any]
 BUSY = 256  # clients
 KEYS = 10_000
 ACTORS = 100_000
+WARM_START_S = 0.3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,7 +42,8 @@ class Turn:
         """Clusters keep running between rounds, so only the first one starts cold."""
         if self.system == "Nacos" and self.is_first:
             return float(self.args.jvm_warmup)
-        return float(self.args.warmup * (2 if self.is_first or self.cluster is None else 1))
+        is_cold = self.is_first or self.cluster is None
+        return float(self.args.warmup if is_cold else min(self.args.warmup, WARM_START_S))
 
     @property
     def times(self) -> list[object]:

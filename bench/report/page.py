@@ -13,7 +13,7 @@ beside it, which hold every round, and from the texts in `bench/report/`.
 
 Nodes and load share one machine, so ratios, whose two sides come from the same round, say more than
 absolute figures. Figures are medians, with the lowest and highest round in brackets. Troupe makes
-every write durable on a majority before it acknowledges it.
+every write durable on a majority before it acknowledges it, except those of ephemeral instances.
 """
 TITLES = {"inprocess": "Three nodes and 64 callers in one process", "failover": "Failover",
           "idle_groups": "Many groups", "group_failover": "Failover of many groups",
@@ -31,7 +31,8 @@ def of_peers(rows):
         return ["## Compared with peers", "`bench/peers` has not been run."]
     return ["## Compared with peers", peer_table.conditions(rows), peer_table.results(rows),
             peer_table.systems(rows), (HERE / "method.md").read_text(encoding="utf-8"),
-            "### Rates, latencies and CPU time", peer_table.details(rows)]
+            "### Rates, latencies and CPU time", peer_table.details(rows),
+            peer_table.neighbours(rows)]
 
 
 def of_targets(name, results):

@@ -70,6 +70,8 @@ def line_of(title: str, row: Any, comparison: Comparison) -> tuple[str, ...]:
         result += ", in a short run"
     if has_failed(row, comparison.ours):
         result = f"{result}, with failures" if result else "failed"
+    elif result and has_failed(row, comparison.theirs or ""):
+        result += f", with failures of {comparison.theirs}"
     sides = " / ".join(side for side in (comparison.ours, comparison.theirs) if side)
     return (title, f"{FIGURES[comparison.figure]}: {sides}", target, result or "not measured",
             MET[is_met(row, comparison)])
@@ -90,7 +92,7 @@ def details(rows: Rows) -> str:
 
             errors = sum("error" in sample for sample in samples_of(rows[name], side))
             counts = (("stale", sum(values("stale"))), ("failed", sum(values("failures"))),
-                      ("rounds failed", errors))
+                      ("without a result", errors))
             lines.append((row.title, side,
                           middle(values("rate")) or middle(values("mib"), unit=" MiB"),
                           middle(values("p50_ms"), "{:.2f}"), middle(values("p99_ms"), "{:.2f}"),
@@ -123,6 +125,14 @@ def conditions(rows: Rows) -> str:
         return f"Measured on {next(iter(runs))}"
     return " ".join(f"Rows {', '.join(f'`{name}`' for name in names)} were measured on {run}"
                     for run, names in runs.items())
+
+
+def neighbours(rows: Rows) -> str:
+    """Clusters keep running between their turns: pausing one would cause elections."""
+    cores = max(statistics.median(values_of(row, side, "idle_cores") or [0])
+                for row in rows.values() for side in row["samples"])
+    return (f"While one system was measured, the others of its row used up to {cores:.0%} of a "
+            "core in the median round.")
 
 
 def problems(rows: Rows) -> list[str]:

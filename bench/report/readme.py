@@ -27,6 +27,7 @@ CHINESE = {
     "configuration read, 1% writes": "读取配置，1% 写入",
     "4,096 writes in flight": "4,096 个并发写入",
     "key-value puts, 256 clients": "键值写入，256 个客户端",
+    "with failures": "有请求失败",
     "one group": "单个 Raft 组",
     "native client": "原生客户端",
 }
@@ -48,7 +49,9 @@ def quote(rows: peer_table.Rows, translation: dict[str, str]) -> str:
             ours = statistics.median(peer_table.values_of(measured, one.ours, one.figure))
             ratio = statistics.median(peer_table.results_of(measured, one))
             shown = f"{ours:,.0f}" + (" MiB" if one.figure == "mib" else "/s")
-            ratios.setdefault((load, shown), []).append(f"{ratio:.2f} × {one.theirs}")
+            failed = any(peer_table.has_failed(measured, side) for side in (one.ours, one.theirs))
+            note = f" ({say('with failures')})" if failed else ""
+            ratios.setdefault((load, shown), []).append(f"{ratio:.2f} × {one.theirs}{note}")
     if not ratios:
         return ""
     return "\n" + table((say("load"), "Troupe", say("Troupe as a multiple of")),

@@ -55,11 +55,12 @@ class PeerTableTest(unittest.TestCase):
         row["samples"]["Troupe"][2] |= {"failures": 1, "first_failure": "stale response"}
         self.assertEqual(judged("read", row)[1], "**no**")
         self.assertEqual(peer_table.problems({"read": row}), ["read, Troupe: stale response"])
+        self.assertIn("9.00 × r-nacos (with failures)", readme.quote({"read": row}, {}))
 
     def test_a_peer_that_could_not_run_gives_no_ratio(self) -> None:
         row = row_of({"Troupe": [sample(9)] * 5, "r-nacos": [{"error": "exited"}] * 2})
         self.assertEqual(judged("read", row), ("not measured", ""))
-        self.assertIn("2 rounds failed", peer_table.as_text({"read": row}))
+        self.assertIn("2 without a result", peer_table.as_text({"read": row}))
 
     def test_rows_of_different_runs_name_their_commits(self) -> None:
         rows = {"read": against([1], [1], commit="old"), "query": against([1], [1])}
