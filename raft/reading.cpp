@@ -84,9 +84,17 @@ void core::answer_read(const read_rounds::request& r, log_index index) {
   }
 }
 
+// A heartbeat round shows that a majority was still in this term after the read began (Thesis
+// §6.4). The request shows that for its sender, and we are in this term now: if the two of us are a
+// majority, no round is needed.
 void core::receive(const message& m, read_index_request& r) {
   auto* l = leading();
-  if (l == nullptr || !ask_read(*l, {m.from, r.id})) {
+  votes in_term;
+  in_term.record(options_.self, true);
+  in_term.record(m.from, true);
+  if (l != nullptr && l->has_committed && in_term.result(peers()) == vote_result::won) {
+    answer_read({m.from, r.id}, log_.commit());
+  } else if (l == nullptr || !ask_read(*l, {m.from, r.id})) {
     send(m.from, read_index_response{.id = r.id, .index = log_index{}});
   }
 }

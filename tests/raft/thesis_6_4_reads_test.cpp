@@ -158,6 +158,48 @@ TEST_CASE("6.4: a follower asks its leader, and serves the read itself") {
   CHECK(c[3].reads[0].index == log_index{1});
 }
 
+TEST_CASE("6.4: a follower that makes a majority with its leader gets the index without a round") {
+  auto h = leader_with(disk_of({1, 2, 3}));
+  h.receive(2, 1, accepted_to(1));
+  h.outbox.clear();
+  h.receive(3, 1, read_index_request{read_id{8}});
+  CHECK(h.take_sent<read_index_response>().at(0).index == log_index{1});
+}
+
+TEST_CASE("6.4: a follower's request confirms no other read, and none of an earlier term") {
+  auto h = leader_with(disk_with({1, 2, 3}, {1}, 1));
+  h.receive(2, 2, accepted_to(2));
+  REQUIRE(h->read(read_id{7}));
+  h.run();
+  h.receive(3, 2, read_index_request{read_id{8}});
+  CHECK(h.reads.empty());
+  h.outbox.clear();
+  h.receive(3, 1, read_index_request{read_id{9}});
+  CHECK(h.take_sent<read_index_response>().at(0).index.is_none());
+}
+
+TEST_CASE("6.4: a follower's read waits for a round if it and the leader are no majority") {
+  const auto held = GENERATE(disk_of({1, 2, 3, 4, 5}), disk_of({1, 2, 4}, {3}));
+  auto h = leader_with(held);
+  for (const std::uint64_t voter : {2, 4}) h.receive(voter, 1, accepted_to(1));
+  h.outbox.clear();
+  h.receive(3, 1, read_index_request{read_id{8}});
+  const auto sent = h.outbox.size();
+  const auto asked = h.take_sent<heartbeat_request>();
+  REQUIRE(asked.size() == sent);
+  for (const std::uint64_t voter : {2, 4}) h.receive(voter, 1, answer_to(asked.at(0)));
+  CHECK(h.take_sent<read_index_response>().at(0).index == log_index{1});
+}
+
+TEST_CASE("6.4: a follower's read waits until its leader has committed an entry of its term") {
+  auto h = leader_with(disk_with({1, 2, 3}, {1, 1}, 1));
+  h.receive(3, 2, read_index_request{read_id{8}});
+  CHECK(h.take_sent<read_index_response>().empty());
+  h.receive(2, 2, accepted_to(3));
+  h.receive(2, 2, answer_to(h.take_sent<heartbeat_request>().at(0)));
+  CHECK(h.take_sent<read_index_response>().at(0).index == log_index{3});
+}
+
 TEST_CASE("6.4: a follower without a leader refuses reads") {
   auto h = follower_with(disk_of({1, 2, 3}));
   CHECK(h->read(read_id{1}).error().code == refusal_code::not_leader);
@@ -203,8 +245,8 @@ TEST_CASE("6.4: who is asked for a read index and does not lead says so at once"
 }
 
 TEST_CASE("6.4: a leader that is deposed fails its reads, its own and others'") {
-  auto h = leader_with(disk_of({1, 2, 3}));
-  h.receive(2, 1, accepted_to(1));
+  auto h = leader_with(disk_of({1, 2, 3, 4, 5}));
+  for (const std::uint64_t voter : {2, 4}) h.receive(voter, 1, accepted_to(1));
   REQUIRE(h->read(read_id{7}));
   h.receive(3, 1, read_index_request{read_id{8}});
   h.outbox.clear();
