@@ -73,6 +73,19 @@ TEST_CASE("log: a write that was under way in a file with zeros behind it is cut
   CHECK(left.last_entry() == log_index{100});
 }
 
+TEST_CASE("log: the zeros that precede small writes never replace an entry") {
+  log_fixture log(nullptr, 8U << 20U);
+  log.load(three);
+  // Crosses several windows, with small writes and with one that is larger than a window.
+  constexpr std::uint64_t count = 120;
+  for (std::uint64_t i = 1; i <= count; ++i) {
+    const auto bytes = i == 60 ? 700'001 : 20'000 + i;
+    REQUIRE(
+        log.append(log_fixture::write_of(i, {1}, raft::hard_state{raft::term{1}, {}}, bytes)).ok());
+  }
+  CHECK(left_behind(log).last_entry() == log_index{count});
+}
+
 TEST_CASE("log: a store that is closed leaves no zeros") {
   log_fixture log;
   append_hundred(log);
