@@ -38,7 +38,7 @@ struct writer_state {
 };
 
 /// Woken once a second to look at the disk.
-using writer_actor = log_writer_actor::extend<caf::reacts_to<woken>>;
+using writer_actor = batch_writer_actor::extend<caf::reacts_to<woken>>;
 using self_pointer = writer_actor::stateful_pointer<writer_state>;
 
 std::uint64_t size_of(const raft::write& w) {
@@ -185,6 +185,19 @@ void write_queued(self_pointer self) {
   state.queued_bytes = 0;
 }
 
+void queue(self_pointer self, append_job job) {
+  auto& state = self->state;
+  state.queued_bytes += size_of(*job.write);
+  state.queued.push_back(std::move(job));
+  if (state.queued.size() >= state.options.jobs_per_sync_max ||
+      state.queued_bytes >= state.options.bytes_per_sync_max) {
+    write_queued(self);
+  } else if (!state.flush_sent) {
+    state.flush_sent = true;
+    send(writer_actor(self), flush{});
+  }
+}
+
 loaded_member load(self_pointer self, const load_job& job) {
   auto& state = self->state;
   // What others have queued keeps: thousands of groups that start are not a sync each.
@@ -221,18 +234,10 @@ writer_actor::behavior_type make_writer(self_pointer self, log_writer_options op
   self->state.epoch = self->state.options.fence->take_over();
   keep_looking(self);
   return {
-      [=](append_job& job) {
-        auto& state = self->state;
-        state.queued_bytes += size_of(*job.write);
-        state.queued.push_back(std::move(job));
-        if (state.queued.size() >= state.options.jobs_per_sync_max ||
-            state.queued_bytes >= state.options.bytes_per_sync_max) {
-          write_queued(self);
-        } else if (!state.flush_sent) {
-          state.flush_sent = true;
-          send(writer_actor(self), flush{});
-        }
+      [=](append_jobs& batch) {
+        for (auto& job : batch.jobs) queue(self, std::move(job));
       },
+      [=](append_job& job) { queue(self, std::move(job)); },
       [=](const load_job& job) -> caf::result<loaded_member> { return load(self, job); },
       [=](flush) {
         self->state.flush_sent = false;
@@ -244,8 +249,8 @@ writer_actor::behavior_type make_writer(self_pointer self, log_writer_options op
 
 }  // namespace
 
-log_writer_actor spawn_log_writer(caf::actor_system& system, log_writer_options options) {
-  return log_writer_actor(spawn_blocking(system, make_writer, std::move(options)));
+batch_writer_actor spawn_log_writer(caf::actor_system& system, log_writer_options options) {
+  return batch_writer_actor(spawn_blocking(system, make_writer, std::move(options)));
 }
 
 }  // namespace troupe::actors

@@ -2,6 +2,7 @@
 // sync. Knows neither terms nor roles; what a write holds was decided by the core.
 //
 //   accepts  append_job   queued until the mailbox is drained, then written and synced as one
+//            append_jobs  the same for several, from the log batcher
 //            load_job     answered with loaded_member, behind everything queued before
 //            flush        from itself
 //   sends    the replies that rested on the write, over direct lines to the other nodes
@@ -19,6 +20,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <vector>
 
 #include "actors/disk_room.hpp"
 #include "actors/fatal.hpp"
@@ -68,6 +70,14 @@ struct log_writer_options {
   std::shared_ptr<disk_room> room = std::make_shared<disk_room>();
 };
 
-log_writer_actor spawn_log_writer(caf::actor_system& system, log_writer_options options);
+struct append_jobs {
+  std::vector<append_job> jobs;
+};
+
+using batch_writer_actor = log_writer_actor::extend<caf::reacts_to<append_jobs>>;
+
+batch_writer_actor spawn_log_writer(caf::actor_system& system, log_writer_options options);
 
 }  // namespace troupe::actors
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::actors::append_jobs)

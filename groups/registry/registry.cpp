@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "actors/log_batcher.hpp"
 #include "actors/log_reader.hpp"
 #include "actors/logging.hpp"
 #include "actors/snapshots/snapshot_intake.hpp"
@@ -53,6 +54,7 @@ struct registry_state {
   std::optional<start_queue> starts;
   codec::known_nodes linked;                           ///< where our links lead, and to whom
   std::map<raft::node_id, clock::time_point> leaving;  ///< until when the links of those are kept
+  caf::actor_addr log_writer;                          ///< its batcher exits with it
   roster_keeper_actor roster_keeper;
   actors::snapshot_intake_actor intake;
   std::optional<actors::woken_actor> content_checker;
@@ -160,8 +162,10 @@ void start_log_writer(self_pointer self) {
     return space;
   };
   writer.room = o.room;
-  s.log_writer =
+  const auto started =
       adopt(self, "log_writer", actors::spawn_log_writer(self->system(), std::move(writer)));
+  self->state.log_writer = started.address();
+  s.log_writer = adopt(self, "log_batcher", actors::spawn_log_batcher(self->system(), started));
 }
 
 void start_log_reader(self_pointer self) {
@@ -345,7 +349,7 @@ void group_ended(self_pointer self, running_group& g, const caf::error& why) {
 /// True when `who` was one of the roles that all groups share; it runs again then.
 bool replace_shared(self_pointer self, const caf::actor_addr& who) {
   auto& s = self->state.shared;
-  if (who == s.log_writer.address()) {
+  if (who == self->state.log_writer) {
     start_log_writer(self);
   } else if (who == s.log_reader.address()) {
     start_log_reader(self);

@@ -4,6 +4,7 @@
 
 #include "actor_fixture.hpp"
 #include "actors/links/direct_line.hpp"
+#include "actors/log_batcher.hpp"
 #include "codec/raft_codec.hpp"
 #include "connected_sockets.hpp"
 #include "memory_disk.hpp"
@@ -28,7 +29,7 @@ struct writer_rig {
     for (std::uint64_t g = 1; g <= 3; ++g) members.push_back(spawn_member(t, told[g - 1]));
     disk.syncs = 0;
   }
-  actors::log_writer_actor spawn() { return t.keep(actors::spawn_log_writer(*t.system, options)); }
+  auto spawn() { return t.keep(actors::spawn_log_writer(*t.system, options)); }
 
   /// The next write of a group, with one entry and a reply to node 2.
   void append(const actors::log_writer_actor& to, std::uint64_t group, std::size_t bytes = 10) {
@@ -97,6 +98,19 @@ TEST_CASE("what all groups have queued becomes durable with one sync, each group
   r.t.run();
   CHECK(r.disk.syncs == 2);
   CHECK(r.stable(2) == sequences{raft::write_sequence{10}, raft::write_sequence{11}});
+}
+
+TEST_CASE("behind a batcher, a writer that runs as soon as it is woken syncs once for all groups") {
+  writer_rig r;
+  const auto writer = r.spawn();
+  const auto batcher = actors::spawn_log_batcher(*r.t.system, writer);
+  r.t.run();
+  for (std::uint64_t group = 1; group <= 3; ++group) r.append(batcher, group);
+  do {
+    r.t.prefer(writer);
+  } while (r.t.step());
+  CHECK(r.disk.syncs == 1);
+  CHECK(r.stable(3) == sequences{raft::write_sequence{1}});
 }
 
 TEST_CASE("replies leave after their write, in order, bundled for each peer") {
@@ -230,7 +244,9 @@ TEST_CASE("a failed sync stops the node once: no reply leaves, nobody hears, no 
 
 TEST_CASE("a member is loaded behind everything that was queued for it") {
   writer_rig r;
-  const auto writer = r.spawn();
+  const bool is_batched = GENERATE(false, true);
+  const auto writer = is_batched ? actors::spawn_log_batcher(*r.t.system, r.spawn())
+                                 : actors::log_writer_actor(r.spawn());
   for (int i = 0; i < 5; ++i) r.append(writer, 1);
   const auto loaded = r.load(writer, 1);
   REQUIRE(loaded);

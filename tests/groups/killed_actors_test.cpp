@@ -139,10 +139,10 @@ void check_history(cluster& c, const load& l) {
 }  // namespace
 
 TEST_CASE("ending any role of the leader's node loses nothing that was acknowledged") {
-  const auto role =
-      GENERATE(as<std::string>{}, "group", "fsm_caller", "processor", "election_timer",
-               "replicator", "log_writer", "log_reader", "ticker", "forwarder", "peer_link",
-               "query_worker", "registry", "snapshotter", "snapshot_intake", "cluster_keeper");
+  const auto role = GENERATE(as<std::string>{}, "group", "fsm_caller", "processor",
+                             "election_timer", "replicator", "log_writer", "log_reader", "ticker",
+                             "forwarder", "peer_link", "query_worker", "registry", "snapshotter",
+                             "snapshot_intake", "cluster_keeper", "log_batcher");
   INFO("role " << role);
   // Logs are cut all the time, so that the snapshotter has work.
   recording_cluster c([](node_options& o) {
