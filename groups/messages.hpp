@@ -41,10 +41,13 @@ struct query_request {
   promise_ptr done;
 };
 
+class open_batch;
+
 /// What came together for one group, as the requests of a frame do.
 struct request_batch {
   std::vector<propose_request> proposals;
   std::vector<query_request> queries;
+  std::shared_ptr<open_batch> open{};  ///< if set, it holds the proposals
 };
 
 struct transfer_request {

@@ -119,6 +119,7 @@ void step_at_present(self_pointer self, Input&& input) {
 
 void take(self_pointer self, request_batch& together) {
   auto& member = self->state.member;
+  if (together.open) together.proposals = together.open->take();
   if (!member.serving()) {
     for (auto& r : together.proposals) member.refuse_while_loading(std::move(r));
     for (auto& r : together.queries) member.refuse_while_loading(std::move(r));
@@ -142,12 +143,16 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
         step_at_present(self, [&](auto& m, auto) { m.arrived(arrived); });
       },
       [=](const actors::log_stable& s) { step(self, [&](auto& m) { m.stable(s.sequence); }); },
-      [=](actors::fetched& f) { step(self, [&](auto& m) { m.fetched(f); }); },
       [=](const actors::applied& a) {
         if (!member().serving()) return;
         member().applied(a, self->clock().now());
         if (member().has_output()) flush_later(self);
       },
+      [=](query_request& r) {
+        if (!member().serving()) return member().refuse_while_loading(std::move(r));
+        step(self, [&](auto& m) { m.query(std::move(r)); });
+      },
+      [=](actors::fetched& f) { step(self, [&](auto& m) { m.fetched(f); }); },
       [=](const actors::reconfigured& now) { step(self, [&](auto& m) { m.reconfigured(now); }); },
       [=](const actors::level_agreed& a) { step(self, [&](auto& m) { m.agreed(a.on); }); },
       [=](const actors::exported& e) { step(self, [&](auto& m) { m.exported(e); }); },
@@ -171,10 +176,6 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       [=](propose_request& r) {
         if (!member().serving()) return member().refuse_while_loading(std::move(r));
         step(self, [&](auto& m) { m.propose(std::move(r)); });
-      },
-      [=](query_request& r) {
-        if (!member().serving()) return member().refuse_while_loading(std::move(r));
-        step(self, [&](auto& m) { m.query(std::move(r)); });
       },
       [=](transfer_request& r) {
         if (!member().serving()) return member().refuse_while_loading(std::move(r));

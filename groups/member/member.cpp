@@ -181,6 +181,7 @@ void member::propose_collected(clock::time_point now) {
     return;
   }
   std::vector<propose_request> together;
+  together.reserve(proposals_.size());
   for (auto& r : std::exchange(proposals_, {})) {
     // An old leader's proposal is never stamped with a later term: it goes to the core by itself.
     // The others go together, in the order they came.

@@ -126,8 +126,9 @@ void local_backend::propose(const std::string& group, raft::bytes command,
                             const propose_options& options, bool may_forward, completion done) {
   const auto entry = admit(group, command.size(), done);
   if (!entry) return;
-  hand_over(entry,
-            proposal(entry, std::move(command), options, may_forward, std::move(done), now_()));
+  auto fresh = entry->proposals().add(
+      proposal(entry, std::move(command), options, may_forward, std::move(done), now_()));
+  if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
 }
 
 void local_backend::query(const std::string& group, raft::bytes request,

@@ -17,6 +17,7 @@
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "groups/messages.hpp"
+#include "groups/tables/open_batch.hpp"
 
 namespace troupe::groups {
 
@@ -45,6 +46,7 @@ class group_entry {
   /// Until the core has taken a request, losing it means that it surely did not happen.
   [[nodiscard]] const actors::shared_error& not_taken() const { return not_taken_; }
   void set_actor(std::optional<group_actor> a) { actor_.set(std::move(a)); }
+  [[nodiscard]] newest_batch& proposals() { return proposals_; }
   /// What its members have agreed on; applied here.
   void agreed(codec::group_level level) { level_.store(level); }
   [[nodiscard]] codec::group_level level() const { return level_.load(); }
@@ -122,6 +124,7 @@ class group_entry {
   std::atomic<std::uint64_t> copied_at_{0};
   std::atomic<codec::group_level> level_{codec::group_level::first};
   actors::published<group_actor> actor_;
+  newest_batch proposals_;
   actors::published<difference> differs_;
   std::atomic<std::uint64_t> to_heal_{0};
   std::shared_ptr<actors::apply_hold> hold_ = std::make_shared<actors::apply_hold>();

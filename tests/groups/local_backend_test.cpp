@@ -61,6 +61,24 @@ TEST_CASE("a group that holds too many bytes refuses more, but takes what is sma
   CHECK(b.entry->waiting() == 2);
 }
 
+TEST_CASE("proposals share a message until the member takes it, and keep their order") {
+  backend_rig b(1000, 100'000);
+  answers expected;
+  for (int round = 0; round < 2; ++round) {
+    b.t.run();
+    for (int i = 0; i < 100; ++i) {
+      b.propose(std::to_string(expected.size()));
+      expected.push_back("did " + std::to_string(expected.size()));
+    }
+    int messages = 0;
+    while (b.t.step()) ++messages;
+    CHECK(messages < 100);
+  }
+  b.acknowledge(raft::term{1}, 201);
+  b.sync();
+  CHECK(*b.heard == expected);
+}
+
 TEST_CASE("a request that its group's member takes with it gives its place back") {
   backend_rig b(2, 1000);
   for (const auto* text : {"a", "b"}) b.propose(text);

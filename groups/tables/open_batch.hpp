@@ -1,0 +1,40 @@
+// open_batch: proposals that share one message to their group actor, because a message costs more
+// than a proposal. Callers on any thread add to it for as long as it waits in the mailbox. If the
+// message is dropped, so are its proposals. Independent of the group actor.
+//
+//   bound    node_facts.requests_max: proposals are admitted first
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "groups/messages.hpp"
+
+namespace troupe::groups {
+
+class open_batch {
+ public:
+  /// False if the batch has been taken; `r` is then unchanged.
+  [[nodiscard]] bool add(propose_request& r);
+  /// Closes the batch.
+  [[nodiscard]] std::vector<propose_request> take();
+
+ private:
+  std::mutex guard_;
+  std::vector<propose_request> proposals_;
+  bool is_taken_ = false;
+};
+
+/// The batch that a group's next proposal joins.
+class newest_batch {
+ public:
+  /// Returns a new batch, which the caller must send, or null if `r` joined one that is under way.
+  [[nodiscard]] std::shared_ptr<open_batch> add(propose_request r);
+
+ private:
+  std::mutex guard_;
+  std::weak_ptr<open_batch> batch_;
+};
+
+}  // namespace troupe::groups
