@@ -74,14 +74,26 @@ host_ptr catalogue::find_host(const service_key& key, std::string_view client) c
 std::uint64_t catalogue::reference_time(const service_key& key, const service_ptr& shown,
                                         std::uint64_t now_ms) const {
   const std::lock_guard lock(mutex_);
-  return stamp_locked(key, shown, now_ms);
+  return stamp_locked(key, shown, std::max(now_ms, now_ms_()));
 }
 
 catalogue::stamped catalogue::find_stamped(const service_key& key, std::uint64_t now_ms) const {
+  // A client may have the list of another node, whose clock is ahead.
+  now_ms = std::max(now_ms, now_ms_());
+  auto found = listed_.find(key, now_ms);
+  if (found.shown) return found;
   const std::lock_guard lock(mutex_);
-  auto shown = find_locked(key);
-  const auto reference_ms = stamp_locked(key, shown, now_ms);
-  return {std::move(shown), reference_ms};
+  found.shown = find_locked(key);
+  found.reference_ms = stamp_locked(key, found.shown, now_ms);
+  if (found.shown) {
+    listed_.add(found);
+    slot_of(key)->is_indexed = true;
+  }
+  return found;
+}
+
+void catalogue::unindex(slot& s) const {
+  if (std::exchange(s.is_indexed, false)) s.reference_ms = listed_.remove(s.key);
 }
 
 service_ptr catalogue::find_locked(const service_key& key) const {
@@ -94,14 +106,13 @@ service_ptr catalogue::find_locked(const service_key& key) const {
 
 std::uint64_t catalogue::stamp_locked(const service_key& key, const service_ptr& shown,
                                       std::uint64_t now_ms) const {
-  // A client may have the list of another node, whose clock is ahead.
-  now_ms = std::max(now_ms, now_ms_());
   auto* found = slot_of(key);
   if (found == nullptr) {
     floor_ms_ = std::max(floor_ms_, now_ms);
     return floor_ms_;
   }
   auto& s = *found;
+  unindex(s);
   const auto revision = shown ? shown->revision : 0;
   // Only what differs costs a millisecond, so that stamps do not run ahead of the clock.
   const bool differs = std::exchange(s.reference_revision, revision) != revision;

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "nacos/naming/service.hpp"
+#include "nacos/naming/snapshot_index.hpp"
 #include "nacos/state/naming/naming_observer.hpp"
 
 namespace troupe::naming {
@@ -76,11 +77,9 @@ class catalogue final : public processors::naming::naming_observer {
   /// (nacos/behaviour#clients).
   [[nodiscard]] std::uint64_t reference_time(const service_key& key, const service_ptr& shown,
                                              std::uint64_t now_ms) const;
-  struct stamped {
-    service_ptr shown;  ///< as of find()
-    std::uint64_t reference_ms = 0;
-  };
-  /// Both in one step: of two answers the one with the later stamp shows nothing older.
+  using stamped = stamped_service;
+  /// Both in one step: of two answers the one with the later stamp shows nothing older. Takes the
+  /// catalogue's lock only for an unknown service, and once after each change.
   [[nodiscard]] stamped find_stamped(const service_key& key, std::uint64_t now_ms) const;
   /// Calls `visit` for each service of a namespace, by service group and name, until it says false.
   void each(std::string_view namespace_id,
@@ -172,6 +171,7 @@ class catalogue final : public processors::naming::naming_observer {
   [[nodiscard]] service_ptr find_locked(const service_key& key) const;
   [[nodiscard]] std::uint64_t stamp_locked(const service_key& key, const service_ptr& shown,
                                            std::uint64_t now_ms) const;
+  void unindex(slot& s) const;
   static void add_leftovers(const slot& s, catalogue_leftovers& to);
   void put_host(change& in, const std::string& client, host_ptr registered);
   static std::optional<ephemeral_refusal> refusal_of(const slot& s, std::string_view client,
@@ -199,6 +199,7 @@ class catalogue final : public processors::naming::naming_observer {
   /// The results of keys_in() that are not empty: at most one key per service.
   mutable std::map<std::string, key_list> keys_;
   std::uint64_t keys_revision_ = 0;  ///< rises when a service is created or removed
+  mutable snapshot_index listed_;
   catalogue_counts counts_;
   std::uint64_t revision_ = 0;
   /// What services that are not here were last stamped with.

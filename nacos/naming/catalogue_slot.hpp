@@ -37,6 +37,7 @@ struct catalogue::slot {
   service_ptr shown;                     ///< null when it has to be made again
   std::uint64_t reference_ms = 0;        ///< of the last answer
   std::uint64_t reference_revision = 0;  ///< what that showed; 0: that there is no service
+  bool is_indexed = false;               ///< then the snapshot index has the last stamp
 
   [[nodiscard]] bool is_ephemeral() const {
     return !record && !entries.empty() && entries.begin()->second.registered->ephemeral;
@@ -69,6 +70,7 @@ class catalogue::change {
       of_.keys_.erase(slot_->key.namespace_id);
     }
     if (touched_) {
+      of_.unindex(*slot_);
       slot_->revision = ++of_.revision_;
       slot_->shown.reset();
       of_.changed_.insert(slot_->key);

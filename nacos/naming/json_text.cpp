@@ -8,14 +8,15 @@ namespace troupe::naming {
 
 namespace {
 
-bool is_plain(char c) {
-  return c >= ' ' && c < 0x7f && c != '"' && c != '\\';
+bool is_plain(std::string_view text) {
+  return std::all_of(text.begin(), text.end(),
+                     [](char c) { return c >= ' ' && c < 0x7f && c != '"' && c != '\\'; });
 }
 
 }  // namespace
 
 void append_json(std::string& out, std::string_view text) {
-  if (std::all_of(text.begin(), text.end(), is_plain)) {
+  if (is_plain(text)) {
     out.append(1, '"').append(text).append(1, '"');
     return;
   }

@@ -25,7 +25,9 @@ void append(std::string& out, const char* before, std::uint64_t number) {
   out.append(before).append(std::to_string(number));
 }
 
-void append_hosts(std::string& out, const service_key& key, const selection& chosen) {
+std::string hosts_json(const service_key& key, const selection& chosen) {
+  std::string out;
+  out.reserve(bytes_a_host * (chosen.hosts.size() + 1));
   out += '[';
   const char* separator = "";
   for (const auto& h : chosen.hosts) {
@@ -34,6 +36,7 @@ void append_hosts(std::string& out, const service_key& key, const selection& cho
     separator = ",";
   }
   out += ']';
+  return out;
 }
 
 }  // namespace
@@ -82,25 +85,29 @@ void append_host(std::string& out, const service_key& key, const host& h, bool s
   out += '}';
 }
 
-std::string hosts_info(const service_key& key, const selection& chosen) {
-  std::string out;
-  out.reserve(bytes_a_host * (chosen.hosts.size() + 1));
-  append_hosts(out, key, chosen);
-  return out;
+rendered_hosts render_hosts(const service* s, const std::vector<std::string>& clusters,
+                            bool healthy_only) {
+  if (s == nullptr) return {};
+  const auto chosen = select(s, clusters, healthy_only);
+  return {hosts_json(s->key, chosen), chosen.protects, s->revision};
 }
 
 std::string service_info(const service_key& key, const selection& chosen, const info_frame& frame) {
+  return service_info(key, rendered_hosts{hosts_json(key, chosen), chosen.protects}, frame);
+}
+
+std::string service_info(const service_key& key, const rendered_hosts& hosts,
+                         const info_frame& frame) {
   std::string out;
-  out.reserve(bytes_a_host * (chosen.hosts.size() + 1));
+  out.reserve(hosts.json.size() + bytes_a_host);
   append(out, R"({"name":)", key.grouped());
   append(out, R"(,"groupName":)", key.service_group);
   append(out, R"(,"clusters":)", frame.clusters);
   append(out, R"(,"cacheMillis":)", frame.cache_ms);
-  out += R"(,"hosts":)";
-  append_hosts(out, key, chosen);
+  out.append(R"(,"hosts":)").append(hosts.json);
   append(out, R"(,"lastRefTime":)", frame.reference_ms);
   out += R"(,"checksum":"","allIPs":false,"reachProtectionThreshold":)";
-  out.append(text_of(chosen.protects)).append(R"(,"valid":true})");
+  out.append(text_of(hosts.protects)).append(R"(,"valid":true})");
   return out;
 }
 

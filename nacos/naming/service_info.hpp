@@ -23,6 +23,16 @@ struct selection {
 /// knows the service.
 selection select(const service* s, const std::vector<std::string>& clusters, bool healthy_only);
 
+struct rendered_hosts {
+  std::string json = "[]";
+  bool protects = false;       ///< see selection
+  std::uint64_t revision = 0;  ///< of the service; 0 for an unknown one
+};
+
+/// The hosts that select() chooses, as a JSON array.
+rendered_hosts render_hosts(const service* s, const std::vector<std::string>& clusters,
+                            bool healthy_only);
+
 struct info_frame {
   std::string_view clusters;        ///< as asked, echoed byte for byte: npm keys its cache on it
   std::uint64_t cache_ms = 10'000;  ///< clients ask again after so long
@@ -31,9 +41,9 @@ struct info_frame {
 
 /// The whole object.
 std::string service_info(const service_key& key, const selection& chosen, const info_frame& frame);
-/// Its hosts alone: an array.
-std::string hosts_info(const service_key& key, const selection& chosen);
-/// One of them; `shown_healthy` as protection asks for it.
+std::string service_info(const service_key& key, const rendered_hosts& hosts,
+                         const info_frame& frame);
+/// One host; `shown_healthy` as protection asks for it.
 void append_host(std::string& out, const service_key& key, const host& h, bool shown_healthy);
 
 }  // namespace troupe::naming

@@ -1,11 +1,12 @@
 #include "nacos/naming/switch_board.hpp"
 
+#include <shared_mutex>
 #include <utility>
 
 namespace troupe::naming {
 
 switches_ptr switch_board::now() const {
-  const std::lock_guard lock(mutex_);
+  const std::shared_lock lock(mutex_);
   return shown_;
 }
 

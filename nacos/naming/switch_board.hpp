@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/read_mostly_mutex.hpp"
 #include "nacos/state/naming/switch_values.hpp"
 
 namespace troupe::naming {
@@ -36,7 +37,7 @@ class switch_board {
  private:
   void show(switches_ptr all);
 
-  mutable std::mutex mutex_;
+  mutable actors::read_mostly_mutex mutex_;
   std::mutex changing_;  ///< taken before mutex_: watchers hear changes in their order
   switches_ptr shown_ = std::make_shared<const switches>();
   std::vector<std::function<void(const switches_ptr&)>> watchers_;

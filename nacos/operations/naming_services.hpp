@@ -12,6 +12,7 @@
 #include "nacos/naming/copies/shared_instances.hpp"
 #include "nacos/naming/ephemeral_instances.hpp"
 #include "nacos/naming/health_counts.hpp"
+#include "nacos/naming/list_cache.hpp"
 #include "nacos/naming/push/subscriptions.hpp"
 #include "nacos/naming/switch_board.hpp"
 #include "nacos/state/persistent_instances.hpp"
@@ -39,6 +40,8 @@ struct naming_services {
   std::function<naming::health_counts()> health;
   /// Null: no client keeps a connection.
   std::shared_ptr<connected_clients> clients;
+  /// For the services of `catalogue`; never null.
+  std::shared_ptr<naming::list_cache> lists = std::make_shared<naming::list_cache>();
 };
 
 /// As of naming::subscriptions, however clients hear of changes.

@@ -35,9 +35,11 @@ bool is_switch(const request& r) {
 std::optional<response> closed_by(const processors::naming::switches& s, bool is_loaded,
                                   const request& r) {
   if (!is_about_services(r) || is_switch(r)) return std::nullopt;
-  const auto uri = std::string(r.path) + (r.query.empty() ? "" : '?' + std::string(r.query));
-  for (const auto& [begin, code] : s.limited_urls) {
-    if (begins_with(uri, begin)) return response{code, {}, {}, {}};
+  if (!s.limited_urls.empty()) {
+    const auto uri = std::string(r.path) + (r.query.empty() ? "" : '?' + std::string(r.query));
+    for (const auto& [begin, code] : s.limited_urls) {
+      if (begins_with(uri, begin)) return response{code, {}, {}, {}};
+    }
   }
   const auto status = !s.overridden_server_status.empty() ? s.overridden_server_status
                       : is_loaded                         ? "UP"

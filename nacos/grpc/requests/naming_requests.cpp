@@ -141,6 +141,9 @@ class naming_api : public std::enable_shared_from_this<naming_api> {
                std::vector<http::registration> instances);
   void respond_with_list(const call_ptr& call, const naming::service_key& key,
                          const std::string& clusters, bool healthy_only);
+  [[nodiscard]] json_members listed(const naming::service_key& key,
+                                    const naming::stamped_service& found, std::string_view clusters,
+                                    bool healthy_only) const;
 
   http::naming_services services_;
   std::shared_ptr<service_subscribers> subscribers_;
@@ -224,23 +227,30 @@ void naming_api::persistent(const call_ptr& call) {
 
 // ---- lists --------------------------------------------------------------------------------------
 
-json_members service_info_member(const service_list& list) {
+json_members service_info_member(std::string_view list) {
   json_members m;
-  return m.json("serviceInfo", list.json);
+  m.json("serviceInfo", list);
+  return m;
 }
 
 void naming_api::respond_with_list(const call_ptr& call, const naming::service_key& key,
                                    const std::string& clusters, bool healthy_only) {
-  const auto known = services_.catalogue->find(key);
-  http::answer_telling(
-      known ? known->hosts.size() : 0, call,
-      [self = shared_from_this(), call, key, clusters, healthy_only] {
-        const auto found = self->services_.catalogue->find_stamped(key, self->now_ms_());
-        const list_wanted wanted{clusters, healthy_only,
-                                 self->services_.switches->now()->push_cache_ms};
-        call->succeed(
-            service_info_member(list_of(key, found.shown.get(), found.reference_ms, wanted)));
-      });
+  const auto found = services_.catalogue->find_stamped(key, now_ms_());
+  if (!found.shown || found.shown->hosts.size() <= http::told_at_once_max) {
+    return call->succeed(listed(key, found, clusters, healthy_only));
+  }
+  call->post_aside([self = shared_from_this(), call, key, found, clusters, healthy_only] {
+    call->succeed(self->listed(key, found, clusters, healthy_only));
+  });
+}
+
+json_members naming_api::listed(const naming::service_key& key,
+                                const naming::stamped_service& found, std::string_view clusters,
+                                bool healthy_only) const {
+  const auto hosts =
+      services_.lists->hosts_of(found.shown.get(), http::split_clusters(clusters), healthy_only);
+  const list_wanted wanted{clusters, healthy_only, services_.switches->now()->push_cache_ms};
+  return service_info_member(list_json(key, *hosts, found.reference_ms, wanted));
 }
 
 void naming_api::query(const call_ptr& call) {
@@ -269,7 +279,7 @@ void naming_api::subscribe(const call_ptr& call) {
         if (!list) {
           return call->refuse(nacos_error::too_much, "too many subscriptions on this node");
         }
-        call->succeed(service_info_member(*list));
+        call->succeed(service_info_member(list->json));
         subscribers->answered(who, key, clusters, steady_ms());
         if (who->has_ended()) subscribers->forget(who);
       });

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "nacos/naming/service.hpp"
+#include "nacos/naming/service_info.hpp"
 
 namespace troupe::grpc {
 
@@ -25,5 +25,8 @@ struct list_wanted {
 /// `shown` is null for an unknown service. `reference_ms`: see catalogue::find_stamped.
 service_list list_of(const naming::service_key& key, const naming::service* shown,
                      std::uint64_t reference_ms, const list_wanted& wanted);
+/// The JSON alone, for hosts that have already been selected and rendered.
+std::string list_json(const naming::service_key& key, const naming::rendered_hosts& hosts,
+                      std::uint64_t reference_ms, const list_wanted& wanted);
 
 }  // namespace troupe::grpc

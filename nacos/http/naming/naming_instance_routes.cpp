@@ -46,7 +46,7 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
   void subscribe(const exchange_ptr&, const naming_parameters&, const naming_dialect&,
                  const service_name&) const;
   [[nodiscard]] response listed(const naming_parameters&, const naming_dialect&,
-                                const service_name&, const naming::service_ptr& known,
+                                const service_name&, const naming::stamped_service& known,
                                 const std::vector<std::string>& clusters) const;
 
   naming_services services_;
@@ -191,8 +191,8 @@ void instance_api::list(const exchange_ptr& call, const naming_parameters& p,
   const auto clusters = clusters_of(p, says);
   if (!clusters) return call->respond(clusters.error());
   subscribe(call, p, says, *s);
-  const auto known = services_.catalogue->find(*s);
-  if (size_of(known) <= told_at_once_max) {
+  const auto known = services_.catalogue->find_stamped(*s, now_ms_());
+  if (size_of(known.shown) <= told_at_once_max) {
     return call->respond(listed(p, says, *s, known, *clusters));
   }
   post_aside(call, [self = shared_from_this(), call, p, says, s = *s, known, in = *clusters] {
@@ -201,15 +201,15 @@ void instance_api::list(const exchange_ptr& call, const naming_parameters& p,
 }
 
 response instance_api::listed(const naming_parameters& p, const naming_dialect& says,
-                              const service_name& s, const naming::service_ptr& known,
+                              const service_name& s, const naming::stamped_service& known,
                               const std::vector<std::string>& clusters) const {
   const bool healthy_only = p.flag("healthyOnly").value_or(false);
   naming::info_frame frame;
   frame.clusters = p.as_sent(says.is_v1() ? "clusters" : "clusterName").value_or("");
   frame.cache_ms = services_.switches->now()->push_cache_ms;
-  frame.reference_ms = services_.catalogue->reference_time(s, known, now_ms_());
-  const auto chosen = naming::select(known.get(), clusters, healthy_only);
-  return json_text(says, naming::service_info(s, chosen, frame));
+  frame.reference_ms = known.reference_ms;
+  const auto hosts = services_.lists->hosts_of(known.shown.get(), clusters, healthy_only);
+  return json_text(says, naming::service_info(s, *hosts, frame));
 }
 
 /// As v3 wants it: an array of hosts.
@@ -220,11 +220,12 @@ void instance_api::list_hosts(const exchange_ptr& call, const naming_parameters&
   const auto clusters = clusters_of(p, says);
   if (!clusters) return call->respond(clusters.error());
   const bool healthy_only = p.flag("healthyOnly").value_or(false);
-  const auto known = services_.catalogue->find(*s);
-  answer_telling(size_of(known), call, [call, says, s = *s, known, in = *clusters, healthy_only] {
-    const auto chosen = naming::select(known.get(), in, healthy_only);
-    call->respond(json_text(says, naming::hosts_info(s, chosen)));
-  });
+  const auto known = services_.catalogue->find_stamped(*s, now_ms_()).shown;
+  answer_telling(
+      size_of(known), call,
+      [lists = services_.lists, call, says, known, in = *clusters, healthy_only] {
+        call->respond(json_text(says, lists->hosts_of(known.get(), in, healthy_only)->json));
+      });
 }
 
 void instance_api::statuses(const exchange_ptr& call, const naming_parameters& p,
