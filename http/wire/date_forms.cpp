@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdio>
 #include <ctime>
 
@@ -15,10 +16,20 @@ constexpr std::array month_names{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
 /// 9999-12-31T23:59:59Z: both forms have four digits for the year.
 constexpr std::uint64_t seconds_max = 253'402'300'799;
 
+/// Not gmtime_r, which takes a process-wide lock.
 std::tm broken_down(std::uint64_t ms) {
-  const auto seconds = static_cast<std::time_t>(std::min(ms / 1'000, seconds_max));
+  const std::chrono::sys_seconds time{std::chrono::seconds(std::min(ms / 1'000, seconds_max))};
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss of_day(time - day);
   std::tm parts{};
-  gmtime_r(&seconds, &parts);
+  parts.tm_year = static_cast<int>(date.year()) - 1'900;
+  parts.tm_mon = static_cast<int>(static_cast<unsigned>(date.month())) - 1;
+  parts.tm_mday = static_cast<int>(static_cast<unsigned>(date.day()));
+  parts.tm_wday = static_cast<int>(std::chrono::weekday(day).c_encoding());
+  parts.tm_hour = static_cast<int>(of_day.hours().count());
+  parts.tm_min = static_cast<int>(of_day.minutes().count());
+  parts.tm_sec = static_cast<int>(of_day.seconds().count());
   return parts;
 }
 
@@ -26,13 +37,21 @@ std::tm broken_down(std::uint64_t ms) {
 
 std::string http_date(std::uint64_t ms) {
   const auto t = broken_down(ms);
-  std::array<char, 64> out{};
   // Not strftime: names of days and months are English whatever the locale.
-  const int size = std::snprintf(out.data(), out.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
-                                 day_names.at(static_cast<std::size_t>(t.tm_wday)), t.tm_mday,
-                                 month_names.at(static_cast<std::size_t>(t.tm_mon)),
-                                 t.tm_year + 1'900, t.tm_hour, t.tm_min, t.tm_sec);
-  return {out.data(), static_cast<std::size_t>(size)};
+  std::string out = "Www, DD Mmm YYYY hh:mm:ss GMT";
+  out.replace(0, 3, day_names.at(static_cast<std::size_t>(t.tm_wday)));
+  out.replace(8, 3, month_names.at(static_cast<std::size_t>(t.tm_mon)));
+  const auto put_two_digits = [&out](std::size_t at, int number) {
+    out[at] = static_cast<char>('0' + number / 10);
+    out[at + 1] = static_cast<char>('0' + number % 10);
+  };
+  put_two_digits(5, t.tm_mday);
+  put_two_digits(12, t.tm_year / 100 + 19);
+  put_two_digits(14, t.tm_year % 100);
+  put_two_digits(17, t.tm_hour);
+  put_two_digits(20, t.tm_min);
+  put_two_digits(23, t.tm_sec);
+  return out;
 }
 
 std::string iso_date(std::uint64_t ms) {

@@ -8,8 +8,8 @@ namespace troupe::http {
 
 namespace {
 
-/// Most fit: status line, server, type and length with two short headers.
-constexpr std::size_t usual_bytes = 256;
+/// Most fit, including that of a configuration with its ten headers.
+constexpr std::size_t usual_bytes = 512;
 
 void append_line(std::string& out, std::string_view name, std::string_view value) {
   out.append(name).append(": ");
