@@ -26,6 +26,26 @@ auto failed_in(const caller& by) {
   return [format = by.format](const error& e) { return format(failure_of(e, group_name)); };
 }
 
+/// Any question will do: it is answered once this node has applied what the leader had committed.
+std::string any_question() {
+  cfg::get any;
+  any.key.config_group = any.key.data_id = "any";
+  return cfg::encode(any);
+}
+
+query_options agreed_within(std::chrono::milliseconds left) {
+  return {std::max(left, std::chrono::milliseconds{1}), consistency::linearizable};
+}
+
+read_barrier::check barrier_check(view_ptr view, std::chrono::milliseconds agreed_wait) {
+  return [view = std::move(view), agreed_wait,
+          question = raft::bytes(any_question())](std::function<void(bool)> done) {
+    view->group(group_name)
+        .query(question, agreed_within(agreed_wait),
+               [done = std::move(done)](const result& r) { done(r.has_value()); });
+  };
+}
+
 }  // namespace
 
 config_centre::config_centre(view_ptr view, const server_options& options,
@@ -38,6 +58,7 @@ config_centre::config_centre(view_ptr view, const server_options& options,
       agreed_wait_(options.agreed_wait),
       table_(std::move(table)),
       polls_(std::move(polls)),
+      barrier_(barrier_check(view_, agreed_wait_)),
       next_request_(any_number()) {}
 
 processors::stamp config_centre::next_stamp() {
@@ -61,14 +82,19 @@ void config_centre::when_current(const caller& by, std::function<void()> then) {
 }
 
 void config_centre::when_agreed(const caller& by, std::function<void()> then) {
-  // Any question will do: it is answered once this node has applied what the leader had committed.
-  cfg::get any;
-  any.key.config_group = any.key.data_id = "any";
-  query_agreed(
-      by, cfg::encode(any),
-      [self = shared_from_this(), by, then = std::move(then)](std::string_view, bool is_agreed) {
-        is_agreed ? then() : self->when_current(by, then);
-      });
+  after_barrier(by.call, [self = shared_from_this(), by, then = std::move(then)](
+                             bool passed, std::chrono::milliseconds waited) {
+    if (passed) return then();
+    self->query_agreed(by, any_question(), waited,
+                       [self, by, then](std::string_view, bool is_agreed) {
+                         is_agreed ? then() : self->when_current(by, then);
+                       });
+  });
+}
+
+void config_centre::after_barrier(const exchange_ptr& call, read_barrier::continuation then) const {
+  if (std::chrono::steady_clock::now() < leaderless_until_.load()) return then(false, {});
+  barrier_.await(call, std::move(then));
 }
 
 void config_centre::when_level_known(const exchange_ptr& call,
@@ -85,12 +111,13 @@ void config_centre::when_level_known(const exchange_ptr& call,
 
 void config_centre::get(const caller& by, std::optional<consistency> wanted,
                         const cfg::item_key& key,
-                        std::function<void(const cfg::get_reply&, bool is_agreed)> then) const {
+                        std::function<void(const cfg::get_reply&, bool is_agreed)> then,
+                        std::chrono::milliseconds waited) const {
   auto found = [by, then = std::move(then)](std::string_view bytes, bool is_agreed) {
     const auto reply = cfg::decode_get_reply(bytes);
     reply ? then(*reply, is_agreed) : by.refuse(unreadable(reply.error()));
   };
-  if (!wanted) return query_agreed(by, cfg::encode(cfg::get{key}), std::move(found));
+  if (!wanted) return query_agreed(by, cfg::encode(cfg::get{key}), waited, std::move(found));
   const bool is_agreed = *wanted == consistency::linearizable;
   query_raw(
       by, *wanted, cfg::encode(cfg::get{key}),
@@ -125,6 +152,7 @@ void config_centre::query_raw(const caller& by, consistency wanted, std::string 
 }
 
 void config_centre::query_agreed(const caller& by, std::string query,
+                                 std::chrono::milliseconds waited,
                                  std::function<void(std::string_view, bool)> then) const {
   const auto as_it_stands = [self = shared_from_this(), by, query, then] {
     self->query_raw(by, consistency::local, query,
@@ -140,7 +168,7 @@ void config_centre::query_agreed(const caller& by, std::string query,
     });
   };
   view_->group(group_name)
-      .query(raft::bytes(std::move(query)), {agreed_wait_, consistency::linearizable},
+      .query(raft::bytes(std::move(query)), agreed_within(agreed_wait_ - waited),
              std::move(answered));
 }
 

@@ -15,6 +15,7 @@
 #include "http/wire/server_options.hpp"
 #include "nacos/config/config_polls.hpp"
 #include "nacos/config/config_table.hpp"
+#include "nacos/config/read_barrier.hpp"
 #include "nacos/operations/refusal.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
 
@@ -37,6 +38,10 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   /// began. Without a leader for a while it goes on as when_current(): what it shows may be old.
   void when_agreed(const caller& by, std::function<void()> then);
 
+  /// The first half of when_agreed(), with a check that concurrent reads share. If it has not
+  /// passed, the caller must ask the group itself.
+  void after_barrier(const exchange_ptr& call, read_barrier::continuation then) const;
+
   /// Continues, on the connection's strand, with the level that the group has agreed on: what its
   /// members know of commands.
   void when_level_known(const exchange_ptr& call, std::function<void(codec::group_level)> then);
@@ -46,9 +51,11 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
                std::function<void(const processors::config::write_reply&)> then) const;
 
   /// Likewise with one configuration: as it was agreed when nothing is `wanted`, see when_agreed().
+  /// `waited` is the time that the request has already waited for a leader.
   void get(const caller& by, std::optional<consistency> wanted,
            const processors::config::item_key& key,
-           std::function<void(const processors::config::get_reply&, bool is_agreed)> then) const;
+           std::function<void(const processors::config::get_reply&, bool is_agreed)> then,
+           std::chrono::milliseconds waited = {}) const;
 
   /// Likewise; `decode` reads the answer.
   template <class Reply>
@@ -72,7 +79,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   static refusal unreadable(const codec::decode_error& why);
   void query_raw(const caller& by, consistency wanted, std::string query,
                  std::function<void(std::string_view)> then) const;
-  void query_agreed(const caller& by, std::string query,
+  void query_agreed(const caller& by, std::string query, std::chrono::milliseconds waited,
                     std::function<void(std::string_view, bool is_agreed)> then) const;
 
   view_ptr view_;
@@ -82,6 +89,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   std::chrono::milliseconds agreed_wait_;
   std::shared_ptr<const config_table> table_;
   std::shared_ptr<config_polls> polls_;
+  read_barrier barrier_;
   std::atomic<bool> is_current_{false};                               ///< once and for all
   std::atomic<codec::group_level> level_{codec::group_level::first};  ///< never goes down
   mutable std::atomic<std::chrono::steady_clock::time_point> leaderless_until_{};

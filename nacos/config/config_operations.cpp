@@ -69,6 +69,62 @@ void publish_at(codec::group_level level, config_centre& centre, const publicati
 /// A configuration has at most one beta release, whatever its addresses.
 constexpr cfg::audience any_beta{cfg::audience_kind::beta, "*"};
 
+using read_callback = std::function<void(const read_config&)>;
+
+read_config read_of(const config_cache::entry& cached) {
+  return {cached.found, {}, true, cached.content_json};
+}
+
+void query_config(config_centre& centre, const caller& by, const read_request& r,
+                  std::chrono::milliseconds waited, read_callback then) {
+  centre.get(
+      by, r.wanted, r.key,
+      [centre = centre.shared_from_this(), by, then = std::move(then)](const cfg::get_reply& found,
+                                                                       bool is_agreed) {
+        if (found.item || is_agreed) return then({found, {}, is_agreed});
+        centre->when_current(by, [then] { then({}); });
+      },
+      waited);
+}
+
+void read_release(config_centre& centre, const caller& by, const read_request& r,
+                  std::string_view name, bool is_agreed, read_callback then) {
+  centre.ask<cfg::release_reply>(
+      by, consistency::local, cfg::encode(cfg::get_release{r.key, name}), cfg::decode_release_reply,
+      [centre = centre.shared_from_this(), by, r, then = std::move(then),
+       is_agreed](const cfg::release_reply& got) {
+        if (got.release) {
+          then({{got.release->item, got.content}, got.release->to, is_agreed});
+        } else if (!trimmed(r.tag).empty()) {
+          then({{}, {}, is_agreed});
+        } else {  // removed in the meantime
+          read_config_of(*centre, by, r, then);
+        }
+      });
+}
+
+/// Caches the configuration unless it has gray releases, since those depend on the reader.
+void read_from_group(config_centre& centre, const caller& by, const read_request& r,
+                     std::chrono::milliseconds waited, read_callback then) {
+  auto key = config_key(r.key);
+  const auto version = centre.table().cache().version_of(key);
+  query_config(centre, by, r, waited,
+               [centre = centre.shared_from_this(), by, r, key = std::move(key), version,
+                then = std::move(then)](const read_config& read) {
+                 // The table shows everything that was applied before the reply arrived.
+                 const auto& table = centre->table();
+                 const auto tag = trimmed(r.tag);
+                 if (tag.empty() && read.is_agreed && !table.has_releases(key)) {
+                   const auto cached = table.cache().put(key, version, read.found);
+                   return then(cached ? read_of(*cached) : read);
+                 }
+                 const auto name = tag.empty() ? table.release_for(key, r.reader)
+                                               : cfg::name_of({cfg::audience_kind::tag, tag});
+                 if (name.empty()) return then(read);
+                 read_release(*centre, by, r, name, read.is_agreed, then);
+               });
+}
+
 }  // namespace
 
 cfg::source config_source_of(const exchange& call, std::string_view claimed_user) {
@@ -143,38 +199,20 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
 
 void find_config(config_centre& centre, const caller& by, const read_request& r,
                  std::function<void(const read_config&)> then) {
-  centre.get(by, r.wanted, r.key,
-             [centre = centre.shared_from_this(), by, then = std::move(then)](
-                 const cfg::get_reply& found, bool is_agreed) {
-               if (found.item || is_agreed) return then({found, {}, is_agreed});
-               centre->when_current(by, [then] { then({}); });
-             });
+  query_config(centre, by, r, {}, std::move(then));
 }
 
 void read_config_of(config_centre& centre, const caller& by, const read_request& r,
                     std::function<void(const read_config&)> then) {
-  find_config(
-      centre, by, r,
-      [centre = centre.shared_from_this(), by, r, then = std::move(then)](const read_config& read) {
-        const auto tag = trimmed(r.tag);
-        // The table shows everything that was applied before the reply arrived.
-        const auto name = tag.empty() ? centre->table().release_for(config_key(r.key), r.reader)
-                                      : cfg::name_of({cfg::audience_kind::tag, tag});
-        if (name.empty()) return then(read);
-        centre->ask<cfg::release_reply>(
-            by, consistency::local, cfg::encode(cfg::get_release{r.key, name}),
-            cfg::decode_release_reply,
-            [centre, by, r, then, is_agreed = read.is_agreed,
-             is_tagged = !tag.empty()](const cfg::release_reply& got) {
-              if (got.release) {
-                then({{got.release->item, got.content}, got.release->to, is_agreed});
-              } else if (is_tagged) {
-                then({{}, {}, is_agreed});
-              } else {  // removed in the meantime
-                read_config_of(*centre, by, r, then);
-              }
-            });
-      });
+  const bool is_ordinary = !r.wanted && trimmed(r.tag).empty();
+  auto cached = is_ordinary ? centre.table().cache().find(config_key(r.key)) : nullptr;
+  if (!cached) return read_from_group(centre, by, r, {}, std::move(then));
+  centre.after_barrier(by.call,
+                       [centre = centre.shared_from_this(), by, r, cached = std::move(cached),
+                        then = std::move(then)](bool passed, std::chrono::milliseconds waited) {
+                         if (passed && cached->at.is_current()) return then(read_of(*cached));
+                         read_from_group(*centre, by, r, waited, then);
+                       });
 }
 
 }  // namespace troupe::http

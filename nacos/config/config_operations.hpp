@@ -26,14 +26,16 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
 struct read_config {
   processors::config::get_reply found;
   processors::config::audience to;
-  bool is_agreed = false;  ///< false: a local read, which may be stale
+  bool is_agreed = false;           ///< false: a local read, which may be stale
+  std::string_view content_json{};  ///< the content as a JSON string, if it is cached; else empty
 };
 
 /// Reads the configuration itself, ignoring gray releases.
 void find_config(config_centre& centre, const caller& by, const read_request& r,
                  std::function<void(const read_config&)> then);
 
-/// Reads the gray release that applies to the reader, or else the configuration itself.
+/// Reads the gray release that applies to the reader, or else the configuration itself. A cached
+/// configuration is returned after a read barrier, so it is as fresh as one from the group.
 void read_config_of(config_centre& centre, const caller& by, const read_request& r,
                     std::function<void(const read_config&)> then);
 

@@ -83,6 +83,11 @@ std::string config_table::release_for(std::string_view key,
   return own == nullptr ? std::string() : own->first;
 }
 
+bool config_table::has_releases(std::string_view key) const {
+  const std::lock_guard lock(mutex_);
+  return released_.contains(key);
+}
+
 std::size_t config_table::size() const {
   const std::lock_guard lock(mutex_);
   return standing_.size();
@@ -129,6 +134,7 @@ void config_table::count(std::string_view key, int change) {
 }
 
 void config_table::items_begin() {
+  cache_.invalidate_all();
   loading_ = true;
   arriving_.clear();
   arriving_releases_.clear();
@@ -137,6 +143,7 @@ void config_table::items_begin() {
 
 void config_table::item_put(const processors::config::item_key& key, std::string_view md5) {
   auto name = config_key(key);
+  cache_.invalidate(name);  // also with the same digest: the type or the encrypted key may differ
   if (loading_) {
     arriving_.insert_or_assign(std::move(name), parse(md5));
     return;
@@ -152,6 +159,7 @@ void config_table::item_put(const processors::config::item_key& key, std::string
 
 void config_table::item_erased(const processors::config::item_key& key) {
   auto name = config_key(key);
+  cache_.invalidate(name);
   const std::lock_guard lock(mutex_);
   if (standing_.erase(name) == 0) return;
   count(name, -1);
@@ -168,6 +176,7 @@ void config_table::release_put(const processors::config::item_key& key,
   }
   const std::lock_guard lock(mutex_);
   released_[name].insert_or_assign(name_of(to), std::move(put));
+  cache_.invalidate(name);
   news_.push_back(std::move(name));
 }
 
@@ -208,6 +217,7 @@ void config_table::items_loaded() {
     released_.swap(arriving_releases_);
     in_tenant_.swap(arriving_in);
     loaded_ = true;
+    cache_.invalidate_all();
   }
   arriving_ = {};
   arriving_releases_ = {};

@@ -1,6 +1,6 @@
 // config_table: which configurations stand on this node, by their digests: what long polls are
-// compared with. Fed by the processor of the group nacos_config. Knows nothing of contents, HTTP
-// and who waits.
+// compared with. Fed by the processor of the group nacos_config, whose changes also invalidate
+// the cache of contents. Knows nothing of HTTP and who waits.
 //
 // From any thread. A configuration costs its names, 16 bytes of digest, and about 90 bytes.
 #pragma once
@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "nacos/config/config_cache.hpp"
 #include "nacos/state/configuration/configuration_observer.hpp"
 
 namespace troupe::http {
@@ -34,6 +35,8 @@ class config_table final : public processors::config::configuration_observer {
   /// The name of the release that he gets in place of everybody's; empty: none.
   [[nodiscard]] std::string release_for(std::string_view key,
                                         const processors::config::config_reader& who) const;
+  [[nodiscard]] bool has_releases(std::string_view key) const;
+  [[nodiscard]] config_cache& cache() const { return cache_; }
   [[nodiscard]] std::size_t size() const;
   /// How many there are in a namespace.
   [[nodiscard]] std::size_t size(std::string_view tenant) const;
@@ -88,6 +91,7 @@ class config_table final : public processors::config::configuration_observer {
   void count(std::string_view key, int change);
   void tell(const changed_keys& keys);
 
+  mutable config_cache cache_;
   mutable std::mutex mutex_;
   digests standing_;
   all_releases released_;  ///< of few configurations

@@ -1,5 +1,6 @@
 """troupectl backup and restore, on real clusters: docs/how-to/back-up.md."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -19,6 +20,7 @@ LARGE_VALUES = 48
 LARGE_BYTES = 100_000
 SMALL_VALUES = 5_000
 PIPE_BYTES = 1 << 16
+APP_CONFIG = "/nacos/v1/cs/configs?dataId=app.yaml&group=DEFAULT_GROUP"
 
 
 def fill(cluster):
@@ -51,6 +53,11 @@ def value_of(node, key):
     answer = client.request("GET", kv_target(key))
     client.close()
     return answer.status, answer.body
+
+
+def app_config(node):
+    with contextlib.closing(node.client()) as client:
+        return client.request("GET", APP_CONFIG).body
 
 
 def voters(node, group):
@@ -166,7 +173,11 @@ class BackupTest(unittest.TestCase):
         wanted = self.save()
         client = self.old.nodes[1].client()
         self.assertEqual(client.request("PUT", kv_target("later"), b"1").status, 200)
+        answer = client.request("POST", APP_CONFIG + "&content=later")
+        self.assertEqual(answer.body, b"true")
         client.close()
+        # These reads fill each node's configuration cache.
+        self.assertEqual([app_config(node) for node in self.old.nodes], [b"later"] * 3)
         done = ctl(self.old.endpoints(), "restore", str(self.file))
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"has data already", done.stderr)
@@ -175,6 +186,7 @@ class BackupTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assert_same(self.old, wanted)
         self.assertEqual(value_of(self.old.nodes[0], "later")[0], 404)
+        self.assertEqual([app_config(node) for node in self.old.nodes], [b"a: 1"] * 3)
 
     def test_a_backup_interrupted_by_killed_nodes_is_not_valid(self):
         with subprocess.Popen([program("troupectl"), "--endpoints", self.old.endpoints(),

@@ -13,9 +13,6 @@ namespace {
 
 namespace cfg = processors::config;
 
-/// Serializing a larger content as JSON takes too long for an I/O thread.
-constexpr std::size_t inline_bytes_max = 256U << 10U;
-
 http::config_name name_in(unary_call& call) {
   const auto& body = call.body();
   return {http::canonical_tenant(http::trimmed(call.text(body, "tenant"))),
@@ -111,18 +108,23 @@ class config_api : public std::enable_shared_from_this<config_api> {
   std::shared_ptr<config_watchers> watchers_;
 };
 
-json_members content_members(const cfg::item& i, std::string_view content,
-                             const cfg::audience& to) {
-  const bool is_beta = to.kind == cfg::audience_kind::beta;
+json_members content_members(const http::read_config& read) {
+  const auto& i = *read.found.item;
+  const bool is_beta = read.to.kind == cfg::audience_kind::beta;
   json_members m;
+  if (read.content_json.empty()) {
+    m.text("content", read.found.content);
+  } else {
+    m.json("content", read.content_json);
+  }
   // No `tag`: the Go and Python clients declare it as a boolean and cannot read Nacos's string.
-  return m.text("content", content)
-      .text("md5", i.md5)
+  m.text("md5", i.md5)
       .text("contentType", i.type)
       .text("encryptedDataKey", i.encrypted_key)
       .number("lastModified", i.modified_ms)
       .flag("beta", is_beta)
       .flag("isBeta", is_beta);
+  return m;
 }
 
 void config_api::query(const call_ptr& call) {
@@ -132,8 +134,8 @@ void config_api::query(const call_ptr& call) {
   http::read_config_of(*centre_, {call}, r, [call](const http::read_config& read) {
     const auto& found = read.found;
     if (!found.item) return call->refuse(nacos_error::not_found, http::config_not_found);
-    if (found.content.size() <= inline_bytes_max) {
-      return call->succeed(content_members(*found.item, found.content, read.to));
+    if (found.content.size() <= http::config_inline_bytes_max) {
+      return call->succeed(content_members(read));
     }
     cfg::item about;  // with copies of the texts, which expire with this callback
     const auto texts = std::make_shared<std::vector<std::string>>();
@@ -147,7 +149,7 @@ void config_api::query(const call_ptr& call) {
     about.modified_ms = found.item->modified_ms;
     const cfg::audience to{read.to.kind, keep(read.to.who)};
     call->post_aside([call, texts, about, to, content = keep(found.content)] {
-      call->succeed(content_members(about, content, to));
+      call->succeed(content_members({{about, content}, to}));
     });
   });
 }
