@@ -3,6 +3,7 @@
 // nlohmann's types.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 namespace troupe {
@@ -17,19 +18,32 @@ struct bounded_json {
   bool is_too_deep = false;
 };
 
-/// Stops at the first value that is nested too deeply.
+/// Whether a value lies inside more than `depth_max` arrays and objects. Checks no other syntax.
+inline bool json_nests_deeper(std::string_view text, int depth_max) {
+  int depth = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == ']' || c == '}') {
+      --depth;
+    } else if (c > ' ' && depth > depth_max) {
+      return true;
+    } else if (c == '[' || c == '{') {
+      ++depth;
+    } else if (c == '"') {
+      for (++at; at < text.size() && text[at] != '"'; ++at) {
+        if (text[at] == '\\') ++at;
+      }
+    }
+  }
+  return false;
+}
+
+/// Checks the depth before parsing. With a callback, nlohmann's parser searches the enclosing array
+/// at the end of each object, which takes quadratic time for a list.
 template <class Json, int DepthMax = json_depth_max>
 bounded_json<Json> read_json(std::string_view text) {
-  struct too_deep {};
-  const auto watch = [](int depth, typename Json::parse_event_t, Json&) {
-    if (depth > DepthMax) throw too_deep{};
-    return true;
-  };
-  try {
-    return {Json::parse(text, watch, false), false};
-  } catch (const too_deep&) {
-    return {Json(Json::value_t::discarded), true};
-  }
+  if (json_nests_deeper(text, DepthMax)) return {Json(Json::value_t::discarded), true};
+  return {Json::parse(text, nullptr, false), false};
 }
 
 }  // namespace troupe

@@ -92,3 +92,19 @@ TEST_CASE("JSON may nest nine levels, and other text has no nesting limit") {
   CHECK_FALSE(http::nests_too_deep("key=" + std::string(100, '[')));
   CHECK_FALSE(http::nests_too_deep(R"({"key":")" + std::string(100, '[') + R"("})"));
 }
+
+TEST_CASE("reading JSON counts only the brackets that enclose a value") {
+  const auto is_read = [](const std::string& text) {
+    return !http::parse_json(text).is_discarded();
+  };
+  const auto inside = [](std::size_t levels, const std::string& value) {
+    return repeated("[", levels) + value + repeated("]", levels);
+  };
+  CHECK(is_read(inside(8, "1")));
+  CHECK(is_read(inside(8, "{ }")));
+  CHECK_FALSE(is_read(inside(9, "1")));
+  CHECK_FALSE(is_read(inside(9, "[]")));
+  CHECK(is_read("[" + repeated("{\"a\":[1]},", 100) + "1]"));
+  CHECK(is_read(inside(8, R"("\"[[[[1")")));
+  CHECK_FALSE(is_read(R"(["\\","]]]]",)" + inside(8, "1") + "]"));
+}
