@@ -87,6 +87,9 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   options.avoid_unnecessary_blocking_io = true;
   options.write_buffer_size = wanted.write_buffer_bytes;
   options.max_write_buffer_number = 4;
+  // Each round of write-back spans most of the key range, so compacting level 0 rewrites the whole
+  // next level. Twice the default number of files halves that work.
+  options.level0_file_num_compaction_trigger = 8;
   // So many tables are more than anybody has, and what stays open is found sooner.
   constexpr std::size_t many_tables = 2'000;
   const auto tables = descriptor_share(descriptor_use::state_tables);

@@ -2,15 +2,22 @@
 #include "persistence/database/change_log.hpp"
 
 #include <algorithm>
+#include <array>
+#include <compare>
 #include <cstring>
-#include <functional>
 #include <string>
 #include <utility>
+
+#include "codec/big_endian.hpp"
+#include "codec/checksum.hpp"
 
 namespace troupe::persistence {
 namespace {
 
-constexpr std::size_t buffer_max = 64U << 10U;
+/// Small, because the unused end of each batch's last buffer counts as held.
+constexpr std::size_t buffer_max = 16U << 10U;
+constexpr std::size_t cache_line_bytes = 64;
+constexpr std::size_t prefetched_bytes_max = 1024;
 
 /// After this so many more elements go in without memory that may be refused.
 template <class Element>
@@ -20,7 +27,43 @@ void make_room(std::vector<Element>& in, std::size_t more) {
 }
 
 std::uint32_t hash_of_key(std::string_view key) {
-  return static_cast<std::uint32_t>(std::hash<std::string_view>()(key)) | 1U << 31U;
+  return static_cast<std::uint32_t>(codec::checksum64(key)) | 1U << 31U;
+}
+
+std::size_t common_key_bytes(const std::vector<change>& changes) {
+  auto common = changes.empty() ? std::string_view() : changes.front().key();
+  for (const auto& c : changes) {
+    while (!c.key().starts_with(common)) common.remove_suffix(1);
+  }
+  return common.size();
+}
+
+/// Keys are scattered over the buffers, so reading one misses the CPU's cache. Most comparisons
+/// need only a copy of the first bytes in which the keys can differ.
+std::vector<change> sorted_by_key(const std::vector<change>& changes) {
+  struct entry {
+    std::array<std::uint64_t, 3> head;
+    const change* of;
+  };
+  const auto common = common_key_bytes(changes);
+  std::vector<entry> entries;
+  entries.reserve(changes.size());
+  for (const auto& c : changes) {
+    std::array<char, sizeof(entry::head)> bytes{};
+    c.key().copy(bytes.data(), bytes.size(), common);
+    const auto word = [&](std::size_t n) {
+      return codec::load_big_endian<std::uint64_t>(&bytes[n * sizeof(std::uint64_t)]);
+    };
+    entries.push_back({{word(0), word(1), word(2)}, &c});
+  }
+  std::sort(entries.begin(), entries.end(), [](const entry& a, const entry& b) {
+    const auto order = a.head <=> b.head;
+    return std::is_eq(order) ? a.of->key() < b.of->key() : std::is_lt(order);
+  });
+  std::vector<change> sorted;
+  sorted.reserve(entries.size());
+  for (const auto& e : entries) sorted.push_back(*e.of);
+  return sorted;
 }
 
 }  // namespace
@@ -38,9 +81,10 @@ change_log::position change_log::key_table::find(std::string_view key) const {
   return slots_.empty() ? no_position : slots_[slot_of(key, hash_of_key(key))].at;
 }
 
-change_log::position change_log::key_table::exchange(std::string_view key, position next) {
+change_log::position change_log::key_table::exchange(const change& of_key, position next) {
+  const auto key = of_key.key();
+  const auto hash = of_key.key_hash;
   if (2 * used_ >= slots_.size() && find(key) == no_position) grow();
-  const auto hash = hash_of_key(key);
   auto& s = slots_[slot_of(key, hash)];
   if (std::exchange(s.hash, hash) == 0) ++used_;
   return std::exchange(s.at, next);
@@ -96,10 +140,14 @@ void change_log::add(std::string_view prefix, std::string_view key, std::string_
                      bool is_erased) {
   const auto key_bytes = prefix.size() + key.size();
   char* const at = room_for(key_bytes + value.size());
+  // The next change would otherwise wait for its part of a cold buffer.
+  const auto ahead = std::min({key_bytes + value.size(), free_bytes_, prefetched_bytes_max});
+  for (std::size_t i = 0; i < ahead; i += cache_line_bytes) __builtin_prefetch(free_ + i, 1);
   auto* const end = std::copy(key.begin(), key.end(), std::copy(prefix.begin(), prefix.end(), at));
   std::copy(value.begin(), value.end(), end);
   changes_.push_back({at, static_cast<std::uint32_t>(key_bytes),
-                      static_cast<std::uint32_t>(value.size()), is_erased});
+                      static_cast<std::uint32_t>(value.size()), is_erased,
+                      hash_of_key({at, key_bytes})});
 }
 
 void change_log::put(std::string_view prefix, std::string_view key, std::string_view value) {
@@ -113,7 +161,7 @@ void change_log::erase(std::string_view prefix, std::string_view key) {
 void change_log::truncate(std::size_t count) {
   for (; indexed_ > count; --indexed_) index_.erase(static_cast<position>(indexed_ - 1));
   for (; previous_.size() > count; previous_.pop_back()) {
-    latest_.exchange(changes_[previous_.size() - 1].key(), previous_.back());
+    latest_.exchange(changes_[previous_.size() - 1], previous_.back());
   }
   changes_.resize(std::min(count, changes_.size()));
 }
@@ -145,6 +193,11 @@ std::uint64_t change_log::bytes() const {
   return buffer_bytes_ + changes_.size() * sizeof(change);
 }
 
+bool change_log::was_searched() const {
+  const std::lock_guard guard(mutex_);
+  return !previous_.empty();
+}
+
 void change_log::build_index() const {
   for (; indexed_ < changes_.size(); ++indexed_) index_.insert(static_cast<position>(indexed_));
 }
@@ -153,7 +206,7 @@ std::optional<change> change_log::find(std::string_view key, std::size_t seen) c
   const std::lock_guard guard(mutex_);
   make_room(previous_, changes_.size() - previous_.size());
   for (auto next = static_cast<position>(previous_.size()); next < changes_.size(); ++next) {
-    previous_.push_back(latest_.exchange(changes_[next].key(), next));
+    previous_.push_back(latest_.exchange(changes_[next], next));
   }
   auto at = latest_.find(key);
   while (at != no_position && at >= seen) at = previous_[at];
@@ -183,11 +236,9 @@ std::vector<change> change_log::newest() const {
   key_table known(changes_);
   std::vector<change> last;
   for (auto at = static_cast<position>(changes_.size()); at-- > 0;) {
-    if (known.exchange(changes_[at].key(), at) == no_position) last.push_back(changes_[at]);
+    if (known.exchange(changes_[at], at) == no_position) last.push_back(changes_[at]);
   }
-  std::sort(last.begin(), last.end(),
-            [](const change& a, const change& b) { return a.key() < b.key(); });
-  return last;
+  return sorted_by_key(last);
 }
 
 }  // namespace troupe::persistence

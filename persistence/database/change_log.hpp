@@ -20,6 +20,7 @@ struct change {
   std::uint32_t key_bytes = 0;
   std::uint32_t value_bytes = 0;
   bool is_erased = false;
+  std::uint32_t key_hash = 0;  ///< computed once, for every table that the change enters
 
   [[nodiscard]] std::string_view key() const { return {bytes, key_bytes}; }
   [[nodiscard]] std::string_view value() const { return {bytes + key_bytes, value_bytes}; }
@@ -44,6 +45,8 @@ class change_log {
   [[nodiscard]] std::size_t size() const;
   /// What the changes take in memory.
   [[nodiscard]] std::uint64_t bytes() const;
+  /// Whether find() has been called on its changes.
+  [[nodiscard]] bool was_searched() const;
 
   /// The newest of the first `seen` changes that is of this key.
   [[nodiscard]] std::optional<change> find(std::string_view key, std::size_t seen) const;
@@ -67,7 +70,7 @@ class change_log {
 
     [[nodiscard]] position find(std::string_view key) const;
     /// Returns the key's position before. Storing no_position removes a key and never throws.
-    position exchange(std::string_view key, position next);
+    position exchange(const change& of_key, position next);
     void clear();
 
    private:

@@ -1,6 +1,7 @@
 // held_writes: see the header.
 #include "persistence/database/held_writes.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::persistence {
@@ -14,8 +15,16 @@ std::uint64_t held_writes::add(change_log& committed) {
 
 std::vector<changes_seen> held_writes::seen_now() const {
   std::vector<changes_seen> seen;
+  seen.reserve(2 + written_.size());
   if (const auto count = added_->size(); count > 0) seen.push_back({added_, count});
   if (being_written_) seen.push_back({being_written_, being_written_->size()});
+  for (const auto& weak : written_) {
+    auto log = weak.lock();
+    // An older log would hide the changes of the one that is gone.
+    if (!log) break;
+    const auto count = log->size();
+    seen.push_back({std::move(log), count, true});
+  }
   return seen;
 }
 
@@ -34,6 +43,8 @@ std::uint64_t held_writes::end_writing() {
   std::shared_ptr<const change_log> written;
   const std::lock_guard guard(mutex_);
   written = std::exchange(being_written_, nullptr);
+  std::shift_right(written_.begin(), written_.end(), 1);
+  written_.front() = written;
   return written->bytes();
 }
 

@@ -2,6 +2,7 @@
 // of the database. Knows nothing of when they are written.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +18,7 @@ namespace troupe::persistence {
 struct changes_seen {
   std::shared_ptr<const change_log> log;
   std::size_t count = 0;
+  bool is_written = false;  ///< the database has these changes too, so a reader may skip them
 };
 
 /// Thread-safe.
@@ -25,7 +27,7 @@ class held_writes {
   /// Takes the changes over. Answers how many bytes more are held.
   std::uint64_t add(change_log& committed);
 
-  /// What is held at this moment, newest first.
+  /// What is held at this moment, then the written logs that are still in memory; newest first.
   [[nodiscard]] std::vector<changes_seen> seen() const {
     return seen([] {});
   }
@@ -56,6 +58,7 @@ class held_writes {
   mutable std::mutex mutex_;
   std::shared_ptr<change_log> added_ = std::make_shared<change_log>();
   std::shared_ptr<const change_log> being_written_;
+  std::array<std::weak_ptr<const change_log>, 3> written_;  ///< by the last rounds, newest first
 };
 
 }  // namespace troupe::persistence

@@ -87,7 +87,7 @@ layered_cursor stored_moment::cursor(const key_range& range, const change_log* a
     layers.push_back({above, above->size()});
   }
   for (const auto& held : held_) {
-    layers.push_back({held.log.get(), held.count});
+    if (!held.is_written) layers.push_back({held.log.get(), held.count});
   }
   return {*db_, options(), layers, range};
 }

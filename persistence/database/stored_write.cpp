@@ -71,7 +71,12 @@ class batch_keys {
  private:
   using pairs = std::vector<std::pair<std::string, std::string>>;
   [[nodiscard]] pairs next_pairs(const key_range& range, std::size_t count_max) const;
-  [[nodiscard]] std::string full(std::string_view key) const { return prefix_ + std::string(key); }
+  [[nodiscard]] std::string full(std::string_view key) const {
+    std::string whole;
+    whole.reserve(prefix_.size() + key.size());
+    whole.append(prefix_).append(key);
+    return whole;
+  }
 
   shared_batch& batch_;
   std::string prefix_;
@@ -174,21 +179,21 @@ class stored_write final : public state_write {
 
 status stored_write::check_turn(const applied_change& at) const {
   const auto& owner = batch_.owner();
-  const std::string group = "group " + to_string(owner.group);
+  const auto group = [&owner] { return "group " + to_string(owner.group); };
   if (owner.epoch != epoch_) {
-    return {status_code::fenced, group + " has been reopened; this writer may not commit"};
+    return {status_code::fenced, group() + " has been reopened; this writer may not commit"};
   }
   if (owner.current() != batch_.generation()) {
     return {status_code::fenced,
-            group + " has installed a snapshot; an earlier batch may not be committed"};
+            group() + " has installed a snapshot; an earlier batch may not be committed"};
   }
   if (owner.is_switching) {
-    return {status_code::stalled, group + " is installing a snapshot"};
+    return {status_code::stalled, group() + " is installing a snapshot"};
   }
   const auto& stored = owner.point;
   if (at.index <= stored.index || at.term < stored.term) {
     return {status_code::corrupt,
-            group + ": applied index " + to_string(at.index) + " of term " + to_string(at.term) +
+            group() + ": applied index " + to_string(at.index) + " of term " + to_string(at.term) +
                 " is not above " + to_string(stored.index) + " of term " + to_string(stored.term)};
   }
   return {};

@@ -98,9 +98,7 @@ void write_back::run() {
   name_this_thread("write_back");
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] {
-      return is_ending_ || !waiting_.empty() || rounds_asked_ > rounds_answered_;
-    });
+    wait_for_work(lock);
     const auto answered = rounds_asked_;
     const auto held = std::exchange(waiting_, {});
     is_pressed_ = false;
@@ -123,6 +121,19 @@ void write_back::run() {
       pause(lock, took);
     }
   }
+}
+
+void write_back::wait_for_work(std::unique_lock<std::mutex>& lock) {
+  const auto has_work = [this] {
+    return is_ending_ || !waiting_.empty() || rounds_asked_ > rounds_answered_;
+  };
+  if (!written_.empty()) {
+    wake_.wait_for(lock, written_logs::kept_for, has_work);
+    lock.unlock();
+    written_.trim(clock::now());
+    lock.lock();
+  }
+  wake_.wait(lock, has_work);
 }
 
 void write_back::round_ended(status outcome, const groups& held) {
@@ -157,6 +168,7 @@ status write_back::write_round(const groups& held) {
 
 status write_back::write(const groups& held) {
   groups staged;
+  std::vector<std::shared_ptr<const change_log>> logs;
   std::vector<std::vector<change>> of_groups;
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < held.size(); ++i) {
@@ -164,11 +176,13 @@ status write_back::write(const groups& held) {
       of_groups.push_back(log->newest());
       bytes += bytes_of(of_groups.back());
       staged.push_back(held[i]);
+      logs.push_back(log);
     }
     if ((i + 1 < held.size() && bytes < part_bytes) || staged.empty()) continue;
     auto outcome = write_part(std::exchange(of_groups, {}));
     if (!outcome.ok()) return outcome;
     for (const auto& group : std::exchange(staged, {})) held_bytes_ -= group->end_writing();
+    for (auto& log : std::exchange(logs, {})) written_.keep(std::move(log), clock::now());
     bytes = 0;
   }
   return {};

@@ -10,6 +10,7 @@
 //          RocksDB slows writers down
 //   bound  held_bytes_max over all groups; beyond it commits are told to wait. From half of it on
 //          there is no pause
+//   cache  written logs of up to half as many bytes stay readable (written_logs.hpp)
 //   fails  a failed write is the last one: what is held stays readable, commits say why. Where only
 //          memory, descriptors or room on the disk are short it is made again, a second later
 #pragma once
@@ -25,6 +26,7 @@
 
 #include "persistence/database/change_log.hpp"
 #include "persistence/database/held_writes.hpp"
+#include "persistence/database/written_logs.hpp"
 #include "persistence/status.hpp"
 
 namespace rocksdb {
@@ -65,6 +67,7 @@ class write_back {
   using groups = std::vector<std::shared_ptr<held_writes>>;
 
   void run();
+  void wait_for_work(std::unique_lock<std::mutex>& lock);
   void note(const std::shared_ptr<held_writes>& group, bool is_pressing) noexcept;
   void round_ended(status outcome, const groups& held);
   status write_round(const groups& held);
@@ -78,6 +81,7 @@ class write_back {
   write_back_options options_;
   std::atomic<std::uint64_t> held_bytes_ = 0;
   std::atomic<bool> is_out_of_space_ = false;
+  written_logs written_{options_.held_bytes_max / 2};  ///< used only by the thread
 
   std::mutex mutex_;  ///< guards what follows it
   std::condition_variable wake_;

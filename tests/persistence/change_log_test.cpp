@@ -95,6 +95,20 @@ TEST_CASE("change log: a range ends before its end and after as many keys as wer
   CHECK(two[1].key() == "b");
 }
 
+TEST_CASE("change log: the newest changes are in byte order, however late their keys differ") {
+  const std::string far = "a" + std::string(40, 'x');
+  const std::vector<std::string> ordered{
+      "", "a", std::string("a\0", 2), far, far + "1", far + "2", "a\x7f", "a\x80", "b"};
+  change_log log;
+  for (auto key = ordered.rbegin(); key != ordered.rend(); ++key) log.put("p/", *key, "v");
+  for (const auto& key : ordered) log.put("q/", key, "v");
+  const auto newest = log.newest();
+  REQUIRE(newest.size() == 2 * ordered.size());
+  for (std::size_t i = 0; i < newest.size(); ++i) {
+    CHECK(newest[i].key().substr(2) == ordered[i % ordered.size()]);
+  }
+}
+
 TEST_CASE("change log: answers as an ordered map does, whatever is written and read in between") {
   std::mt19937_64 chance(7);
   change_log log;
