@@ -10,10 +10,13 @@
 //   "rq" ID   → its answer
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_set>
+#include <vector>
 
 #include "nacos/state/stamp.hpp"
 #include "persistence/state.hpp"
@@ -34,6 +37,35 @@ class recent_requests {
 
  private:
   std::uint64_t kept_;
+};
+
+/// The same rows, with a copy of the slots in memory, so that a new request reads only the count.
+/// The copy is used while it has the count of the batch, and is read again otherwise, as after a
+/// rollback. Not thread-safe. Limit: `kept` IDs of about 60 bytes each.
+class cached_requests {
+ public:
+  explicit cached_requests(std::uint64_t kept) : kept_(kept) {}
+
+  [[nodiscard]] std::optional<std::string> answer(const persistence::state_view& view,
+                                                  const stamp& request);
+  /// Only for a request without an answer().
+  void remember(persistence::state_batch& batch, const stamp& request, std::string_view answer);
+  /// Call it when the state has been replaced.
+  void invalidate() { count_.reset(); }
+
+ private:
+  using request_id = std::array<char, 2 * sizeof(std::uint64_t)>;
+  struct id_hash {
+    std::size_t operator()(const request_id& id) const noexcept;
+  };
+
+  /// Makes the copy current. False if the slots cannot be read.
+  bool refresh(const persistence::state_view& view);
+
+  std::uint64_t kept_;
+  std::optional<std::uint64_t> count_;  ///< of the state that the copy shows
+  std::vector<request_id> slots_;
+  std::unordered_set<request_id, id_hash> ids_;
 };
 
 }  // namespace troupe::processors

@@ -29,17 +29,25 @@ bool fits(std::string_view pattern, std::string_view text) {
 class export_filter {
  public:
   export_filter(const config_parameters& p, const std::vector<std::uint64_t>& ids)
-      : group_(trimmed(p.text(group_parameter(p.dialect())))),
+      : tenant_(p.tenant()),
+        group_(trimmed(p.text(group_parameter(p.dialect())))),
         data_id_(trimmed(p.text("dataId"))),
         app_name_(trimmed(p.text("appName"))),
         ids_(ids.begin(), ids.end()) {}
 
+  /// Lists the candidates, without visiting the whole namespace if the request names them.
+  [[nodiscard]] std::string query() const {
+    return ids_.empty() ? cfg::encode(cfg::list_matches{tenant_, group_, data_id_})
+                        : cfg::encode(cfg::list_ids{{ids_.begin(), ids_.end()}});
+  }
+
   [[nodiscard]] bool wants(const cfg::item& i) const {
-    return fits(group_, i.key.config_group) && fits(data_id_, i.key.data_id) &&
-           fits(app_name_, i.app_name) && (ids_.empty() || ids_.count(i.id) > 0);
+    return i.key.tenant == tenant_ && fits(group_, i.key.config_group) &&
+           fits(data_id_, i.key.data_id) && fits(app_name_, i.app_name);
   }
 
  private:
+  std::string_view tenant_;
   std::string_view group_;
   std::string_view data_id_;
   std::string_view app_name_;
@@ -148,13 +156,14 @@ void export_configs(config_centre& centre, const exchange_ptr& call, const confi
   centre.when_agreed(
       caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, ids, form] {
         centre->ask<cfg::list_reply>(
-            caller_of(call, p.dialect()), consistency::local, cfg::encode(cfg::list{p.tenant()}),
+            caller_of(call, p.dialect()), consistency::local, export_filter(p, ids).query(),
             cfg::decode_list_reply, [centre, call, p, ids, form](const cfg::list_reply& found) {
               const export_filter filter(p, ids);
               std::vector<std::string> keys;
               for (const auto& i : found.items) {
                 if (filter.wants(i)) keys.push_back(config_key(i.key));
               }
+              std::sort(keys.begin(), keys.end());
               // One entry is reserved for the metadata file.
               if (keys.size() >= archive_limits.files_max) {
                 return call->respond(config_invalid(

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "nacos/state/configuration/configuration_state.hpp"
+#include "nacos/state/configuration/name_scan.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::processors::config {
@@ -23,11 +24,6 @@ bool is_on(const page_wanted& page, std::uint64_t n) {
   return n / page.size == page.number - 1;
 }
 
-/// `wanted` empty: any.
-bool fits(std::string_view wanted, std::string_view found, bool blur) {
-  return wanted.empty() || (blur ? matches_wildcard(wanted, found) : wanted == found);
-}
-
 /// Blur: the content holds what the pattern says, with any characters around it.
 bool content_fits(const search& q, std::string_view content) {
   if (q.content.empty()) return true;
@@ -39,10 +35,13 @@ bool fits(const search& q, const item& i) {
   const auto has_tag = [&](std::string_view tag) {
     return std::find(i.tags.begin(), i.tags.end(), tag) != i.tags.end();
   };
-  return fits(q.config_group, i.key.config_group, q.blur) &&
-         fits(q.data_id, i.key.data_id, q.blur) && fits(q.app_name, i.app_name, q.blur) &&
+  return name_pattern(q.app_name, q.blur).matches(i.app_name) &&
          (q.tags.empty() || std::any_of(q.tags.begin(), q.tags.end(), has_tag)) &&
          (q.types.empty() || std::find(q.types.begin(), q.types.end(), i.type) != q.types.end());
+}
+
+bool filters_by_name_only(const search& q) {
+  return q.app_name.empty() && q.content.empty() && q.tags.empty() && q.types.empty();
 }
 
 std::string content_of(const persistence::state_view& view, const item_key& key) {
@@ -87,6 +86,75 @@ class brief_list {
   std::size_t bytes_ = 0;
 };
 
+/// The configurations on one page of a search, with their contents.
+class search_page {
+ public:
+  /// False when the page has too many bytes.
+  bool add(std::string_view stored, std::string content) {
+    bytes_ += stored.size() + content.size();
+    items_.push_back({std::string(stored), std::move(content)});
+    return bytes_ <= page_bytes_max;
+  }
+  [[nodiscard]] std::size_t size() const { return items_.size(); }
+  [[nodiscard]] answered encoded(std::uint64_t total) const {
+    if (bytes_ > page_bytes_max) return too_many_bytes();
+    search_reply out{total, {}};
+    for (const auto& k : items_) {
+      auto i = decode_item(k.record);
+      if (!i) return malformed();
+      out.items.push_back({std::move(*i), k.content});
+    }
+    return encode(out);
+  }
+
+ private:
+  struct kept {
+    std::string record;
+    std::string content;
+  };
+  std::vector<kept> items_;
+  std::size_t bytes_ = 0;
+};
+
+answered search_all(const search& q, const name_scan& names, const persistence::state_view& view) {
+  search_page page;
+  std::uint64_t total = 0;
+  bool readable = true;
+  names.run(view, {}, [&](std::string_view stored) {
+    const auto i = decode_item(stored);
+    readable = i.has_value();
+    if (!readable) return false;
+    if (!fits(q, *i)) return true;
+    const bool on_page = is_on(q.page, total);
+    // Contents are large: they are read only where they are asked about or shown.
+    std::string content;
+    if (on_page || !q.content.empty()) content = content_of(view, i->key);
+    if (!content_fits(q, content)) return true;
+    ++total;
+    return !on_page || page.add(stored, std::move(content));
+  });
+  return readable ? page.encoded(total) : malformed();
+}
+
+/// Reads only the page that starts at `first`, after `offset` other matches.
+answered search_from(const item_index::position& first, std::uint64_t offset, std::uint64_t size,
+                     const name_scan& names, const persistence::state_view& view) {
+  search_page page;
+  if (offset > 0 && first.name.empty()) return page.encoded(first.total);
+  bool readable = true;
+  bool has_more = false;
+  names.run(view, offset > 0 ? first.name : std::string(), [&](std::string_view stored) {
+    has_more = page.size() == size;
+    if (has_more) return false;
+    const auto i = decode_item(stored);
+    readable = i.has_value();
+    return readable && page.add(stored, content_of(view, i->key));
+  });
+  // During writes the index may be a commit ahead of or behind the view. The total fits the page.
+  const auto seen = offset + page.size();
+  return readable ? page.encoded(has_more ? std::max(first.total, seen + 1) : seen) : malformed();
+}
+
 answered row_answer(std::uint64_t id, const persistence::state_view& view) {
   const auto stored = view.get(history_record_key(id));
   if (!stored) return encode(history_row_reply{});
@@ -107,46 +175,25 @@ answered answer(const get& q, const persistence::state_view& view) {
   return encode(get_reply{std::move(*found), content});
 }
 
-answered answer(const search& q, const persistence::state_view& view) {
-  struct kept {
-    std::string record;
-    std::string content;
-  };
-  std::vector<kept> page;
-  std::size_t bytes = 0;
-  search_reply out;
-  bool readable = true;
-  const auto group = q.blur ? std::string_view() : q.config_group;
-  view.scan(items_of(q.tenant, group), {}, [&](std::string_view, std::string_view stored) {
-    const auto i = decode_item(stored);
-    readable = i.has_value();
-    if (!readable) return false;
-    if (!fits(q, *i)) return true;
-    const bool on_page = is_on(q.page, out.total);
-    // Contents are large: they are read only where they are asked about or shown.
-    std::string content;
-    if (on_page || !q.content.empty()) content = content_of(view, i->key);
-    if (!content_fits(q, content)) return true;
-    ++out.total;
-    if (!on_page) return true;
-    bytes += stored.size() + content.size();
-    page.push_back({std::string(stored), std::move(content)});
-    return bytes <= page_bytes_max;
-  });
-  if (!readable) return malformed();
-  if (bytes > page_bytes_max) return too_many_bytes();
-  for (const auto& k : page) {
-    auto i = decode_item(k.record);
-    if (!i) return malformed();
-    out.items.push_back({std::move(*i), k.content});
+answered answer(const search& q, const persistence::state_view& view, const item_index* index) {
+  const name_scan names(q.tenant, {q.config_group, q.blur}, {q.data_id, q.blur});
+  if (index != nullptr && names.is_one_range() && filters_by_name_only(q)) {
+    const auto offset = (q.page.number - 1) * q.page.size;
+    if (const auto first = index->locate(names.prefix(), offset)) {
+      return search_from(*first, offset, q.page.size, names, view);
+    }
   }
-  return encode(out);
+  return search_all(q, names, view);
 }
 
 answered answer(const list& q, const persistence::state_view& view) {
+  return answer(list_matches{q.tenant, {}, {}}, view);
+}
+
+answered answer(const list_matches& q, const persistence::state_view& view) {
   brief_list found;
-  view.scan(items_of(q.tenant, {}), {},
-            [&](std::string_view, std::string_view stored) { return found.add(stored); });
+  name_scan(q.tenant, {q.config_group, true}, {q.data_id, true})
+      .run(view, {}, [&](std::string_view stored) { return found.add(stored); });
   if (found.is_full()) {
     return raft::unexpected<std::string>(
         "the namespace has too many configurations to list at once; use a paged search");
@@ -215,12 +262,18 @@ answered answer(const previous_history_row& q, const persistence::state_view& vi
 }
 
 answered answer(const next_history_row& q, const persistence::state_view& view) {
+  const auto last_id = read_history_counters(view).last_id;
   std::uint64_t found = 0;
-  view.scan(history_of(q.key), {}, [&](std::string_view key, std::string_view) {
-    const auto id = row_of_index_key(key);
-    if (id > q.id) found = id;
-    return id > q.id;
-  });
+  // Rows are indexed newest first, so look back from ever further ahead of this one.
+  for (std::uint64_t ahead = 4, from = q.id; found == 0 && from < last_id; ahead *= 4) {
+    from = q.id + ahead;
+    view.scan(history_of(q.key), history_index_key(q.key, from),
+              [&](std::string_view key, std::string_view) {
+                const auto id = row_of_index_key(key);
+                if (id > q.id) found = id;
+                return id > q.id;
+              });
+  }
   return found == 0 ? answered(encode(history_row_reply{})) : row_answer(found, view);
 }
 

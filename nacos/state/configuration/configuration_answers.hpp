@@ -5,6 +5,7 @@
 #include <string>
 
 #include "nacos/state/configuration/configuration_queries.hpp"
+#include "nacos/state/configuration/item_index.hpp"
 #include "persistence/state.hpp"
 #include "raft/expected.hpp"
 
@@ -14,8 +15,11 @@ namespace troupe::processors::config {
 using answered = raft::expected<std::string, std::string>;
 
 answered answer(const get& q, const persistence::state_view& view);
-answered answer(const search& q, const persistence::state_view& view);
+/// Without an index, it visits every match to count them.
+answered answer(const search& q, const persistence::state_view& view,
+                const item_index* index = nullptr);
 answered answer(const list& q, const persistence::state_view& view);
+answered answer(const list_matches& q, const persistence::state_view& view);
 answered answer(const list_ids& q, const persistence::state_view& view);
 answered answer(const get_release& q, const persistence::state_view& view);
 answered answer(const history& q, const persistence::state_view& view);

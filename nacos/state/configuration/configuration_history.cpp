@@ -29,6 +29,8 @@ void erase_row(persistence::state_batch& batch, std::uint64_t id, history_counte
 
 /// 0: there is none.
 std::uint64_t oldest_row(const persistence::state_batch& batch, std::uint64_t not_before) {
+  // It is there unless a trim has run. A scan would first sort all pending changes.
+  if (batch.get(history_record_key(not_before))) return not_before;
   std::uint64_t found = 0;
   batch.scan(history_rows_prefix, history_record_key(not_before),
              [&](std::string_view key, std::string_view) {

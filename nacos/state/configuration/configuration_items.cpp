@@ -16,14 +16,14 @@ namespace {
 
 namespace cfg = config;
 
-constexpr std::array verbs{cfg::verb_publish,      cfg::verb_remove,
-                           cfg::verb_remove_ids,   cfg::verb_history_trim,
-                           cfg::query_get,         cfg::query_search,
-                           cfg::query_list,        cfg::query_history,
-                           cfg::query_history_row, cfg::query_history_previous,
-                           cfg::verb_release,      cfg::verb_release_remove,
-                           cfg::query_release,     cfg::query_ids,
-                           cfg::query_history_next};
+constexpr std::array verbs{cfg::verb_publish,       cfg::verb_remove,
+                           cfg::verb_remove_ids,    cfg::verb_history_trim,
+                           cfg::query_get,          cfg::query_search,
+                           cfg::query_list,         cfg::query_history,
+                           cfg::query_history_row,  cfg::query_history_previous,
+                           cfg::verb_release,       cfg::verb_release_remove,
+                           cfg::query_release,      cfg::query_ids,
+                           cfg::query_history_next, cfg::query_matches};
 
 reply written(bool done, std::uint64_t existed, std::string_view md5) {
   return reply::ok(cfg::encode(cfg::write_reply{done, existed, md5}));
@@ -103,7 +103,7 @@ reply configuration_items::apply(const command& entry, persistence::state_batch&
         }
       },
       *decoded);
-  if (answer.success && told_) std::move(fresh_.begin(), fresh_.end(), std::back_inserter(news_));
+  if (answer.success) std::move(fresh_.begin(), fresh_.end(), std::back_inserter(news_));
   return answer;
 }
 
@@ -120,7 +120,12 @@ reply configuration_items::write(const cfg::publish& c, persistence::state_batch
     return operation_failed("Configuration", "md5: is not the one of the content");
   const auto before = look_up(batch, c.key);
   if (!before) return malformed_state(c.key);
-  const auto& old = before->item;
+  return publish_over(before->item, c, batch);
+}
+
+/// The digest of `c` has been verified.
+reply configuration_items::publish_over(const std::optional<cfg::item>& old, const cfg::publish& c,
+                                        persistence::state_batch& batch) {
   const auto standing_md5 = old ? old->md5 : std::string_view();
   if (c.expected_md5 && *c.expected_md5 != standing_md5) {
     return written(false, old ? 1 : 0, standing_md5);
@@ -160,19 +165,19 @@ reply configuration_items::write(const cfg::publish& c, persistence::state_batch
 reply configuration_items::write(const cfg::release& c, persistence::state_batch& batch) {
   const auto before = look_up(batch, c.what.key);
   if (!before) return malformed_state(c.what.key);
+  if (md5_hex(c.what.content) != c.what.md5)
+    return operation_failed("Configuration", "md5: is not the one of the content");
   if (c.to.kind != cfg::audience_kind::everybody) return release_to_some(c, before->item, batch);
   auto what = c.what;
   if (what.type.empty()) what.type = before->item ? before->item->type : cfg::type_default;
   if (!before->item) what.expected_md5.reset();
-  return write(what, batch);
+  return publish_over(before->item, what, batch);
 }
 
 reply configuration_items::release_to_some(const cfg::release& c,
                                            const std::optional<cfg::item>& everybodys,
                                            persistence::state_batch& batch) {
   const auto& key = c.what.key;
-  if (md5_hex(c.what.content) != c.what.md5)
-    return operation_failed("Configuration", "md5: is not the one of the content");
   const auto name = cfg::name_of(c.to);
   const auto where = cfg::release_record_key(key, name);
   const auto stored = batch.get(where);
@@ -294,36 +299,49 @@ reply configuration_items::query(std::string_view request,
                                  const persistence::state_view& view) const {
   const auto decoded = cfg::decode_question(request);
   if (!decoded) return operation_failed("Configuration", decoded.error().what);
-  const auto answer = std::visit([&](const auto& q) { return cfg::answer(q, view); }, *decoded);
+  const auto* const search = std::get_if<cfg::search>(&*decoded);
+  const auto answer =
+      search != nullptr ? cfg::answer(*search, view, &index_)
+                        : std::visit([&](const auto& q) { return cfg::answer(q, view); }, *decoded);
   return answer ? reply::ok(*answer) : operation_failed("Configuration", answer.error());
 }
 
 bool configuration_items::query_may_scan(std::string_view verb) const {
   return verb == cfg::query_search || verb == cfg::query_list || verb == cfg::query_history ||
-         verb == cfg::query_ids;
+         verb == cfg::query_ids || verb == cfg::query_matches ||
+         verb == cfg::query_history_previous;
+}
+
+template <class Tell>
+void configuration_items::notify(const Tell& tell) {
+  tell(index_);
+  if (told_) tell(*told_);
 }
 
 void configuration_items::loaded(const persistence::state_view& view) {
   news_.clear();
-  if (!told_) return;
-  told_->items_begin();
+  recent_.invalidate();
+  notify([](auto& observer) { observer.items_begin(); });
   view.scan(cfg::items_prefix, {}, [&](std::string_view, std::string_view stored) {
-    if (const auto i = cfg::decode_item(stored)) told_->item_put(i->key, i->md5);
+    if (const auto i = cfg::decode_item(stored))
+      notify([&](auto& observer) { observer.item_put(i->key, i->md5); });
     return true;
   });
   view.scan(cfg::releases_prefix, {}, [&](std::string_view, std::string_view stored) {
     if (const auto r = cfg::decode_release(stored))
-      told_->release_put(r->item.key, r->to, r->item.md5);
+      notify([&](auto& observer) { observer.release_put(r->item.key, r->to, r->item.md5); });
     return true;
   });
-  told_->items_loaded();
+  // After a failed scan the index lacks names, so searches must not use it.
+  if (view.read_status().ok()) index_.items_loaded();
+  if (told_) told_->items_loaded();
 }
 
 void configuration_items::committed() {
   if (news_.empty()) return;
-  for (const auto& tell : news_) tell(*told_);
+  for (const auto& tell : news_) notify(tell);
   news_.clear();
-  told_->committed();
+  notify([](auto& observer) { observer.committed(); });
 }
 
 }  // namespace troupe::processors

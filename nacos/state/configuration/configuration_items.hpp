@@ -16,6 +16,7 @@
 
 #include "nacos/state/configuration/configuration_history.hpp"
 #include "nacos/state/configuration/configuration_observer.hpp"
+#include "nacos/state/configuration/item_index.hpp"
 #include "nacos/state/recent_requests.hpp"
 #include "processors/configuration/configuration_part.hpp"
 
@@ -45,9 +46,13 @@ class configuration_items final : public configuration_part {
  private:
   using news = std::function<void(config::configuration_observer&)>;
 
+  template <class Tell>
+  void notify(const Tell& tell);
   template <class Change>
   reply once(const Change& c, persistence::state_batch& batch);
   reply write(const config::publish& c, persistence::state_batch& batch);
+  reply publish_over(const std::optional<config::item>& old, const config::publish& c,
+                     persistence::state_batch& batch);
   reply write(const config::release& c, persistence::state_batch& batch);
   reply write(const config::release_remove& c, persistence::state_batch& batch);
   reply write(const config::remove& c, persistence::state_batch& batch);
@@ -62,7 +67,8 @@ class configuration_items final : public configuration_part {
 
   std::shared_ptr<config::configuration_observer> told_;
   configuration_limits limits_;
-  recent_requests recent_;
+  cached_requests recent_;
+  config::item_index index_;
   std::vector<news> fresh_;  ///< of the command in work, which may still be refused
   std::vector<news> news_;   ///< applied, and the observer does not know yet
 };

@@ -16,6 +16,7 @@ constexpr auto search_reply_type =
     config_payloads.reply<search_reply>(query_search, reply_fields_max);
 constexpr auto list_type = config_payloads.query<list>(query_list);
 constexpr auto list_reply_type = config_payloads.reply<list_reply>(query_list, reply_fields_max);
+constexpr auto list_matches_type = config_payloads.query<list_matches>(query_matches);
 constexpr auto list_ids_type = config_payloads.query<list_ids>(query_ids);
 constexpr auto get_release_type = config_payloads.query<get_release>(query_release);
 constexpr auto release_reply_type = config_payloads.reply<release_reply>(query_release);
@@ -74,6 +75,13 @@ void fields(auto& f, is<list> auto& m) {
 
 void fields(auto& f, is<list_reply> auto& m) {
   f("items", m.items, as::list{listed_items_max, "item"});
+}
+
+void fields(auto& f, is<list_matches> auto& m) {
+  f("tenant", m.tenant, as::name_or_empty(tenant_bytes_max));
+  // The limits of names do not count wildcards.
+  f("group", m.config_group, as::binary{content_bytes_max});
+  f("data id", m.data_id, as::binary{content_bytes_max});
 }
 
 void fields(auto& f, is<list_ids> auto& m) {
@@ -143,6 +151,10 @@ std::string encode(const list_reply& r) {
   return list_reply_type.encode(r);
 }
 
+std::string encode(const list_matches& q) {
+  return list_matches_type.encode(q);
+}
+
 std::string encode(const list_ids& q) {
   return list_ids_type.encode(q);
 }
@@ -182,7 +194,8 @@ std::string encode(const history_row_reply& r) {
 decoded<question> decode_question(std::string_view bytes) {
   return decode_any<question>(bytes, get_type, search_type, list_type, history_type,
                               get_history_row_type, previous_history_row_type,
-                              next_history_row_type, list_ids_type, get_release_type);
+                              next_history_row_type, list_ids_type, get_release_type,
+                              list_matches_type);
 }
 
 decoded<get_reply> decode_get_reply(std::string_view bytes) {

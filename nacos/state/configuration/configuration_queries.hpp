@@ -17,6 +17,7 @@ constexpr std::size_t search_text_bytes_max = 256;
 constexpr std::string_view query_get = "ITEM_GET";
 constexpr std::string_view query_search = "ITEM_SEARCH";
 constexpr std::string_view query_list = "ITEM_LIST";
+constexpr std::string_view query_matches = "ITEM_MATCHES";
 constexpr std::string_view query_ids = "ITEM_IDS";
 constexpr std::string_view query_release = "RELEASE_GET";
 constexpr std::string_view query_history = "HISTORY_LIST";
@@ -79,6 +80,15 @@ struct list_reply {
   friend bool operator==(const list_reply&, const list_reply&) = default;
 };
 
+/// Those of a namespace whose names match; '*' stands for any characters, and an empty pattern for
+/// any name. Limit and reply are those of `list`. Older nodes reject it, so read it only locally.
+struct list_matches {
+  std::string_view tenant;
+  std::string_view config_group;
+  std::string_view data_id;
+  friend bool operator==(const list_matches&, const list_matches&) = default;
+};
+
 /// Those with these ids, of whatever namespace; ids that nobody has are passed over. Answered as
 /// `list` is.
 struct list_ids {
@@ -139,7 +149,7 @@ struct history_row_reply {
 };
 
 using question = std::variant<get, search, list, history, get_history_row, previous_history_row,
-                              list_ids, get_release, next_history_row>;
+                              list_ids, get_release, next_history_row, list_matches>;
 
 std::string encode(const get& q);
 std::string encode(const get_reply& r);
@@ -147,6 +157,7 @@ std::string encode(const search& q);
 std::string encode(const search_reply& r);
 std::string encode(const list& q);
 std::string encode(const list_reply& r);
+std::string encode(const list_matches& q);
 std::string encode(const list_ids& q);
 std::string encode(const get_release& q);
 std::string encode(const release_reply& r);

@@ -109,6 +109,9 @@ TEST_CASE("an export selects by pattern and by ids, also in the older format", "
   };
   CHECK(names("dataId=a*&group=") == ".meta.yml g/a.yaml g/ab ");
   CHECK(names("ids=2,3,99") == "g/ab g/c ");
+  CHECK(names("ids=2,3&dataId=c") == "g/c ");
+  CHECK(names("ids=2,3&tenant=other").empty());
+  CHECK(names("dataId=c&group=g") == "g/c ");
   CHECK(names("group=none").empty());
   CHECK(files_in(s.get(v1 + "?export=true").body).at(".meta.yml") == "g.a~yaml.app=shop\r\n");
   CHECK(s.get(v1 + "?export=true&ids=x").status == 400);
