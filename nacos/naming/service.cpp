@@ -1,6 +1,5 @@
 #include "nacos/naming/service.hpp"
 
-#include <algorithm>
 #include <functional>
 
 namespace troupe::naming {
@@ -37,14 +36,6 @@ std::string host::instance_id(const service_key& s) const {
 
 std::string host::tag() const {
   return ip + ':' + std::to_string(port) + ':' + cluster;
-}
-
-host_ptr find_host(const service& in, std::string_view ip, std::uint16_t port,
-                   std::string_view cluster) {
-  const auto found = std::find_if(in.hosts.begin(), in.hosts.end(), [&](const host_ptr& h) {
-    return h->port == port && h->ip == ip && h->cluster == cluster;
-  });
-  return found == in.hosts.end() ? nullptr : *found;
 }
 
 }  // namespace troupe::naming

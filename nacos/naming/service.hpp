@@ -89,8 +89,4 @@ struct service_summary {
   [[nodiscard]] bool is_unchecked(const std::string& cluster) const;
 };
 
-/// The host of this address and cluster; null when there is none.
-host_ptr find_host(const service& in, std::string_view ip, std::uint16_t port,
-                   std::string_view cluster);
-
 }  // namespace troupe::naming

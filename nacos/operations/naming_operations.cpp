@@ -1,5 +1,7 @@
 #include "nacos/operations/naming_operations.hpp"
 
+#include <algorithm>
+
 #include "nacos/operations/instance_ids.hpp"
 
 namespace troupe::http {
@@ -102,13 +104,16 @@ std::string mixing_text(const naming::service_key& s, bool is_persistent) {
 
 service_names list_service_names(const naming::catalogue& all, const service_request& r,
                                  const naming_page& page) {
-  const auto group = r.group.empty() ? "DEFAULT_GROUP" : r.group;
-  service_names out;
-  all.each(r.namespace_id.empty() ? "public" : r.namespace_id, [&](const auto& s) {
-    if (s->key.service_group != group) return s->key.service_group < group;
-    if (page.holds(out.count++)) out.names.push_back(s->key.name);
-    return true;
-  });
+  const std::string group(r.group.empty() ? "DEFAULT_GROUP" : r.group);
+  const auto keys = all.keys_in(std::string(r.namespace_id.empty() ? "public" : r.namespace_id));
+  const auto in_group =
+      std::ranges::equal_range(*keys, group, {}, &naming::service_key::service_group);
+  service_names out{in_group.size(), {}};
+  // Checked first, because the product may overflow.
+  if (page.number - 1 > out.count / page.size) return out;
+  for (auto i = (page.number - 1) * page.size; i < out.count && page.holds(i); ++i) {
+    out.names.push_back(in_group[static_cast<std::ptrdiff_t>(i)].name);
+  }
   return out;
 }
 

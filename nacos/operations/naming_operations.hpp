@@ -59,7 +59,8 @@ struct service_names {
   std::vector<std::string> names;
 };
 
-/// Lists the services of the request's namespace and group. May scan the whole namespace.
+/// Lists the services of the request's namespace and group. Scans the namespace if a service was
+/// created or removed since the last list.
 service_names list_service_names(const naming::catalogue& all, const service_request& r,
                                  const naming_page& page);
 

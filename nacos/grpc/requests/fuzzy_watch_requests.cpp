@@ -84,13 +84,15 @@ watched_names watched_services(const std::shared_ptr<const naming::catalogue>& s
     return out.append("@@").append(n.group).append("@@").append(n.name);
   };
   w.exists = [services](const resource_name& n) {
-    return services->find(
-               {std::string(n.namespace_id), std::string(n.group), std::string(n.name)}) != nullptr;
+    return services
+        ->summary_of({std::string(n.namespace_id), std::string(n.group), std::string(n.name)})
+        .has_value();
   };
   w.each = [services](const std::string& in, const watched_names::visitor& visit) {
-    services->each(in, [&](const naming::service_ptr& s) {
-      return visit({s->key.namespace_id, s->key.service_group, s->key.name});
-    });
+    const auto keys = services->keys_in(in);
+    for (const auto& key : *keys) {
+      if (!visit({key.namespace_id, key.service_group, key.name})) return;
+    }
   };
   return w;
 }

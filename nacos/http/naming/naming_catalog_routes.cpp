@@ -85,22 +85,29 @@ void list_services(const exchange_ptr& call, const naming_parameters& p, const c
       p.flag(says.is_v1() ? "hasIpCount" : "ignoreEmptyService").value_or(false);
   const auto shown = !instances ? row_of : says.is_v1() ? with_instances : with_instances_v3;
   const auto address = p.find("instance");
+  const auto name_part = p.find("serviceNameParam");
+  const auto group_part = p.find("groupNameParam");
+  const auto has_wanted_hosts = [&](const naming::service_key& key) {
+    if (!address && !only_with_hosts) return true;
+    if (!address) return all->summary_of(key).value_or(naming::service_summary{}).instances > 0;
+    const auto s = all->find(key);
+    return s && std::any_of(s->hosts.begin(), s->hosts.end(), [&](const auto& h) {
+             return address->starts_with(h->ip) &&
+                    h->ip + ':' + std::to_string(h->port) == *address;
+           });
+  };
   std::uint64_t count = 0;
   // As text, row by row: as values a million instances would take gigabytes.
   std::string rows;
-  all->each(p.find("namespaceId").value_or("public"), [&](const naming::service_ptr& s) {
-    if (!holds(s->key.name, p.find("serviceNameParam"))) return true;
-    if (!holds(s->key.service_group, p.find("groupNameParam"))) return true;
-    if (only_with_hosts && s->hosts.empty()) return true;
-    const auto at_address = [&](const auto& h) {
-      return h->ip + ':' + std::to_string(h->port) == *address;
-    };
-    if (address && std::none_of(s->hosts.begin(), s->hosts.end(), at_address)) return true;
-    if (!page->holds(count++)) return true;
+  const auto keys = all->keys_in(std::string(p.find("namespaceId").value_or("public")));
+  for (const auto& key : *keys) {
+    if (!holds(key.name, name_part) || !holds(key.service_group, group_part)) continue;
+    if (!has_wanted_hosts(key) || !page->holds(count++)) continue;
+    const auto s = all->find(key);
+    if (!s) continue;
     if (!rows.empty()) rows += ',';
     rows += json_answer(shown(*s)).body;
-    return true;
-  });
+  }
   rows = '[' + std::move(rows) + ']';
   if (says.is_v3()) return call->respond(page_result(*page, count, rows));
   if (!instances) {
@@ -135,8 +142,8 @@ void list_instances(const exchange_ptr& call, const naming_parameters& p, const 
   const bool enabled_only = p.flag("enabledOnly").value_or(false);
   std::uint64_t count = 0;
   std::string list;
-  const auto hosts = s ? s->hosts : decltype(s->hosts)();
-  for (const auto& h : hosts) {
+  const std::vector<naming::host_ptr> no_hosts;
+  for (const auto& h : s ? s->hosts : no_hosts) {
     if (cluster && h->cluster != *cluster) continue;
     if ((healthy_only && !h->healthy) || (enabled_only && !h->enabled)) continue;
     if (!page->holds(count++)) continue;

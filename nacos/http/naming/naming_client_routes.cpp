@@ -175,14 +175,11 @@ void client_api::published(const exchange_ptr& call, const naming_parameters& p,
   const auto id = *p.find("clientId");
   json rows = json::array();
   const auto add = [&](const naming::service_key& key, std::string_view client) {
-    const auto s = services_.catalogue->find(key);
-    if (!s) return;
-    for (const auto& h : s->hosts) {
-      if (h->client() != client) continue;
-      auto row = service_row(key, says);
-      row[says.is_v3() ? "publisherInfo" : "registeredInstance"] = instance_row(*h, says);
-      rows.push_back(std::move(row));
-    }
+    const auto h = services_.catalogue->find_host(key, client);
+    if (!h) return;
+    auto row = service_row(key, says);
+    row[says.is_v3() ? "publisherInfo" : "registeredInstance"] = instance_row(*h, says);
+    rows.push_back(std::move(row));
   };
   if (c->connected) {
     for (const auto& each : services_.clients->published_by(id)) {
@@ -224,10 +221,11 @@ void client_api::publishers(const exchange_ptr& call, const naming_parameters& p
   const auto name = service_of(p, says);
   if (!name) return call->respond(name.error());
   json rows = json::array();
-  const auto connections = publishers_of(&*name);
   const auto s = services_.catalogue->find(*name);
   const auto kind = p.flag("ephemeral");
   if (s && (!kind || *kind == s->ephemeral)) {
+    std::map<std::string, std::string> connections;
+    if (s->ephemeral) connections = publishers_of(&*name);
     for (const auto& h : s->hosts) {
       if (!is_wanted(p, h->ip, h->port)) continue;
       const auto connected = connections.find(h->ip + ':' + std::to_string(h->port));

@@ -2,7 +2,7 @@
 // #overlays. It goes through the group of overlays, which merges, so that two operators do not undo
 // each other's changes, and which keeps it when a client changes nodes.
 #include <algorithm>
-#include <map>
+#include <set>
 #include <utility>
 
 #include "nacos/http/naming/instance_parameters.hpp"
@@ -35,7 +35,7 @@ class overlay_api : public std::enable_shared_from_this<overlay_api> {
  private:
   /// What is changed about which hosts of a service; their order is that of the answer.
   struct batch {
-    naming::service_ptr service;
+    naming::service_key service;
     std::vector<naming::host_ptr> hosts;
     naming::overlay_change change;
   };
@@ -84,8 +84,8 @@ void overlay_api::update(const exchange_ptr& call, const naming_parameters& p,
   const auto r = read_registration(p, says);
   if (!r) return call->respond(r.error());
   const auto& h = r->instance;
-  const auto known = services_.catalogue->find(r->service);
-  const bool stands = known && naming::find_host(*known, h.ip, h.port, h.cluster);
+  const auto known = services_.catalogue->summary_of(r->service);
+  const bool stands = known && services_.catalogue->find_host(r->service, h.ip, h.port, h.cluster);
   if (!stands && registers_by_put(call->request())) {
     return operations_.register_instance(says.caller_of(call), *r,
                                          [call, says] { call->respond(says.done()); });
@@ -123,11 +123,11 @@ void overlay_api::patch(const exchange_ptr& call, const naming_parameters& p,
   auto change = read_patch(p, says);
   if (!change) return call->respond(change.error());
   const auto& wanted = r->instance;
-  const auto known = services_.catalogue->find(r->service);
   const auto found =
-      known ? naming::find_host(*known, wanted.ip, wanted.port, wanted.cluster) : nullptr;
+      services_.catalogue->find_host(r->service, wanted.ip, wanted.port, wanted.cluster);
   if (!found) {
-    const bool is_empty = !known || known->hosts.empty();
+    const auto known = services_.catalogue->summary_of(r->service);
+    const bool is_empty = !known || known->instances == 0;
     return call->respond(says.refused(nacos_code::resource_not_found,
                                       is_empty ? "no ips found for cluster " + wanted.cluster +
                                                      " in service " + r->service.grouped()
@@ -136,7 +136,7 @@ void overlay_api::patch(const exchange_ptr& call, const naming_parameters& p,
   }
   const auto done = plain_text(200, "ok");  // bare in v2, too. nacos/behaviour#overlays
   auto what = std::make_shared<batch>();
-  what->service = known;
+  what->service = r->service;
   what->hosts = {found};
   what->change = std::move(*change);
   propose(call, says, std::move(what), 0, done);
@@ -156,19 +156,23 @@ void overlay_api::remove(const exchange_ptr& call, const naming_parameters& p,
 
 /// Those of `instances` that stand, all when it names none; of the kind that `consistencyType`
 /// says, when it is given.
-std::vector<naming::host_ptr> targets_of(const naming::service& s, const naming_parameters& p) {
+std::vector<naming::host_ptr> targets_of(const naming::catalogue& all,
+                                         const naming::service_key& key,
+                                         const naming_parameters& p) {
+  const auto known = all.summary_of(key);
   const auto kind = p.find("consistencyType");
-  if (kind && equal_ignoring_case(*kind, "persist") == s.ephemeral) return {};
+  if (!known || (kind && equal_ignoring_case(*kind, "persist") == known->ephemeral)) return {};
   const auto named = read_targets(p);
-  if (!named) return s.hosts;
-  std::map<std::string, naming::host_ptr> standing;
-  for (const auto& h : s.hosts) standing.emplace(h->tag(), h);
+  if (!named) {
+    const auto s = all.find(key);
+    return s ? s->hosts : std::vector<naming::host_ptr>();
+  }
+  std::set<std::string> taken;
   std::vector<naming::host_ptr> out;
   for (const auto& each : *named) {
     // Taken once, however often it is named.
-    auto found =
-        standing.extract(processors::naming::overlay_tag(each.ip, each.port, each.cluster));
-    if (found) out.push_back(std::move(found.mapped()));
+    auto found = all.find_host(key, each.ip, each.port, each.cluster);
+    if (found && taken.insert(found->tag()).second) out.push_back(std::move(found));
   }
   return out;
 }
@@ -195,8 +199,8 @@ void overlay_api::change_metadata(const exchange_ptr& call, const naming_paramet
     return call->respond(says.dressed(metadata.error(), nacos_code::instance_metadata_error));
   }
   auto what = std::make_shared<batch>();
-  what->service = services_.catalogue->find(*s);
-  if (what->service) what->hosts = targets_of(*what->service, p);
+  what->service = *s;
+  what->hosts = targets_of(*services_.catalogue, *s, p);
   what->change.edit = edit;
   what->change.metadata = std::move(*metadata);
   if (what->change.metadata.empty() || what->hosts.empty()) {
@@ -214,7 +218,7 @@ void overlay_api::propose(const exchange_ptr& call, const naming_dialect& says,
   tags.reserve(last - first);
   for (auto i = first; i < last; ++i) tags.push_back(what->hosts[i]->tag());
   told::patch_overlays c;
-  c.service = what->service->key.view();
+  c.service = what->service.view();
   c.tags.assign(tags.begin(), tags.end());
   c.change = what->change;
   c.stamp = writes_.stamp();

@@ -46,8 +46,8 @@ class service_api : public std::enable_shared_from_this<service_api> {
   void names(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
   void selector_types(const exchange_ptr&, const naming_parameters&, const naming_dialect&);
 
-  [[nodiscard]] naming::service_ptr find(const service_name& s) const {
-    return services_.catalogue->find(s);
+  [[nodiscard]] std::optional<naming::service_summary> find(const service_name& s) const {
+    return services_.catalogue->summary_of(s);
   }
   void write_settings(const exchange_ptr& call, const naming_dialect& says, const service_name& s,
                       std::string_view verb, const told::service_settings& settings);
@@ -185,7 +185,7 @@ void service_api::show(const exchange_ptr& call, const naming_parameters& p,
                        const naming_dialect& says) {
   const auto s = service_of(p, says);
   if (!s) return call->respond(s.error());
-  const auto known = find(*s);
+  const auto known = services_.catalogue->find(*s);
   if (!known) {
     return call->respond(
         says.refused(nacos_code::service_not_exist, told::service_not_found_text(s->view())));
@@ -218,10 +218,8 @@ void service_api::names(const exchange_ptr& call, const naming_parameters& p,
   const auto& all = *services_.catalogue;
   if (const auto in = p.find("namespaceId")) {
     found.try_emplace(std::string(*in));
-    all.each(*in, [&](const auto& s) {
-      look_at(s->key);
-      return true;
-    });
+    const auto keys = all.keys_in(std::string(*in));
+    for (const auto& key : *keys) look_at(key);
   } else {
     constexpr std::size_t at_once = 1'000;
     for (auto keys = all.keys_after({}, at_once); !keys.empty();

@@ -62,16 +62,20 @@ void append_targets(std::string& out, const naming::service& s) {
 response targets_of(const naming::catalogue& all, const wanted_targets& wanted,
                     const std::function<bool(const naming::service_key&)>& is_permitted) {
   std::string list;
-  naming::service_key last;
-  for (auto keys = all.keys_after(last, looked_at_once); !keys.empty();
-       keys = all.keys_after(last, looked_at_once)) {
+  const auto append = [&](const std::vector<naming::service_key>& keys) {
     for (const auto& key : keys) {
-      if (!wanted.namespace_id.empty() && key.namespace_id != wanted.namespace_id) continue;
       if (!wanted.service.empty() && key.name != wanted.service) continue;
       if (!is_permitted(key)) continue;
       if (const auto s = all.find(key)) append_targets(list, *s);
     }
-    last = keys.back();
+  };
+  if (!wanted.namespace_id.empty()) {
+    append(*all.keys_in(wanted.namespace_id));
+  } else {
+    for (auto keys = all.keys_after({}, looked_at_once); !keys.empty();
+         keys = all.keys_after(keys.back(), looked_at_once)) {
+      append(keys);
+    }
   }
   return {200, '[' + list + ']', std::string(json_type), {}};
 }

@@ -108,6 +108,31 @@ TEST_CASE("what is set for an ephemeral service says so, since other nodes do no
   CHECK(known->settings->ephemeral);
 }
 
+TEST_CASE("routes for one instance or for service names do not build the list of all instances") {
+  running_server s;
+  naming_client c(s);
+  c.enroll_ephemeral();
+  // A list holds a reference to each instance.
+  const auto host = s.cluster->catalogue->find_host(orders_key, "127.0.0.2:8080#true");
+  const auto references = host.use_count();
+  const std::string absent = orders + "&ip=127.0.0.9&port=1";
+  CHECK(c.call("GET", orders + "&ip=127.0.0.2&port=8080").status == 200);
+  CHECK(has(c.call("PUT", absent).body, "instance not found"));
+  CHECK(c.call("PATCH", absent + "&weight=2").status == 404);
+  CHECK(c.call("PUT", "/metadata/batch" + orders + "&metadata=a%3Db&instances=" +
+                          "%5B%7B%22ip%22%3A%22127.0.0.9%22%2C%22port%22%3A1%7D%5D")
+            .body == R"({"updated":[]})");
+  CHECK(c.http().send("POST", service + orders).status == 400);
+  CHECK(c.http().send("DELETE", service + orders).status == 400);
+  CHECK(has(c.http().get(service + "/list?pageNo=1&pageSize=9").body, "orders"));
+  CHECK(has(c.http().get(service + "/names?namespaceId=public").body, "orders"));
+  CHECK(has(c.http().get("/nacos/v1/ns/catalog/services?pageNo=2&pageSize=9&hasIpCount=true").body,
+            R"("count":1)"));
+  CHECK(host.use_count() == references);
+  c.list();
+  CHECK(host.use_count() > references);
+}
+
 TEST_CASE("a cluster cannot be set for an unknown service, nor to an unknown checker") {
   running_server s;
   naming_client c(s);
