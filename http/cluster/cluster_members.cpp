@@ -56,7 +56,8 @@ cluster_member member_of(const node_address& node, const own_view& own,
   m.failures = known->failures;
   m.refreshed_ms = known->refreshed_ms;
   m.connections = known->connections;
-  if (!known->raft_metadata.empty()) m.raft_metadata = parse_json<json>(known->raft_metadata);
+  // Parsing straight into an ordered object takes quadratic time. The keys are sorted anyway.
+  if (!known->raft_metadata.empty()) m.raft_metadata = json(parse_json(known->raft_metadata));
   return m;
 }
 
@@ -102,7 +103,8 @@ void ask_own_view(const std::shared_ptr<cluster_view>& view, const cluster_servi
 }
 
 json raft_metadata_of(const node_status& node) {
-  json groups = json::object();
+  json::object_t groups;
+  groups.reserve(node.groups.size());
   for (const auto& g : node.groups) {
     const bool known = g.available && !g.core.soft.leader.is_none() && !g.leader_address.empty();
     json members = json::array();
@@ -112,7 +114,7 @@ json raft_metadata_of(const node_status& node) {
     one["leaderKnown"] = known;
     one["raftGroupMember"] = std::move(members);
     one["term"] = g.core.soft.term.value();
-    groups[g.name] = std::move(one);
+    groups.emplace_back(g.name, std::move(one));  // operator[] would search all earlier groups
   }
   json out = json::object();
   out["metaDataMap"] = std::move(groups);

@@ -43,8 +43,9 @@ class cluster_api : public std::enable_shared_from_this<cluster_api> {
   [[nodiscard]] cluster_member self(const own_view& own) const {
     return self_of(own, *cluster_.servers);
   }
-  /// False when the text is no record of a member that has announced itself.
-  bool take_report(const json& member) const;
+  /// False when the text is no record of a member that has announced itself. Not an ordered
+  /// object, which takes quadratic time to parse: the record has a key for each group.
+  bool take_report(const nlohmann::json& member) const;
 
   view_ptr view_;
   cluster_services cluster_;
@@ -78,18 +79,19 @@ json members_json(const std::vector<cluster_member>& members,
   return all;
 }
 
-bool cluster_api::take_report(const json& member) const {
+bool cluster_api::take_report(const nlohmann::json& member) const {
+  const nlohmann::json none;
   if (!member.is_object() || !member.contains("address") || !member["address"].is_string()) {
     return false;
   }
   const auto sender = cluster_.servers->find_address(member["address"].get<std::string>());
   if (!sender) return false;
-  const auto extended = member.value("extendInfo", json::object());
-  const auto metadata = extended.is_object() ? extended.value("raftMetaData", json()) : json();
-  auto text = metadata.is_object() ? json_answer(metadata).body : std::string();
+  const auto extended = member.value("extendInfo", none);
+  const auto metadata = extended.is_object() ? extended.value("raftMetaData", none) : none;
+  auto text = metadata.is_object() ? json_answer(json(metadata)).body : std::string();
   if (text.size() > raft_metadata_bytes_max) return false;
-  const auto time = extended.is_object() ? extended.value("lastRefreshTime", json()) : json();
-  const auto count = extended.is_object() ? extended.value("connections", json()) : json();
+  const auto time = extended.is_object() ? extended.value("lastRefreshTime", none) : none;
+  const auto count = extended.is_object() ? extended.value("connections", none) : none;
   cluster_.servers->heard(
       sender->node, cluster_.now_ms(), std::move(text),
       time.is_number_unsigned() ? time.get<std::uint64_t>() : 0,
@@ -122,7 +124,7 @@ void cluster_api::add_v1(router& routes) {
     if (nests_too_deep(call->request().body)) {
       return call->respond(plain_text(400, too_deep_text("body")));
     }
-    const bool taken = self_ptr->take_report(parse_json<json>(call->request().body));
+    const bool taken = self_ptr->take_report(parse_json(call->request().body));
     call->respond(
         taken ? rest_result_ok(true)
               : rest_result(400, "body: does not describe a member of this cluster", false));
@@ -161,9 +163,9 @@ void cluster_api::add_v2(router& routes) {
         })));
       }));
   routes.add("PUT", base + "/node/list", [self_ptr](const exchange_ptr& call, const std::string&) {
-    const auto body = parse_json<json>(call->request().body);
+    const auto body = parse_json(call->request().body);
     const bool all_taken = body.is_array() && !body.empty() &&
-                           std::all_of(body.begin(), body.end(), [&](const json& member) {
+                           std::all_of(body.begin(), body.end(), [&](const auto& member) {
                              return self_ptr->take_report(member);
                            });
     call->respond(all_taken

@@ -10,6 +10,7 @@
 #include "http/cluster/server_client.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
+#include "http/wire/long_answer.hpp"
 #include "nacos/http/connection_balance.hpp"
 #include "nacos/http/nacos_extension.hpp"
 
@@ -116,11 +117,14 @@ handler loader_api::reading(method m, bool changes) {
 }
 
 void loader_api::current(const exchange_ptr& call, const naming_parameters&) {
-  auto all = json::object();
-  if (clients_) {
-    for (const auto& c : clients_->all()) all[c.id] = shown(c);
-  }
-  call->respond(json_answer(all));
+  answer_telling(clients_ ? clients_->count() : 0, call, [call, clients = clients_] {
+    const auto connected = clients ? clients->all() : std::vector<connected_client>();
+    json::object_t all;
+    all.reserve(connected.size());
+    // operator[] would search all earlier clients.
+    for (const auto& c : connected) all.emplace_back(c.id, shown(c));
+    call->respond(json_answer(json(std::move(all))));
+  });
 }
 
 void loader_api::cluster(const exchange_ptr& call, const naming_parameters&) {
