@@ -8,8 +8,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::size_t items_of_a_page = 500;
-
 std::string joined_parameters(const parameters& all) {
   std::string text;
   for (const auto& [name, value] : all) {
@@ -50,11 +48,11 @@ raft::expected<json, failure> send_to_nacos(session& s, const http_request& requ
 }
 
 outcome each_item(session& s, const std::string& path, const parameters& wanted,
-                  const std::function<bool(const json&)>& take) {
+                  const std::function<bool(const json&)>& take, std::size_t page_items) {
   for (std::size_t number = 1;; ++number) {
     auto all = wanted;
     all.emplace_back("pageNo", std::to_string(number));
-    all.emplace_back("pageSize", std::to_string(items_of_a_page));
+    all.emplace_back("pageSize", std::to_string(page_items));
     const auto page = send_for_json(s, {"GET", path + query_of(all), {}, {}});
     if (!page) return raft::unexpected<failure>(page.error());
     for (const auto& item : page->at("pageItems")) {

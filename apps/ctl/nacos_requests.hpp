@@ -28,6 +28,7 @@ raft::expected<nlohmann::json, failure> send_to_nacos(session& s, const http_req
 
 /// Calls `take` for each item of all pages, in order, until it returns false. `path` has no query.
 outcome each_item(session& s, const std::string& path, const parameters& wanted,
-                  const std::function<bool(const nlohmann::json&)>& take);
+                  const std::function<bool(const nlohmann::json&)>& take,
+                  std::size_t page_items = 500);
 
 }  // namespace troupe::apps

@@ -12,6 +12,7 @@
 #include "http/dialect/naming_parameters.hpp"
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_answer.hpp"
+#include "http/wire/long_answer.hpp"
 #include "processors/configuration.hpp"
 #include "processors/wildcard.hpp"
 
@@ -82,6 +83,8 @@ class account_api : public std::enable_shared_from_this<account_api> {
  private:
   using method = void (account_api::*)(const exchange_ptr&, const naming_parameters&);
   handler handled_by(method m, std::initializer_list<const char*> required = {});
+  /// For a route that copies all users, roles or permissions.
+  handler listed_by(method m);
 
   void log_in(const exchange_ptr& call, const naming_parameters& p);
   void add_user(const exchange_ptr& call, const naming_parameters& p);
@@ -125,6 +128,12 @@ handler account_api::handled_by(method m, std::initializer_list<const char*> req
   };
 }
 
+handler account_api::listed_by(method m) {
+  return [list = handled_by(m)](const exchange_ptr& call, const std::string& rest) {
+    post_aside(call, [list, call, rest] { list(call, rest); });
+  };
+}
+
 void account_api::add_to(router& routes) {
   const std::string base = "/nacos/v1/auth";
   for (const auto* login :
@@ -140,17 +149,17 @@ void account_api::add_to(router& routes) {
   routes.add("POST", "/admin/v1/import/user",
              handled_by(&account_api::import_user, {"username", "hash"}));
   routes.add("DELETE", base + "/users", handled_by(&account_api::remove_user, {"username"}));
-  routes.add("GET", base + "/users", handled_by(&account_api::list_users));
-  routes.add("GET", base + "/users/search", handled_by(&account_api::search_users));
+  routes.add("GET", base + "/users", listed_by(&account_api::list_users));
+  routes.add("GET", base + "/users/search", listed_by(&account_api::search_users));
   routes.add("POST", base + "/roles", handled_by(&account_api::add_role, {"role", "username"}));
   routes.add("DELETE", base + "/roles", handled_by(&account_api::remove_role, {"role"}));
-  routes.add("GET", base + "/roles", handled_by(&account_api::list_roles));
-  routes.add("GET", base + "/roles/search", handled_by(&account_api::search_roles));
+  routes.add("GET", base + "/roles", listed_by(&account_api::list_roles));
+  routes.add("GET", base + "/roles/search", listed_by(&account_api::search_roles));
   const std::initializer_list<const char*> permission{"role", "resource", "action"};
   routes.add("POST", base + "/permissions", handled_by(&account_api::add_permission, permission));
   routes.add("DELETE", base + "/permissions",
              handled_by(&account_api::remove_permission, permission));
-  routes.add("GET", base + "/permissions", handled_by(&account_api::list_permissions));
+  routes.add("GET", base + "/permissions", listed_by(&account_api::list_permissions));
 }
 
 // ---- logging in --------------------------------------------------------------------------------

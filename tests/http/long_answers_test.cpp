@@ -1,6 +1,8 @@
 // Responses that grow with the stored data are built where they block no socket and no actor.
 #include <catch2/catch.hpp>
 
+#include "http/access/access_routes.hpp"
+#include "http/access/access_services.hpp"
 #include "http/access/account_table.hpp"
 #include "http/routes.hpp"
 #include "http/wire/long_answer.hpp"
@@ -95,6 +97,16 @@ TEST_CASE("a request that scans all services runs on a worker thread") {
   };
   for (const auto& [path, query] : surveys) CHECK(r.aside(path, query) == 1);
   CHECK(r.aside("/nacos/v1/ns/operator/metrics", "") == 0);
+}
+
+TEST_CASE("lists of accounts are built on a worker thread") {
+  rig r;
+  http::access_services access;
+  access.accounts = r.cluster->accounts;
+  http::add_account_routes(r.routes, r.cluster, access);
+  for (const std::string list : {"users", "users/search", "roles", "roles/search", "permissions"}) {
+    CHECK(r.aside("/nacos/v1/auth/" + list, "") == 1);
+  }
 }
 
 TEST_CASE("an instance list is built inline unless it is long") {

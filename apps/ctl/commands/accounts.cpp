@@ -29,6 +29,12 @@ outcome done_or_failed(session& s, const http_request& request, const std::strin
   return report(s, {{"done", text}}, text);
 }
 
+/// Asks for the largest pages, because the node copies the whole list for each.
+outcome each_row(session& s, const char* path, const std::function<bool(const json&)>& take) {
+  constexpr std::size_t page_items = 10'000;
+  return each_item(s, path, {{"search", "accurate"}}, take, page_items);
+}
+
 /// Prints a paginated list as a table of the given fields.
 outcome list_accounts(session& s, const char* path, const char* name,
                       const std::vector<std::pair<std::string, std::string>>& columns) {
@@ -37,7 +43,7 @@ outcome list_accounts(session& s, const char* path, const char* name,
   for (const auto& [title, field] : columns) header.push_back(title);
   table lines(header);
   auto shown = json::array();
-  auto done = each_item(s, path, {{"search", "accurate"}}, [&](const json& row) {
+  auto done = each_row(s, path, [&](const json& row) {
     auto of_row = json::object();
     std::vector<std::string> cells;
     for (const auto& [title, field] : columns) {
@@ -102,12 +108,12 @@ outcome user_delete(session& s, const account_arguments& arguments) {
 /// Includes each user's roles.
 outcome user_list(session& s, const account_arguments&) {
   std::map<std::string, std::vector<std::string>> roles;
-  auto done = each_item(s, users_path, {{"search", "accurate"}}, [&](const json& row) {
+  auto done = each_row(s, users_path, [&](const json& row) {
     roles[cell(row.at("username"))];
     return true;
   });
   if (!done.has_value()) return done;
-  done = each_item(s, roles_path, {{"search", "accurate"}}, [&](const json& row) {
+  done = each_row(s, roles_path, [&](const json& row) {
     const auto user = roles.find(cell(row.at("username")));
     if (user != roles.end()) user->second.push_back(cell(row.at("role")));
     return true;
