@@ -6,16 +6,21 @@
 
 namespace troupe::codec {
 
+// Unrolled, each loop compiles to one byte swap.
+
 template <class Unsigned>
 void store_big_endian(Unsigned value, char* to) {
-  for (std::size_t i = sizeof(Unsigned); i-- > 0; value = static_cast<Unsigned>(value >> 8U)) {
-    to[i] = static_cast<char>(value & 0xffU);
+#pragma GCC unroll 8
+  for (std::size_t i = 0; i < sizeof(Unsigned); ++i) {
+    to[sizeof(Unsigned) - 1 - i] = static_cast<char>(value & 0xffU);
+    value = static_cast<Unsigned>(value >> 8U);
   }
 }
 
 template <class Unsigned>
 Unsigned load_big_endian(const char* from) {
   Unsigned value = 0;
+#pragma GCC unroll 8
   for (std::size_t i = 0; i < sizeof(Unsigned); ++i) {
     value = static_cast<Unsigned>(value << 8U) | static_cast<unsigned char>(from[i]);
   }

@@ -1,9 +1,14 @@
 #include "codec/checksum.hpp"
 
-// Inlined, because the streaming state may live on the stack only when its layout is the one that
-// this file was compiled with; the shared library promises no layout.
-#define XXH_INLINE_ALL
 #include <xxhash.h>
+
+#include <memory>
+#include <new>
+
+// Redirects the calls below to the widest vector instructions that this CPU has.
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h>
+#endif
 
 namespace troupe::codec {
 
@@ -12,12 +17,14 @@ std::uint64_t checksum64(std::string_view bytes) {
 }
 
 std::uint64_t checksum64(std::string_view first, std::string_view second) {
-  XXH3_state_t state;
-  XXH3_INITSTATE(&state);
-  XXH3_64bits_reset(&state);
-  XXH3_64bits_update(&state, first.data(), first.size());
-  XXH3_64bits_update(&state, second.data(), second.size());
-  return XXH3_64bits_digest(&state);
+  // On the heap, because the shared library promises no layout.
+  const std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> state(XXH3_createState(),
+                                                                       &XXH3_freeState);
+  if (!state) throw std::bad_alloc();
+  XXH3_64bits_reset(state.get());
+  XXH3_64bits_update(state.get(), first.data(), first.size());
+  XXH3_64bits_update(state.get(), second.data(), second.size());
+  return XXH3_64bits_digest(state.get());
 }
 
 }  // namespace troupe::codec

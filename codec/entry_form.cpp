@@ -1,5 +1,7 @@
 #include "codec/entry_form.hpp"
 
+#include <array>
+#include <cstring>
 #include <utility>
 
 #include "codec/big_endian.hpp"
@@ -7,6 +9,17 @@
 
 namespace troupe::codec {
 namespace {
+
+/// The fields before an entry's data. Appending them one by one costs more than copying the data.
+struct entry_head {
+  std::array<char, 64> bytes;  ///< seven msgpack heads of at most 9 bytes
+  std::uint32_t size = 0;
+
+  void write(const char* data, std::size_t count) {
+    std::memcpy(bytes.data() + size, data, count);
+    size += static_cast<std::uint32_t>(count);
+  }
+};
 
 void pack_nodes(string_packer& p, const std::vector<raft::node_id>& nodes) {
   p.pack_array(static_cast<std::uint32_t>(nodes.size()));
@@ -70,13 +83,17 @@ raft::configuration take_configuration(cursor& c) {
 }
 
 void pack_entry(string_packer& p, const raft::entry& e) {
-  p.pack_array(e.peers ? 7 : 6);
-  p.pack_uint64(entry_version);
-  pack(p, e.term);
-  pack(p, e.index);
-  p.pack_uint8(static_cast<std::uint8_t>(e.type));
-  p.pack_uint64(e.checksum != 0 ? e.checksum : checksum_of(e));
-  pack_binary(p, e.data.view());
+  const auto data_bytes = static_cast<std::uint32_t>(e.data.size());
+  entry_head head;
+  msgpack::packer<entry_head>(head)
+      .pack_array(e.peers ? 7 : 6)
+      .pack_uint64(entry_version)
+      .pack_uint64(e.term.value())
+      .pack_uint64(e.index.value())
+      .pack_uint8(static_cast<std::uint8_t>(e.type))
+      .pack_uint64(e.checksum != 0 ? e.checksum : checksum_of(e))
+      .pack_bin(data_bytes);
+  p.pack_bin_body(head.bytes.data(), head.size).pack_bin_body(e.data.view().data(), data_bytes);
   if (e.peers) {
     pack_configuration(p, *e.peers);
   }

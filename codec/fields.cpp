@@ -82,14 +82,14 @@ void field_writer::close_array() {
 
 inline msgpack_head field_reader::next(std::string_view field, head_kind kind,
                                        std::string_view mismatch) {
-  if (!ok()) return {};
   const bool is_missing = in_.left() == 0;
-  const auto head = in_.next();
-  if (head.kind == kind) [[likely]] {
-    return head;
+  // One named result is built in place. Copying it right after it was written stalls the CPU.
+  auto head = ok() ? in_.next() : msgpack_head{};
+  if (head.kind != kind) [[unlikely]] {
+    fail(field, is_missing ? "is missing" : mismatch);
+    head = {};
   }
-  fail(field, is_missing ? "is missing" : mismatch);
-  return {};
+  return head;
 }
 
 std::uint64_t field_reader::integer(std::string_view field, std::uint64_t max) {
