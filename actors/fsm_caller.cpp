@@ -202,6 +202,7 @@ apply_batch take_batch(caller_state& state) {
   std::uint64_t bytes = 0;
   const bool is_one = state.queued.front()->index <= state.one_by_one_to;
   const auto entries_max = is_one ? 1 : state.options.batch_entries_max;
+  batch.commands.reserve(std::min(entries_max, state.queued.size()));
   while (!state.queued.empty() && !is_of_host(*state.queued.front()) &&
          state.applying.size() < entries_max &&
          (state.applying.empty() || state.gate->is_ordinary(*state.queued.front())) &&

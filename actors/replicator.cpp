@@ -6,10 +6,21 @@
 namespace troupe::actors {
 namespace {
 
+/// Enough for the encoded message, unless it holds configurations.
+std::size_t bytes_of(const raft::message& m) {
+  constexpr std::size_t envelope_bytes = 80;
+  std::size_t bytes = envelope_bytes;
+  if (const auto* append = std::get_if<raft::append_request>(&m.body)) {
+    for (const auto& e : append->entries) bytes += e->size_bytes();
+  }
+  return bytes;
+}
+
 /// What the core wants sent at once may be the whole window, which is more than a frame takes.
 void send_in_pieces(const replicator_options& o, const std::vector<raft::message>& messages) {
   outbound_encoded piece{o.group, {}};
   for (const auto& m : messages) {
+    piece.bytes.reserve(piece.bytes.size() + bytes_of(m));
     codec::append_message(o.group, m, piece.bytes);
     if (piece.bytes.size() < frame_batch::body_bytes_goal) continue;
     o.links->send(o.follower, std::move(piece));

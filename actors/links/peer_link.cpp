@@ -225,7 +225,22 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   // CAF tries them one after the other: what comes most often stands first.
   return {
       [=](forward_request& job) { forward(self, job); },
+      [=](outbound_encoded& out) {
+        auto* room = room_for_messages(self->state, out.group);
+        if (room == nullptr) return;
+        if (room->empty()) {
+          *room = std::move(out.bytes);
+        } else {
+          room->append(out.bytes);
+        }
+        flush_later(self);
+      },
       [=](flush) { write_queued(self); },
+      [=](const link_drained& drained) {
+        if (drained.connection != self->state.connection) return;
+        self->state.writing = false;
+        write_queued(self);
+      },
       [=](link_replies& arrived) { on_replies(self->state, arrived); },
       [=](const outbound& out) {
         for (const auto& m : out.messages) {
@@ -235,19 +250,8 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
         }
         flush_later(self);
       },
-      [=](const outbound_encoded& out) {
-        auto* room = room_for_messages(self->state, out.group);
-        if (room == nullptr) return;
-        room->append(out.bytes);
-        flush_later(self);
-      },
       [=](const link_up& up) { on_up(self, up); },
       [=](const link_down& down) { on_down(self, down); },
-      [=](const link_drained& drained) {
-        if (drained.connection != self->state.connection) return;
-        self->state.writing = false;
-        write_queued(self);
-      },
       [=](woken) { expire(self); },
   };
 }
