@@ -16,8 +16,6 @@ namespace {
 
 /// Small, because the unused end of each batch's last buffer counts as held.
 constexpr std::size_t buffer_max = 16U << 10U;
-constexpr std::size_t cache_line_bytes = 64;
-constexpr std::size_t prefetched_bytes_max = 1024;
 
 /// After this so many more elements go in without memory that may be refused.
 template <class Element>
@@ -140,9 +138,6 @@ void change_log::add(std::string_view prefix, std::string_view key, std::string_
                      bool is_erased) {
   const auto key_bytes = prefix.size() + key.size();
   char* const at = room_for(key_bytes + value.size());
-  // The next change would otherwise wait for its part of a cold buffer.
-  const auto ahead = std::min({key_bytes + value.size(), free_bytes_, prefetched_bytes_max});
-  for (std::size_t i = 0; i < ahead; i += cache_line_bytes) __builtin_prefetch(free_ + i, 1);
   auto* const end = std::copy(key.begin(), key.end(), std::copy(prefix.begin(), prefix.end(), at));
   std::copy(value.begin(), value.end(), end);
   changes_.push_back({at, static_cast<std::uint32_t>(key_bytes),
