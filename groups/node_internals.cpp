@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <future>
 
+#include "actors/client_loops.hpp"
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
 #include "actors/doorbell.hpp"
@@ -99,6 +100,7 @@ std::optional<start_failure> node::internals::start() {
   actors::register_messages(config_);
   groups::register_messages(config_);
   actors::install_doorbell(io);
+  actors::install_client_loops(io, threads);
   actors::run_on(config_, io, threads);
   system_ = std::make_unique<caf::actor_system>(config_);
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
@@ -314,6 +316,7 @@ void node::internals::stop() {
   }
   if (system_) system_->await_all_actors_done();
   if (backend) groups::pauses::of_process().cut_short(backend.get());
+  actors::stop_client_loops(io);
   work_.reset();
   io.stop();
   for (auto& t : io_threads_) t.join();

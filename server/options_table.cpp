@@ -269,7 +269,7 @@ const setting settings[] = {
      "threads",
      "N",
      "0",
-     "threads for all sockets and actors; 0: half of the available cores",
+     "threads for actors, and above 1 as many for HTTP and gRPC; 0: half of the available cores",
      number<&o::threads>,
      {.least = 0, .most = 256}},
     {process,

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/client_loops.hpp"
 #include "codec/address.hpp"
 
 namespace troupe::http {
@@ -64,7 +65,8 @@ void open_port::close(std::function<void()> then) {
 
 void open_port::accept(boost::asio::ip::tcp::acceptor& from) {
   if (is_closed_) return;
-  const auto socket = std::make_shared<tcp_socket>(boost::asio::make_strand(io_.get_executor()));
+  auto& loop = actors::client_loop_for(io_, accepts_++);
+  const auto socket = std::make_shared<tcp_socket>(boost::asio::make_strand(loop.get_executor()));
   from.async_accept(*socket,
                     [self = shared_from_this(), socket, &from](boost::system::error_code failure) {
                       self->accepted(failure, std::move(*socket), from);

@@ -1,12 +1,14 @@
 // open_port: a listening port, on every local address of its host, until it is closed. Independent
 // of the protocol.
 //
-// Uses a strand and has no thread of its own.
+// Uses a strand and has no thread of its own. Spreads the accepted sockets over the client loops of
+// its io_context (actors/client_loops.hpp).
 #pragma once
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/strand.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -51,7 +53,8 @@ class open_port : public std::enable_shared_from_this<open_port> {
   const taker take_;
   actors::listening_sockets sockets_;  ///< used on the strand once the port is open
   std::uint16_t number_ = 0;
-  bool is_closed_ = false;  ///< on the strand
+  std::size_t accepts_ = 0;  ///< on the strand
+  bool is_closed_ = false;   ///< on the strand
 };
 
 }  // namespace troupe::http

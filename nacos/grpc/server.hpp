@@ -1,9 +1,8 @@
 // server: the gRPC port for Nacos clients. Accepts and counts connections and passes their messages
 // to a link_events. Independent of the meaning of messages.
 //
-// Runs on the given io_context, on all threads that call run(). Limits: connections_max
-// connections, each within the limits of wire/connection.hpp; further connections are closed
-// immediately.
+// Runs on the given io_context and its client loops. Limits: connections_max connections, each
+// within the limits of wire/connection.hpp; further connections are closed immediately.
 #pragma once
 
 #include <cstddef>

@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "actors/client_loops.hpp"
 #include "actors/logging.hpp"
 
 namespace troupe::grpc {
@@ -31,7 +32,7 @@ unary_call::unary_call(request_kind_ptr kind, client_link_ptr from, session_ptr 
       from_(std::move(from)),
       who_(std::move(who)),
       body_(std::move(body)),
-      threads_(std::move(threads)),
+      threads_{&actors::current_loop(*threads.io), std::move(threads.aside)},
       done_(std::move(done)) {
   const auto add_header = [this](const std::string& name, const std::string& value) {
     for (const auto known : known_headers) {

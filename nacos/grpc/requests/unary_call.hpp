@@ -23,7 +23,7 @@ namespace troupe::grpc {
 
 /// Where a call continues if it cannot complete immediately.
 struct call_threads {
-  boost::asio::io_context* io = nullptr;
+  boost::asio::io_context* io = nullptr;  ///< unless the call began on one of its client loops
   /// For slow work. Weak, because a job that was its last owner would wait for itself.
   std::weak_ptr<actors::blocking_work> aside;
 };
