@@ -39,6 +39,7 @@ set(fuzz_target_sources
   ${root}/nacos/naming/json_text.cpp
   ${root}/nacos/naming/service.cpp
   ${root}/nacos/naming/service_info.cpp
+  ${root}/nacos/config/config_cache.cpp
   ${root}/nacos/config/config_requests.cpp
   ${root}/nacos/config/config_table.cpp
   ${root}/nacos/operations/name_rules.cpp
