@@ -1,5 +1,6 @@
 #include "nacos/http/naming/service_parameters.hpp"
 
+#include "http/dialect/naming_text.hpp"
 #include "nacos/http/naming/naming_dialect.hpp"
 #include "nacos/operations/name_rules.hpp"
 
@@ -9,6 +10,15 @@ namespace {
 
 std::string_view view_of(const naming_parameters& p, std::string_view name) {
   return p.find(name).value_or("");
+}
+
+/// True if this metadata is within the limits in any format, so that the check need not parse it.
+/// A pair takes at least two characters.
+bool is_surely_within_limits(std::string_view metadata) {
+  constexpr auto bytes_max = 2 * processors::naming::metadata_pairs_max;
+  static_assert(bytes_max <= processors::naming::metadata_bytes_max);
+  return metadata.size() <= bytes_max && metadata.find('\\') == std::string_view::npos &&
+         examine(metadata).valid;
 }
 
 }  // namespace
@@ -43,7 +53,8 @@ std::optional<bool> enabled_in(const naming_parameters& p) {
 
 std::optional<response> check_parameters(const naming_parameters& p) {
   auto r = identity_in(p);
-  r.metadata = parse_metadata(view_of(p, "metadata"));
+  const auto metadata = view_of(p, "metadata");
+  if (!is_surely_within_limits(metadata)) r.metadata = parse_metadata(metadata);
   // `cluster` is checked even if a valid `clusterName` overrides it.
   if (!check_name("cluster", r.cluster, 64, name_rule::word)) r.cluster = view_of(p, "cluster");
   const auto bad = check_limits(r);

@@ -162,6 +162,7 @@ TEST_CASE("metadata has a form and a limit") {
   CHECK(with("metadata=%7B%22a%22:1,%22b%22:true,%22c%22:null%7D") == "");
   CHECK(with("metadata=k=" + times(8'191)) == "");
   CHECK(with("metadata=k=" + times(8'192)) == length_text("Metadata", 8'192));
+  CHECK(with("metadata=k=%FF") == character_text("Metadata"));
   std::string pairs;
   for (int i = 0; i < 1'024; ++i) pairs += std::to_string(i) + "=1,";
   CHECK(with("metadata=" + pairs) == "");
