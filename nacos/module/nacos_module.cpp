@@ -14,6 +14,7 @@
 #include "nacos/module/grpc_interface.hpp"
 #include "nacos/module/image_variables.hpp"
 #include "nacos/module/instance_sharing.hpp"
+#include "nacos/module/membership_check.hpp"
 #include "nacos/module/naming.hpp"
 #include "nacos/module/naming_duties.hpp"
 #include "nacos/module/settings.hpp"
@@ -53,7 +54,7 @@ class nacos_module final : public server_module {
     parts.configs = std::make_shared<http::config_table>();
     parts.namespaces = std::make_shared<http::namespace_table>();
     parts.cluster = server.http.cluster;
-    parts.takes_part_in = [running](const std::string& g) { return running->takes_part_in(g); };
+    parts.takes_part_in = apps::membership_check(running);
     parts.requests = server.http.requests;
     parts.queues = server.http.queues;
     attach_grpc(server);
