@@ -115,7 +115,7 @@ class RNacos(Disposable):
                     "NAMING_PERPETUAL_INSTANCE_PROBE_INTERVAL_SECOND": 0,
                     # Otherwise it ignores the new metadata of an instance.
                     "NAMING_INSTANCE_METADATA_PERSISTENCE_ENABLE": "false"}
-        return ["env", "--chdir", self.directory, "RUST_LOG=warn",
+        return ["env", "--chdir", self.directory, "RUST_LOG=error",
                 *(f"RNACOS_{name}={value}" for name, value in settings.items()),
                 self.programs.rnacos]
 

@@ -29,18 +29,21 @@ class Comparison:
 
 @dataclasses.dataclass(frozen=True)
 class Row:
+    """The clusters in `restarted` are discarded after each turn."""
+
     title: str
     sides: list[Side]
     comparisons: list[Comparison]
+    restarted: tuple[str, ...] = ()
 
 
 def beside(load: Load, *systems: str) -> list[Side]:
     return [Side(system, system, load) for system in ("Troupe", *systems)]
 
 
-def beside_both(title: str, load: str, at_least: float) -> Row:
+def beside_both(title: str, load: str, at_least: float, restarted: tuple[str, ...] = ()) -> Row:
     return Row(title, beside(nacos(load), "r-nacos", "Nacos"),
-               [Comparison("r-nacos", at_least), Comparison("Nacos")])
+               [Comparison("r-nacos", at_least), Comparison("Nacos")], restarted)
 
 
 def beside_rnacos(title: str, load: Load, at_least: float | None = None) -> Row:
@@ -64,7 +67,8 @@ ROWS = {
     "query": beside_both("service query, 10 instances", "query", 3),
     "read": beside_both("configuration read, 1 KB", "read", 2),
     "ephemeral": beside_both("ephemeral registration", "ephemeral", 2.3),
-    "persistent": beside_both("persistent registration", "persistent", 1.3),
+    # r-nacos responds before it replicates, and its backlog would slow whatever runs next.
+    "persistent": beside_both("persistent registration", "persistent", 1.3, ("Troupe", "r-nacos")),
     "publish": beside_both("publish, 1 KB", "publish", 3),
     "publish_single": beside_rnacos("publish, one client per node",
                                     nacos("publish", *ONE_PER_NODE), 1),
