@@ -215,6 +215,7 @@ class backup_run {
   bytes_result fetch(const std::string& endpoint, const std::string& target) {
     const http_request request{"GET", target, {}, {}};
     const auto end = cluster_client::clock::now() + copy_timeouts * session_.client.timeout();
+    milliseconds pause{1};
     for (int tries = 1;;) {
       auto answer = session_.client.ask(endpoint, request);
       if (answer && answer->status == 200) {
@@ -229,7 +230,9 @@ class backup_run {
       if (!why.may_pass && (answer || ++tries > part_tries)) {
         return raft::unexpected<failure>(why);
       }
-      std::this_thread::sleep_for(look_pause);
+      // A small group is exported within milliseconds, and there may be thousands.
+      pause = std::min(2 * pause, look_pause);
+      std::this_thread::sleep_for(answer ? pause : look_pause);
     }
   }
 
