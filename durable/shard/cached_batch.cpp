@@ -5,47 +5,49 @@
 namespace troupe::durable {
 namespace {
 
-bool is_actor_key(std::string_view key) {
-  return key.starts_with(static_cast<char>(row_kind::actor));
+bool is_cached(std::string_view key) {
+  return key.starts_with(static_cast<char>(row_kind::actor)) ||
+         key.starts_with(static_cast<char>(row_kind::lane));
 }
 
 }  // namespace
 
-cached_batch::cached_batch(state_batch& stored, shard_cache& cache)
+cached_batch::cached_batch(state_batch& stored, shard_cache& cache, raft::log_index index)
     : stored_(stored), cache_(cache) {
-  auto row = stored.get(row_key(row_kind::shard));
-  if (row && row == cache.shard_row) return;
-  cache.shard_row.reset();
-  cache.actors.clear();
+  const bool follows = std::exchange(cache.last_index, index.value()) + 1 == index.value();
+  if (cache.is_valid && follows) return;
+  const auto row = stored.get(row_key(row_kind::shard));
+  if (cache.is_valid && row == encode_fields(cache.record)) return;
+  cache.is_valid = false;
+  cache.rows.clear();
   cache.record = row ? decode_row<shard_record>(*row) : shard_record{};
-  cache.shard_row = std::move(row);
+  cache.is_valid = row.has_value();
 }
 
 void cached_batch::keep(const shard_record& record) {
   cache_.record = record;
-  cache_.shard_row = std::move(written_shard_row_);
+  cache_.is_valid = true;
 }
 
 std::optional<std::string> cached_batch::get(std::string_view key) const {
-  if (!is_actor_key(key)) return stored_.get(key);
-  if (const auto cached = cache_.actors.find(key)) return std::string(*cached);
+  if (!is_cached(key)) return stored_.get(key);
+  if (const auto cached = cache_.rows.find(key)) return std::string(*cached);
   auto value = stored_.get(key);
   // A missing row is not cached, because a failed read looks the same.
-  if (value) cache_.actors.store(key, *value);
+  if (value) cache_.rows.store(key, *value);
   return value;
 }
 
 void cached_batch::put(std::string_view key, std::string_view value) {
   stored_.put(key, value);
-  if (key.starts_with(static_cast<char>(row_kind::shard))) written_shard_row_ = value;
-  if (!is_actor_key(key)) return;
-  cache_.shard_row.reset();
-  cache_.actors.store(key, value);
+  if (!is_cached(key)) return;
+  cache_.is_valid = false;
+  cache_.rows.store(key, value);
 }
 
 void cached_batch::erase(std::string_view key) {
   stored_.erase(key);
-  if (is_actor_key(key)) cache_.actors.erase(key);
+  if (is_cached(key)) cache_.rows.erase(key);
 }
 
 }  // namespace troupe::durable

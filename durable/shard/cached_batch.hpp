@@ -1,12 +1,13 @@
-// cached_batch: an entry's batch, which reads the shard's record and recently used actors from
-// memory. Writes go through, so it never changes what an entry writes or returns.
+// cached_batch: an entry's batch, which reads the shard's record and recently used actors and lanes
+// from memory. Writes go through, so it never changes what an entry writes or returns.
 //
-// Every entry that writes ends by writing a new shard row. The cache remembers the shard row that
-// it belongs to, and is emptied when an entry finds another one: after a rollback, a batch that was
-// not committed, or a snapshot.
+// Every entry that writes ends by writing a new shard row. An entry that does not directly follow
+// the last one, as after a snapshot or a batch that was not committed, compares that row with the
+// cache and empties the cache if they differ. A failed entry that wrote to it empties it too.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,18 +19,19 @@ namespace troupe::durable {
 
 /// What a shard keeps between entries. Not thread-safe, so queries do not use it.
 struct shard_cache {
-  explicit shard_cache(std::size_t bytes_max) : actors(bytes_max) {}
+  explicit shard_cache(std::size_t bytes_max) : rows(bytes_max) {}
 
-  /// Nullopt if the rest belongs to no state, such as in the middle of an entry.
-  std::optional<std::string> shard_row;
-  shard_record record;  ///< shard_row, decoded
-  row_cache actors;
+  /// False if the rest belongs to no state, such as in the middle of an entry.
+  bool is_valid = false;
+  std::uint64_t last_index = 0;  ///< of the last entry, whether or not it wrote
+  shard_record record;
+  row_cache rows;
 };
 
 class cached_batch final : public state_batch {
  public:
-  /// The arguments must outlive it.
-  cached_batch(state_batch& stored, shard_cache& cache);
+  /// For the entry at `index`. The references must outlive it.
+  cached_batch(state_batch& stored, shard_cache& cache, raft::log_index index);
 
   /// As of the start of the entry.
   [[nodiscard]] const shard_record& shard() const { return cache_.record; }
@@ -48,7 +50,6 @@ class cached_batch final : public state_batch {
  private:
   state_batch& stored_;
   shard_cache& cache_;
-  std::optional<std::string> written_shard_row_;
 };
 
 }  // namespace troupe::durable

@@ -32,7 +32,13 @@ std::optional<std::string_view> row_cache::find(std::string_view key) {
 
 void row_cache::store(std::string_view key, std::string_view value) {
   const auto hash = hash_of_row(key);
-  if (auto* old = slot_of(key, hash)) evict(*old);
+  if (auto* old = slot_of(key, hash)) {
+    if (old->value_bytes == value.size()) {
+      std::ranges::copy(value, old->bytes.get() + old->key_bytes);
+      return;
+    }
+    evict(*old);
+  }
   const auto size = key.size() + value.size();
   if (size > row_bytes_max) return;
   auto copy = std::make_unique_for_overwrite<char[]>(size);

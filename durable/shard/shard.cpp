@@ -87,7 +87,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
   }
-  cached_batch batch(rows, *cache_);
+  cached_batch batch(rows, *cache_, entry.index);
   shard_write w{batch, limits_, batch.shard()};
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
@@ -109,7 +109,6 @@ reply shard::apply(const command& entry, state_batch& rows) {
   entry_run current(*app_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
-  batch.keep(w.record);
   if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
   has_written_ = true;
   uncommitted_.status = w.record.status;
@@ -120,6 +119,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
               std::back_inserter(uncommitted_.handlers));
   }
+  batch.keep(w.record);  // last, because an exception undoes the entry
   return response;
 }
 
@@ -144,7 +144,7 @@ bool shard::query_may_scan(std::string_view request) const {
 }
 
 void shard::loaded(const state_view& view) {
-  cache_->shard_row.reset();  // a repaired replica may have other actors under the same row
+  cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
   const auto record = load_shard(view);
   uncommitted_ = {.status = record.status, .is_reloaded = true};
   has_written_ = true;

@@ -16,7 +16,30 @@ TEST_CASE("a shard reads an actor's row once after a restart") {
   s.call("a", {});
   CHECK(s.reads == 2);
   s.call("a", {{verb::note, "2"}});
+  CHECK(s.reads == 0);
+  ++s.index;  // an entry without a command
+  s.call("a", {{verb::note, "3"}});
   CHECK(s.reads == 1);  // the shard row
+}
+
+TEST_CASE("a shard forgets the lane of a call that was not committed") {
+  test_shard s;
+  auto call = test_shard::call_of("a", {{verb::note, "1"}});
+  call.id = {std::string(lane_bytes, 'l'), 1, s.status().position};
+  s.call(call);
+  call.id.sequence = 2;
+  auto bytes = encode(call);
+  set_stamp(bytes, s.stamp);
+  persistence::memory_batch lost(s.state);
+  const command entry{raft::log_index{s.index}, raft::term{s.term}, raft::bytes(bytes)};
+  REQUIRE(s.processor->apply(entry, lost).success);
+  SECTION("the same index is applied again") {}
+  SECTION("a snapshot with a later index is installed") {
+    s.index += 10;
+  }
+  s.call(call);
+  s.call(call);
+  CHECK(s.notes("a") == "1 1");
 }
 
 TEST_CASE("a shard forgets the writes of an entry that ran out of memory") {
@@ -66,7 +89,10 @@ TEST_CASE("a shard writes the same rows with any size of cache") {
                                     {verb::reject, "no"},
                                     {verb::send, key(), 0, {{verb::note, "m"}}},
                                     {verb::set_timer, "t", 5, {{verb::note, "t"}}}};
-    const auto call = test_shard::call_of(key(), {choices[random() % choices.size()]});
+    auto call = test_shard::call_of(key(), {choices[random() % choices.size()]});
+    // Every second call on a lane has the sequence of the one before.
+    call.id = {std::string(lane_bytes, static_cast<char>(i % 3)), static_cast<std::uint64_t>(i / 6),
+               cached.status().position};
     for (auto* s : {&uncached, &cached}) {
       s->call(call);
       s->tick(1);

@@ -63,7 +63,10 @@ struct keeps_delivered_messages : shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
     lossy_batch lossy(batch, {row_kind::shard}, {row_kind::message});
-    return shard::apply(entry, is_hit(entry, operation::deliver) ? lossy : batch);
+    // After a gap in the indexes, the shard reads its row instead of using the cached one.
+    auto apart = entry;
+    apart.index = raft::log_index{2 * entry.index.value()};
+    return shard::apply(apart, is_hit(entry, operation::deliver) ? lossy : batch);
   }
 };
 
