@@ -20,6 +20,8 @@ std::uint64_t pause_after(const sync_response& response) {
   std::uint64_t pause_ms = 0;
   for (const auto& update : response.updates) {
     if (!update.complete) return 0;
+    // Relayed changes may be discarded, and the peer then returns them again at once.
+    if (update.of.who != response.from.who) continue;
     const service_key* last = nullptr;
     for (const auto& change : update.changes) {
       if (last == nullptr || *last != change.name.service) pause_ms += pause_per_service_ms;

@@ -111,6 +111,23 @@ TEST_CASE("a batch registration notifies each node's subscribers once") {
   }
 }
 
+TEST_CASE("changes that a third node relays are fetched in batches") {
+  world w(3);
+  w.set_delay(0);
+  w.run_for(2 * second);
+  w.cut(0, 1);
+  w.cut(1, 0);
+  w.run_for(20 * second);
+  const auto before = w.requests_sent();
+  for (int ms = 0; ms < 200; ++ms) {
+    w.connect(0, "10.0.0.1", std::to_string(ms));
+    w.run_for(1);
+  }
+  // Node 2 asks the owner once per change.
+  CHECK(w.requests_sent() - before < 250);
+  CHECK(w.run_until([&] { return w.all_show("10.0.0.1=199"); }, 50));
+}
+
 TEST_CASE("the changes of a busy node are fetched in batches") {
   world w(2);
   w.set_delay(0);
