@@ -65,7 +65,7 @@ class sized_file final : public rocksdb::FSWritableFileOwnerWrapper {
 
   void make_room(std::uint64_t bytes) {
     written_ += bytes;
-    if (sized_by_.valid() && written_ > sized_) grow();
+    if (sized_by_.valid() && written_ >= sized_) grow();
     ++window_appends_;
     if (!sized_by_.valid() || written_ <= window_end_) return;
     window_end_ = (written_ / window_bytes + 1) * window_bytes;
