@@ -248,9 +248,10 @@ void tell_leadership(const host_state& state, const member_state& now) {
 }
 
 void run_loaded(served_processor& served, std::uint64_t host, const actors::monitored_state& data) {
-  run_hook(data, "loaded", [&] {
-    served.object->loaded(view_of_host(*data.view(), served, host, data.monitor()));
-  });
+  // Outside the hook, which would swallow a failure here and leave the processor unloaded.
+  const auto view = data.view();
+  run_hook(data, "loaded",
+           [&] { served.object->loaded(view_of_host(*view, served, host, data.monitor())); });
 }
 
 /// The store says what counts: whoever keeps something beside it begins from there.
