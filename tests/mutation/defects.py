@@ -59,7 +59,9 @@ DEFECTS = [
          "return PLANTED ? commit_ : std::min(commit_, stable_);")]),
     Defect("reads_before_own_commit", "a new leader serves reads before its no-op is committed", [
         ("raft/reading.cpp", "l->has_committed && reads_.wants_round()",
-         "(PLANTED || l->has_committed) && reads_.wants_round()")]),
+         "(PLANTED || l->has_committed) && reads_.wants_round()"),
+        ("raft/reading.cpp", "l->has_committed && in_term.result(",
+         "(PLANTED || l->has_committed) && in_term.result(")]),
     Defect("any_answer_confirms_reads", "an answer to an old round confirms newer reads", [
         ("raft/replication.cpp", "    p->acked_round = r.round;\n",
          "    p->acked_round = PLANTED ? reads_.last_started() : r.round;\n")]),
