@@ -21,7 +21,8 @@ def connect(node):
 def is_closed(node):
     try:
         connect(node).close()
-    except ConnectionRefusedError:
+    # The kernel resets a connection that is still in the backlog when the port closes.
+    except (ConnectionRefusedError, ConnectionResetError):
         return True
     return False
 
