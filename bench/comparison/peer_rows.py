@@ -5,6 +5,7 @@ import dataclasses
 from comparison.peer_loads import Load, actors, dragonboat, idle_memory, in_process, nacos, puts
 
 PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", "baseline")
+AGAINST_NACOS = ", against Nacos"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,13 +42,9 @@ def beside(load: Load, *systems: str) -> list[Side]:
     return [Side(system, system, load) for system in ("Troupe", *systems)]
 
 
-def beside_both(title: str, load: str, at_least: float, restarted: tuple[str, ...] = ()) -> Row:
-    return Row(title, beside(nacos(load), "r-nacos", "Nacos"),
-               [Comparison("r-nacos", at_least), Comparison("Nacos")], restarted)
-
-
-def beside_rnacos(title: str, load: Load, at_least: float | None = None) -> Row:
-    return Row(title, beside(load, "r-nacos"), [Comparison("r-nacos", at_least)])
+def beside_rnacos(title: str, load: Load, at_least: float | None = None,
+                  restarted: tuple[str, ...] = ()) -> Row:
+    return Row(title, beside(load, "r-nacos"), [Comparison("r-nacos", at_least)], restarted)
 
 
 def two_threads(title: str, load: str) -> Row:
@@ -64,12 +61,13 @@ MIXED = ("--write-every", 100)
 ROWS = {
     "memory": Row("idle memory of three nodes", beside(idle_memory, "r-nacos"),
                   [Comparison("r-nacos", at_most=1, figure="mib")]),
-    "query": beside_both("service query, 10 instances", "query", 3),
-    "read": beside_both("configuration read, 1 KB", "read", 2),
-    "ephemeral": beside_both("ephemeral registration", "ephemeral", 2.3),
+    "query": beside_rnacos("service query, 10 instances", nacos("query"), 3),
+    "read": beside_rnacos("configuration read, 1 KB", nacos("read"), 2),
+    "ephemeral": beside_rnacos("ephemeral registration", nacos("ephemeral"), 2.3),
     # r-nacos responds before it replicates, and its backlog would slow whatever runs next.
-    "persistent": beside_both("persistent registration", "persistent", 1.3, ("Troupe", "r-nacos")),
-    "publish": beside_both("publish, 1 KB", "publish", 3),
+    "persistent": beside_rnacos("persistent registration", nacos("persistent"), 1.3,
+                                ("Troupe", "r-nacos")),
+    "publish": beside_rnacos("publish, 1 KB", nacos("publish"), 3),
     "publish_single": beside_rnacos("publish, one client per node",
                                     nacos("publish", *ONE_PER_NODE), 1),
     "read_single": Row(
@@ -110,3 +108,7 @@ ROWS = {
     "query_threads": two_threads("service query, one node", "query"),
     "read_threads": two_threads("configuration read, one node", "read"),
 }
+# Nacos has rows of its own: between its turns it takes CPU time that would distort other ratios.
+ROWS |= {f"{load}_nacos": Row(ROWS[load].title + AGAINST_NACOS, beside(nacos(load), "Nacos"),
+                              [Comparison("Nacos")])
+         for load in ("query", "read", "ephemeral", "persistent", "publish")}

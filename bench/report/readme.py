@@ -3,7 +3,7 @@
 import pathlib
 import statistics
 
-from comparison.peer_rows import ROWS
+from comparison.peer_rows import AGAINST_NACOS, ROWS
 from report import peer_table
 from report.markdown import table
 
@@ -39,23 +39,26 @@ def quote(rows: peer_table.Rows, translation: dict[str, str]) -> str:
     def say(text: str) -> str:
         return translation.get(text, text)
 
-    ratios: dict[tuple[str, str], list[str]] = {}
+    rates: dict[str, str] = {}
+    ratios: dict[str, list[str]] = {}
     for name, row in ROWS.items():
         measured = rows.get(name, {})
         for one in row.comparisons:
             if one.theirs not in PEERS or not peer_table.is_full_size(measured, one):
                 continue
-            load = say(row.title) + ("" if one.ours == "Troupe" else f" ({say(one.ours)})")
+            load = say(row.title.removesuffix(AGAINST_NACOS))
+            load += "" if one.ours == "Troupe" else f" ({say(one.ours)})"
             ours = statistics.median(peer_table.values_of(measured, one.ours, one.figure))
             ratio = statistics.median(peer_table.results_of(measured, one))
-            shown = f"{ours:,.0f}" + (" MiB" if one.figure == "mib" else "/s")
+            rates.setdefault(load, f"{ours:,.0f}" + (" MiB" if one.figure == "mib" else "/s"))
             failed = any(peer_table.has_failed(measured, side) for side in (one.ours, one.theirs))
             note = f" ({say('with failures')})" if failed else ""
-            ratios.setdefault((load, shown), []).append(f"{ratio:.2f} × {one.theirs}{note}")
+            ratios.setdefault(load, []).append(f"{ratio:.2f} × {one.theirs}{note}")
     if not ratios:
         return ""
     return "\n" + table((say("load"), "Troupe", say("Troupe as a multiple of")),
-                        [(*key, ", ".join(found)) for key, found in ratios.items()]) + "\n\n"
+                        [(load, rates[load], ", ".join(found))
+                         for load, found in ratios.items()]) + "\n\n"
 
 
 def update(root: pathlib.Path, rows: peer_table.Rows) -> None:

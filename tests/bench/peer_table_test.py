@@ -83,7 +83,7 @@ class PeerTableTest(unittest.TestCase):
     def test_every_quoted_load_has_a_chinese_name(self) -> None:
         for row in peer_rows.ROWS.values():
             if any(comparison.theirs in readme.PEERS for comparison in row.comparisons):
-                self.assertIn(row.title, readme.CHINESE)
+                self.assertIn(row.title.removesuffix(peer_rows.AGAINST_NACOS), readme.CHINESE)
 
 
 if __name__ == "__main__":
