@@ -1,4 +1,4 @@
-"""page: docs/internals/benchmarks.md from the stored results, method.md and profile.md."""
+"""page: docs/internals/benchmarks.md from the stored results and the texts in this folder."""
 
 import pathlib
 
@@ -32,7 +32,7 @@ def of_peers(rows):
     return ["## Compared with peers", peer_table.conditions(rows), peer_table.results(rows),
             peer_table.systems(rows), (HERE / "method.md").read_text(encoding="utf-8"),
             "### Rates, latencies and CPU time", peer_table.details(rows),
-            peer_table.neighbours(rows)]
+            peer_table.neighbours(rows), (HERE / "causes.md").read_text(encoding="utf-8")]
 
 
 def of_targets(name, results):
