@@ -99,14 +99,24 @@ void list_services(const exchange_ptr& call, const naming_parameters& p, const c
   std::uint64_t count = 0;
   // As text, row by row: as values a million instances would take gigabytes.
   std::string rows;
-  const auto keys = all->keys_in(std::string(p.find("namespaceId").value_or("public")));
-  for (const auto& key : *keys) {
-    if (!holds(key.name, name_part) || !holds(key.service_group, group_part)) continue;
-    if (!has_wanted_hosts(key) || !page->holds(count++)) continue;
+  const auto add_row = [&](const naming::service_key& key) {
     const auto s = all->find(key);
-    if (!s) continue;
+    if (!s) return;
     if (!rows.empty()) rows += ',';
     rows += json_answer(shown(*s)).body;
+  };
+  const auto keys = all->keys_in(std::string(p.find("namespaceId").value_or("public")));
+  const bool is_search = address || only_with_hosts || !name_part.value_or("").empty() ||
+                         !group_part.value_or("").empty();
+  if (is_search) {
+    for (const auto& key : *keys) {
+      if (!holds(key.name, name_part) || !holds(key.service_group, group_part)) continue;
+      if (has_wanted_hosts(key) && page->holds(count++)) add_row(key);
+    }
+  } else {
+    count = keys->size();
+    const auto first = (page->number - 1) * page->size;
+    for (auto at = first; at < count && page->holds(at); ++at) add_row((*keys)[at]);
   }
   rows = '[' + std::move(rows) + ']';
   if (says.is_v3()) return call->respond(page_result(*page, count, rows));

@@ -190,4 +190,21 @@ TEST_CASE("switches are agreed on, or turned on one node, and refuse what they m
         "there is no switch of the name none");
 }
 
+TEST_CASE("a page of the whole catalog equals that of a search that matches every service") {
+  running_server s;
+  naming_client c(s);
+  for (const std::string name : {"s1", "s2", "s3", "s4", "s5"}) {
+    REQUIRE(c.http().send("POST", service + "?serviceName=" + name).body == "ok");
+  }
+  const std::string page = "/nacos/v1/ns/catalog/services?pageSize=2&pageNo=";
+  for (const std::string number : {"0", "1", "2", "3", "4", "2147483648"}) {
+    CHECK(c.http().get(page + number).body ==
+          c.http().get(page + number + "&serviceNameParam=s").body);
+  }
+  const auto last = c.http().get(page + "3").body;
+  CHECK(has(last, R"("count":5)"));
+  CHECK(has(last, R"("name":"s5")"));
+  CHECK_FALSE(has(last, R"("name":"s4")"));
+}
+
 }  // namespace naming_services_test
