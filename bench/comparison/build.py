@@ -69,7 +69,7 @@ def first_line(command):
 
 
 def commit(root):
-    """What stands in docs/ and the READMEs is no part of a build: bench/all writes there."""
+    """Ignores changes in docs/ and the READMEs, which bench/all writes."""
     git = ["git", "-C", str(root)]
     is_changed = first_line([*git, "status", "--porcelain", "--", ".", ":!docs",
                              ":!README*.md"]) != "?"

@@ -29,7 +29,7 @@ class open_batch {
 /// The batch that a group's next proposal joins.
 class newest_batch {
  public:
-  /// Returns a new batch, which the caller must send, or null if `r` joined one that is under way.
+  /// Returns a new batch, which the caller must send, or null if `r` joined one already sent.
   [[nodiscard]] std::shared_ptr<open_batch> add(propose_request r);
 
  private:
