@@ -23,7 +23,12 @@ bool is_valid_group_name(std::string_view name) {
                      [](char c) { return is_letter(c) || is_digit(c) || c == '_' || c == '-'; });
 }
 
+std::string shard_group_name(std::string_view app, std::uint32_t shard, std::uint32_t shard_count) {
+  return shard_count == 1 ? std::string(app) : std::string(app) + ':' + std::to_string(shard);
+}
+
 raft::group_id group_id_of(std::string_view name) {
+  if (name == directory_group_name) return raft::group_id{1};
   const std::uint64_t hash = XXH64(name.data(), name.size(), 0);
   // 0 means "none"; the one name in 2^64 that hashes to it shares an id with another one.
   return raft::group_id{hash == 0 ? 1 : hash};

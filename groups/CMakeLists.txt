@@ -14,6 +14,6 @@ troupe_merge_units(routing groups_requests_0 groups_0 messages)
 troupe_merge_units(node node_internals groups_processing_0)
 troupe_merge_units(registry groups_replicas_0)
 troupe_merge_units(cluster_keeper groups_cluster_0 groups_registry_0)
-troupe_folder(groups DEPENDS troupe::actors
+troupe_folder(groups DEPENDS troupe::actors troupe::placement
               PRIVATE_DEPENDS $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 troupe_use_precompiled(actors troupe_groups)

@@ -137,6 +137,9 @@ std::shared_ptr<const groups::node_facts> node::internals::make_facts() const {
   known->log_entries_kept = options.log_entries_kept;
   known->snapshot_bytes_per_second = options.snapshot_bytes_per_second;
   known->level_max = options.level_max;
+  known->node_log_bytes_max = options.node_log_bytes_max;
+  known->zone = options.zone;
+  known->weight = options.weight;
   return known;
 }
 

@@ -94,6 +94,13 @@ struct node_options {
   /// It is recorded in the data directory, and nodes with another variant are rejected. Clients do
   /// not give it. troupe::server sets it to "without Nacos" or leaves it empty.
   std::string variant{};
+  /// Nodes that can fail together, such as those of one rack, share a zone. Placement spreads each
+  /// group's voters over the zones.
+  std::string zone{};
+  /// Placement gives a node a share of the shards in proportion to its weight; at least 1.
+  std::uint32_t weight = 1;
+  /// Beyond this size of all groups' logs together, the longest are compacted.
+  std::uint64_t node_log_bytes_max = std::uint64_t{4} << 30U;
 };
 
 /// Why node::open() failed.

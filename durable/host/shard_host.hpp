@@ -25,7 +25,7 @@ struct host_services {
   std::shared_ptr<const groups::node_facts> facts;
   std::shared_ptr<groups::neighbours> nodes;
   std::weak_ptr<groups::local_backend> backend;
-  std::weak_ptr<groups::directory> groups;
+  std::weak_ptr<groups::local_groups> groups;
   std::shared_ptr<actors::memory_budget> client_memory;
 };
 

@@ -22,7 +22,7 @@ void anchor_watch::follow(raft::group_id anchor) {
   poll_soon();
 }
 
-clock::time_point anchor_watch::poll(const directory& groups, clock::time_point now,
+clock::time_point anchor_watch::poll(const local_groups& groups, clock::time_point now,
                                      clock::duration interval, clock::duration timeout,
                                      std::function<void(anchor_status)> reply) {
   if (now < poll_at_) return poll_at_;
@@ -55,7 +55,7 @@ void anchor_watch::receive(const anchor_status& status, bool is_exempt) {
   view_->index = index;
 }
 
-void anchor_watch::propose(const directory& groups, codec::founding_state entry,
+void anchor_watch::propose(const local_groups& groups, codec::founding_state entry,
                            clock::time_point now, clock::duration timeout) {
   if (entry.groups.empty()) propose_again_at_ = clock::time_point::max();
   if (entry.groups.empty() || (entry == proposed_ && !is_proposal_overdue(now))) return;

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "groups/messages.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
 
@@ -23,14 +23,15 @@ class anchor_watch {
 
   /// Requests the status if `interval` has passed; `reply` is called on another thread. A request
   /// counts as lost after `timeout`. Returns the time of the next poll.
-  clock::time_point poll(const directory& groups, clock::time_point now, clock::duration interval,
-                         clock::duration timeout, std::function<void(anchor_status)> reply);
+  clock::time_point poll(const local_groups& groups, clock::time_point now,
+                         clock::duration interval, clock::duration timeout,
+                         std::function<void(anchor_status)> reply);
   void poll_soon() { poll_at_ = {}; }
   /// `is_exempt`: the anchor is exempt from readiness, and so may not have caught up yet.
   void receive(const anchor_status& status, bool is_exempt);
 
   /// Does not repeat the same entry within `timeout`.
-  void propose(const directory& groups, codec::founding_state entry, clock::time_point now,
+  void propose(const local_groups& groups, codec::founding_state entry, clock::time_point now,
                clock::duration timeout);
   [[nodiscard]] bool is_proposal_overdue(clock::time_point now) const {
     return now >= propose_again_at_;

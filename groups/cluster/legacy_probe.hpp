@@ -8,7 +8,7 @@
 
 #include "actors/links/peer_links.hpp"
 #include "groups/messages.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
 

@@ -148,7 +148,7 @@ void wake_after(self_pointer self, clock::duration pause) {
 }
 
 /// The groups whose members all support the request.
-std::vector<group_entry_ptr> comparable(const directory& all) {
+std::vector<group_entry_ptr> comparable(const local_groups& all) {
   auto groups = all.all();
   std::erase_if(groups, [](const auto& g) { return g->level() < codec::group_level::second; });
   return groups;

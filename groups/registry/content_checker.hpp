@@ -19,7 +19,7 @@
 
 #include "actors/published.hpp"
 #include "groups/messages.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
@@ -65,7 +65,7 @@ verdict_on_data weigh(const replica& own, const std::vector<other_replica>& othe
 
 struct content_checker_options {
   std::shared_ptr<const node_facts> facts;
-  std::shared_ptr<directory> groups;
+  std::shared_ptr<local_groups> groups;
   std::shared_ptr<actors::peer_links> links;
   actors::snapshotter_actor snapshotter;
   actors::ticker_actor ticker;

@@ -13,14 +13,14 @@
 #include <memory>
 
 #include "groups/messages.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 struct balancer_options {
   std::shared_ptr<const node_facts> facts;
-  std::shared_ptr<const directory> groups;
+  std::shared_ptr<const local_groups> groups;
   /// Long enough for elections that a start brings about to be over.
   std::chrono::milliseconds first_look_after{10'000};
   std::chrono::milliseconds interval{1'000};

@@ -9,7 +9,7 @@
 
 #include "groups/replicas/assessment.hpp"
 #include "groups/replicas/report_table.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
 

@@ -16,14 +16,14 @@
 
 #include "actors/links/peer_links.hpp"
 #include "groups/messages.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 struct forwarder_options {
   std::shared_ptr<const node_facts> facts;
-  std::shared_ptr<directory> groups;
+  std::shared_ptr<local_groups> groups;
   std::shared_ptr<actors::peer_links> links;
   actors::ticker_actor ticker;
 };

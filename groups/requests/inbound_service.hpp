@@ -12,14 +12,14 @@
 #include "actors/published.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/requests/neighbours.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 class inbound_service : public actors::peer_service {
  public:
-  inbound_service(std::shared_ptr<const node_facts> facts, std::shared_ptr<directory> groups,
+  inbound_service(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
                   std::shared_ptr<local_backend> backend,
                   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake,
                   std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter =
@@ -55,7 +55,7 @@ class inbound_service : public actors::peer_service {
   void tell_content(const codec::request& r, completion done);
 
   std::shared_ptr<const node_facts> facts_;
-  std::shared_ptr<directory> groups_;
+  std::shared_ptr<local_groups> groups_;
   std::shared_ptr<local_backend> backend_;
   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake_;
   std::atomic<bool> is_closed_{false};

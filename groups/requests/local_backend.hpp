@@ -10,14 +10,14 @@
 #include <string>
 
 #include "groups/group.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 class local_backend : public group_backend {
  public:
-  local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<directory> groups,
+  local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
                 std::function<clock::time_point()> now = clock::now)
       : facts_(std::move(facts)), groups_(std::move(groups)), now_(std::move(now)) {}
 
@@ -47,7 +47,7 @@ class local_backend : public group_backend {
              const completion& done) const;
 
   std::shared_ptr<const node_facts> facts_;
-  std::shared_ptr<directory> groups_;
+  std::shared_ptr<local_groups> groups_;
   std::function<clock::time_point()> now_;  ///< what deadlines are counted from
   std::atomic<bool> is_stopping_{false};
 };

@@ -11,7 +11,7 @@
 #include "actors/fatal.hpp"
 #include "actors/links/peer_links.hpp"
 #include "groups/cluster/peer_table.hpp"
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
 #include "groups/tables/role_list.hpp"
 #include "persistence/log_store.hpp"
@@ -19,6 +19,9 @@
 #include "raft/core.hpp"
 
 namespace troupe::groups {
+
+class app_table;
+class cluster_directory;
 
 /// What does not change while a node runs.
 struct node_facts {
@@ -44,7 +47,10 @@ struct node_facts {
   std::uint64_t log_bytes_max = 256U << 20U;
   std::uint64_t log_entries_kept = 10'000;
   std::uint64_t snapshot_bytes_per_second = 64U << 20U;
-  codec::group_level level_max = codec::newest_group_level;  ///< highest level to enable
+  codec::group_level level_max = codec::newest_group_level;    ///< highest level to enable
+  std::uint64_t node_log_bytes_max = std::uint64_t{4} << 30U;  ///< of all groups together
+  std::string zone;
+  std::uint32_t weight = 1;
 
   std::shared_ptr<peer_table> nodes;
 
@@ -53,7 +59,7 @@ struct node_facts {
 
 struct node_parts {
   std::shared_ptr<const node_facts> facts;
-  std::shared_ptr<directory> groups = std::make_shared<directory>();
+  std::shared_ptr<local_groups> groups = std::make_shared<local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
   /// None while it starts.
   std::shared_ptr<actors::published<cluster_keeper_actor>> keeper =
@@ -67,6 +73,9 @@ struct node_parts {
   actors::fatal_handler fatal;
   /// See group_spec::is_stand_in. Blocks.
   std::function<void(const std::string& group)> add_stand_in = [](const std::string&) {};
+  /// Both are null in tests that run groups without a directory.
+  std::shared_ptr<cluster_directory> cluster;
+  std::shared_ptr<app_table> apps;
 };
 
 }  // namespace troupe::groups

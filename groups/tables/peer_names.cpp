@@ -27,7 +27,7 @@ std::optional<raft::node_id> parse_peer(const node_facts& facts, const std::stri
 
 }  // namespace
 
-resolved_peer resolve(const node_facts& facts, const directory& groups, const std::string& group,
+resolved_peer resolve(const node_facts& facts, const local_groups& groups, const std::string& group,
                       const std::string& text) {
   const auto entry = groups.find(group);
   if (!entry) {

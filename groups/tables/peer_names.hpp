@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "groups/tables/directory.hpp"
+#include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
 /// The node that `text` names: an id in decimal, or the peer address (host:port) of a member.
-resolved_peer resolve(const node_facts& facts, const directory& groups, const std::string& group,
+resolved_peer resolve(const node_facts& facts, const local_groups& groups, const std::string& group,
                       const std::string& text);
 
 }  // namespace troupe::groups

@@ -59,7 +59,7 @@ struct checker_rig {
   }
 
   std::shared_ptr<told_link> link = std::make_shared<told_link>();
-  std::shared_ptr<groups::directory> directory = std::make_shared<groups::directory>();
+  std::shared_ptr<groups::local_groups> directory = std::make_shared<groups::local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
   groups::group_entry_ptr entry =
       std::make_shared<groups::group_entry>("g", codec::group_id_of("g"));

@@ -112,7 +112,7 @@ struct balancer_rig {
   }
 
   std::map<std::string, std::shared_ptr<told_group>> told;
-  std::shared_ptr<groups::directory> directory = std::make_shared<groups::directory>();
+  std::shared_ptr<groups::local_groups> directory = std::make_shared<groups::local_groups>();
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
   groups::balancer_options options;
 };

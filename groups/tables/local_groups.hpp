@@ -1,5 +1,5 @@
-// directory: group name or id → the group's actor on this node, readable from every thread without
-// asking the registry, which alone writes it. Also where requests are admitted or refused.
+// local_groups: finds the replica of a group on this node, by name or id, and limits its pending
+// requests. Every thread may read it; only the registry writes it.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +24,7 @@ namespace troupe::groups {
 /// Other nodes hold other data than this one, although the last entry applied is the same.
 struct difference {
   raft::log_index at;
-  bool is_ours = false;  ///< most nodes agree with each other, and not with this one
+  bool is_ours = false;          ///< most nodes agree with each other, and not with this one
   bool has_no_majority = false;  ///< all nodes were compared, and most of them agree on nothing
   friend bool operator==(const difference&, const difference&) = default;
 };
@@ -151,7 +151,7 @@ inline std::string held_up(const group_entry& g) {
 
 using group_entry_ptr = std::shared_ptr<group_entry>;
 
-class directory {
+class local_groups {
  public:
   /// Null when there is no such group.
   [[nodiscard]] group_entry_ptr find(const std::string& name) const {
@@ -201,5 +201,7 @@ class directory {
   std::mutex writing_;
   std::array<std::atomic<std::shared_ptr<const shelf>>, 256> parts_;
 };
+
+using directory = local_groups;  ///< its name in earlier releases
 
 }  // namespace troupe::groups
