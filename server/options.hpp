@@ -59,6 +59,9 @@ struct trouped_options {
   std::vector<std::string> strange_variables;
   actors::tls_settings tls;  ///< all three files, or none
   actors::tls_settings public_tls;  ///< a second certificate, for the HTTP and gRPC ports
+  std::string zone;                 ///< empty: none
+  std::uint32_t weight = 1;
+  std::uint32_t node_log_mib_max = 0;
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

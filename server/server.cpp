@@ -69,6 +69,8 @@ node_options node_options_from(const apps::trouped_options& o) {
   n.election_timeout = std::chrono::milliseconds(o.election_timeout_ms);
   n.heartbeat = std::chrono::milliseconds(o.heartbeat_ms);
   n.join = o.join;
+  n.zone = o.zone;
+  n.weight = o.weight;
   n.begin_incomplete = o.begin_incomplete;
   n.refuses_old_copies = true;
   n.level_max = o.level_max;
@@ -79,6 +81,7 @@ node_options node_options_from(const apps::trouped_options& o) {
   n.log_entries_max = o.log_entries_max;
   n.log_entries_kept = o.log_entries_max / 20;
   n.log_bytes_max = std::uint64_t{o.log_mib_max} << 20U;
+  n.node_log_bytes_max = std::uint64_t{o.node_log_mib_max} << 20U;
   n.snapshot_bytes_per_second = std::uint64_t{o.snapshot_mib_per_second} << 20U;
   n.threads = o.threads;
   n.clients_max = o.client_connections_max;

@@ -66,9 +66,12 @@ std::vector<std::string> flags_of(const trouped_options& o) {
       "--quiesce-after-ms=" + std::to_string(o.quiesce_after_ms),
       "--disk-stall-max-ms=" + std::to_string(o.disk_stall_max_ms),
       "--level-max=" + std::to_string(static_cast<std::uint32_t>(o.level_max)),
+      "--weight=" + std::to_string(o.weight),
+      "--node-log-mib-max=" + std::to_string(o.node_log_mib_max),
       std::string("--join=") + (o.join ? "true" : "false"),
       std::string("--lease-reads=") + (o.lease_reads ? "true" : "false")};
   if (!o.log_file.empty()) flags.push_back("--log-file=" + o.log_file);
+  if (!o.zone.empty()) flags.push_back("--zone=" + o.zone);
   if (o.insecure_listen) flags.emplace_back("--insecure-listen");
   if (o.auth) {
     flags.insert(flags.end(), {"--auth", "--auth-token-key=" + o.auth_token_key,

@@ -25,7 +25,7 @@ MAY_DIFFER = """config node-id members join begin-incomplete data-dir listen htt
     grpc http-connections-max client-connections-max insecure-listen election-priority
     quiesce-after-ms disk-stall-max-ms log-entries-max log-mib-max snapshot-mib-per-second
     health-probes-max health-probes-per-host-max push-subscriptions-max tls-certificate tls-key
-    tls-public-certificate tls-public-key tls-public-authority
+    tls-public-certificate tls-public-key tls-public-authority zone weight node-log-mib-max
     tls-authority threads client-memory-mib-max log-level log-format log-file help
     version""".split()
 
