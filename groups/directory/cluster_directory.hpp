@@ -57,11 +57,13 @@ class cluster_directory {
   [[nodiscard]] virtual placement::placement_mode mode() const = 0;
   /// The term in which this node leads the directory, if it does.
   [[nodiscard]] virtual std::optional<raft::term> leading_term() const = 0;
-  /// The directory's log time, advanced to the present.
+  /// The directory's log time, advanced to the present. It counts the time for which the cluster
+  /// has run, not the time of day, so only differences have a meaning.
   [[nodiscard]] virtual std::uint64_t now_ms() const = 0;
 
   /// `listener` is called without the lock after each change, and when leading_term() changes, for
-  /// as long as the returned object lives. It must not block.
+  /// as long as the returned object lives. It must not block, and a call in progress may
+  /// outlast that object.
   [[nodiscard]] virtual std::shared_ptr<void> subscribe(
       std::function<void(const directory_change&)> listener) = 0;
 

@@ -37,6 +37,9 @@ outcome apply(directory& state, const entry_stamp& entry, const cancel_move& ask
 outcome apply(directory& state, const entry_stamp& entry, const report_converged& asked);
 outcome apply(directory& state, const entry_stamp& entry, const confirm_deletion& asked);
 
+outcome apply(directory& state, const entry_stamp& entry, const reset_after_rescue& asked);
+outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& asked);
+
 inline outcome apply(directory& state, const entry_stamp& entry, const command& asked) {
   return std::visit([&](const auto& one) { return apply(state, entry, one); }, asked);
 }

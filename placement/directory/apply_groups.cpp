@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "codec/group_name.hpp"
 #include "placement/directory/apply.hpp"
 #include "placement/directory/group_changes.hpp"
 
@@ -13,8 +14,13 @@ bool is_valid_app(const std::string& name, std::size_t shard_count) {
   return !name.empty() && std::has_single_bit(shard_count) && shard_count <= shards_max;
 }
 
-std::string shard_name(const std::string& app, std::size_t shard) {
-  return app + ':' + std::to_string(shard);
+std::string shard_name(const create_app& app, std::size_t shard) {
+  return codec::shard_group_name(app.name, static_cast<std::uint32_t>(shard),
+                                 static_cast<std::uint32_t>(app.shards.size()));
+}
+
+bool is_used(const directory& state, group_id id) {
+  return state.groups.contains(id) || state.removed.contains(id);
 }
 
 outcome check_new_group(const directory& state, const std::string& name, const new_group& group) {
@@ -23,9 +29,7 @@ outcome check_new_group(const directory& state, const std::string& name, const n
   if (const auto* other = lookup(state.group_ids, name)) {
     return reject(rejection_code::name_in_use, {}, *other);
   }
-  if (state.groups.contains(group.id) || state.removed.contains(group.id)) {
-    return reject(rejection_code::id_in_use, {}, group.id);
-  }
+  if (is_used(state, group.id)) return reject(rejection_code::id_in_use, {}, group.id);
   return check_node_list(state, group.voters);
 }
 
@@ -33,7 +37,7 @@ outcome check_shards(const directory& state, const create_app& asked) {
   std::set<group_id> ids;
   for (std::size_t i = 0; i < asked.shards.size(); ++i) {
     const auto& shard = asked.shards[i];
-    if (auto valid = check_new_group(state, shard_name(asked.name, i), shard); !valid) return valid;
+    if (auto valid = check_new_group(state, shard_name(asked, i), shard); !valid) return valid;
     if (!ids.insert(shard.id).second) return reject(rejection_code::id_in_use, {}, shard.id);
     for (const node_id id : shard.voters) {
       if (!state.nodes.at(id).supports(asked.name, asked.version)) {
@@ -62,14 +66,18 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   set_desired(group, state.placement_of(group, voters), now);
 }
 
-/// A rescue may have rolled the directory back, so its deletion orders are withdrawn. Replicas
-/// outside `peers` get new orders when the new generation converges.
-void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
-                     generation now) {
+/// A rescue may have rolled the directory back, so a retiring node may be a member again. It gets a
+/// new order when a later generation converges without it.
+void withdraw_orders(directory& state, group_record& group) {
   end_move(state, group);
   for (const auto& [id, order] : std::exchange(group.retiring, {})) {
     group.leaving = with(std::move(group.leaving), id);
   }
+}
+
+void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
+                     generation now) {
+  withdraw_orders(state, group);
   for (const node_id id : peers.learners) group.leaving = with(std::move(group.leaving), id);
   group.settled_voters = peers.voters;
   group.possible_voters.clear();
@@ -106,7 +114,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
 
   state.apps[asked.name] = {asked.name, static_cast<std::uint32_t>(count), asked.version};
   for (std::size_t i = 0; i < count; ++i) {
-    auto& shard = insert_group(state, asked.shards[i].id, shard_name(asked.name, i), asked.name);
+    auto& shard = insert_group(state, asked.shards[i].id, shard_name(asked, i), asked.name);
     found_group(state, shard, asked.shards[i].voters, entry.position);
   }
   return {};
@@ -179,6 +187,34 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_group& as
     return unregistered;
   }
   replace_with_tombstone(state, asked.group, entry.position);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const reset_after_rescue& asked) {
+  if (state.mode == placement_mode::running) state.mode = placement_mode::paused;
+  for (auto& [id, node] : state.nodes) {
+    if (has(asked.lost, id) && !node.is_down()) node.down_since_ms = entry.time_ms;
+  }
+  // The generations stay. A new one would make leaders act on placements that may be outdated.
+  for (auto& [id, group] : state.groups) withdraw_orders(state, group);
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& asked) {
+  const auto* old = lookup(state.groups, asked.group);
+  const auto& [id, voters] = asked.replacement;
+  if (old == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
+  if (!old->is_shard() || id.is_none()) return reject(rejection_code::invalid_argument);
+  if (state.mode == placement_mode::running) {
+    return reject(rejection_code::placement_running, {}, asked.group);
+  }
+  if (is_used(state, id)) return reject(rejection_code::id_in_use, {}, id);
+  if (auto valid = check_node_list(state, voters); !valid) return valid;
+
+  const auto name = old->name;
+  const auto app = old->app;
+  replace_with_tombstone(state, asked.group, entry.position);
+  found_group(state, insert_group(state, id, name, app), voters, entry.position);
   return {};
 }
 

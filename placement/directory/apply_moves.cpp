@@ -111,7 +111,7 @@ outcome apply(directory& state, const entry_stamp& entry, const move_group& aske
     }
   }
 
-  begin_move(state, group, {asked.reason, std::move(nodes)});
+  begin_move(state, group, {asked.reason, std::move(nodes), entry.time_ms});
   set_desired(group, state.placement_of(group, asked.voters), entry.position);
   if (!is_repair(asked.reason)) group.balanced_at_ms = entry.time_ms;
   return {};

@@ -43,7 +43,7 @@ struct new_group {
   node_list voters;
 };
 
-/// Shard `i` is named `NAME:i`.
+/// The shards are named by codec::shard_group_name().
 struct create_app {
   std::string name;
   std::uint32_t version = 0;
@@ -121,9 +121,27 @@ struct confirm_deletion {
   generation order;
 };
 
+// ---- rescue -------------------------------------------------------------------------------------
+
+/// The first entry after a rescue of the directory, which may have lost entries. Pauses placement,
+/// ends all moves, withdraws all deletion orders and marks the `lost` nodes as down. Then adopt
+/// each group's actual configuration, and remove the lost nodes.
+struct reset_after_rescue {
+  node_list lost;
+};
+
+/// Replaces a shard that has no surviving replica with an empty one, under the same name and a new
+/// id. Placement must be paused or disabled.
+struct recreate_shard {
+  group_id group;
+  new_group replacement;
+};
+
+/// The position of each alternative is its number in the log: only append.
 using command =
     std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
                  adopt_group, activate_version, remove_app, remove_group, enable_placement,
-                 set_paused, move_group, cancel_move, report_converged, confirm_deletion>;
+                 set_paused, move_group, cancel_move, report_converged, confirm_deletion,
+                 reset_after_rescue, recreate_shard>;
 
 }  // namespace troupe::placement

@@ -50,6 +50,8 @@ struct node_description {
   std::string zone;
   std::uint32_t weight = 1;
   std::map<std::string, version_range> supported;  ///< apps and processors, by name
+  /// Of the apps in `supported`. A name that is missing here is a plain processor.
+  std::map<std::string, std::uint32_t> shard_counts{};
   friend bool operator==(const node_description&, const node_description&) = default;
 };
 
@@ -83,14 +85,16 @@ enum class move_reason : std::uint8_t {
   node_lost,
   node_draining,
   requested,    ///< by an operator
-  voter_count,  ///< the group has too many or too few voters, or a shard has learners
+  voter_count,  ///< the group should have another number of voters, or a shard has learners
   zone_spread,
   load,
+  missing_voter,  ///< the group has fewer than three voters
 };
 
 struct move_record {
   move_reason reason = move_reason::requested;
   node_list nodes;  ///< those that the move counts against
+  std::uint64_t started_ms = 0;
   friend bool operator==(const move_record&, const move_record&) = default;
 };
 
