@@ -82,6 +82,8 @@ class group {
   [[nodiscard]] const std::string& name() const { return name_; }
   /// Identifies the node or client that carries the requests.
   [[nodiscard]] const group_backend* backend() const { return backend_.get(); }
+  /// Another group of the same node or client.
+  [[nodiscard]] group sibling(std::string name) const { return {std::move(name), backend_}; }
 
   /// Replicates `command` and passes it to processor::apply(). On success the command is durable on
   /// a majority. After an error that is_retriable() it was not applied. After outcome_unknown it

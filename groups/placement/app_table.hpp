@@ -25,6 +25,9 @@ struct app_spec {
   std::function<group_spec(std::uint32_t shard, raft::group_id id)> make_replica;
   /// Whatever the layer above keeps per app, whether or not this node holds a shard.
   std::shared_ptr<void> host;
+  /// Like those of a request_gate, for `host`.
+  std::function<void()> drain = [] {};
+  std::function<void()> stop = [] {};
 };
 
 using app_spec_ptr = std::shared_ptr<const app_spec>;
