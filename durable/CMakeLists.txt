@@ -4,5 +4,5 @@ troupe_merge_units(durable_host durable_0 durable_api_0)
 file(GLOB testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 troupe_folder(durable WITHOUT ${testing_sources}
               DEPENDS troupe::groups PRIVATE_DEPENDS
-              $<BUILD_INTERFACE:msgpackc-cxx> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+              PkgConfig::XXHASH $<BUILD_INTERFACE:msgpackc-cxx> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 add_subdirectory(testing)

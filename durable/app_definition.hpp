@@ -102,13 +102,14 @@ struct effect_definition {
 
 /// Immutable once app::definition() has returned it.
 struct app_definition {
-  std::string name;  ///< also the name of the shard's group
+  std::string name;  ///< see codec::shard_group_name() for the names of its groups
   std::uint32_t version = 1;
   std::uint32_t oldest_version = 1;
   std::chrono::milliseconds idempotency_key_ttl{};
   by_name<actor_definition> actors;
   by_name<effect_definition> effects;
   durable::schema schema;  ///< of `version`
+  std::uint32_t shard_count = 1;
 
   /// Null if there is none.
   [[nodiscard]] const actor_definition* find_actor(std::string_view type) const;

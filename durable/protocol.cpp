@@ -1,5 +1,7 @@
 #include "durable/protocol.hpp"
 
+#include <xxhash.h>
+
 #include <array>
 #include <charconv>
 
@@ -25,6 +27,7 @@ void fields(auto& f, codec::is<call_command> auto& m) {
 
 void fields(auto& f, codec::is<declare_command> auto& m) {
   f("schema", m.schema, codec::as::binary{});
+  final_place(f, m.place);
 }
 
 void fields(auto& f, codec::is<effect_done_command> auto& m) {
@@ -37,6 +40,30 @@ void fields(auto& f, codec::is<effect_done_command> auto& m) {
 void fields(auto& f, codec::is<resolve_command> auto& m) {
   f("id", m.id);
   f("retry", m.retry);
+}
+
+void fields(auto& f, codec::is<receive_command> auto& m) {
+  f("from", m.from);
+  f("to", m.to, as_shard_index);
+  f("version", m.version);
+  f("received", m.received);
+  f("queued_bytes", m.queued_bytes);
+  f("messages", m.messages, codec::as::list{page_items_max, "message", codec::as::tuple{3}});
+}
+
+void fields(auto& f, codec::is<channel_position> auto& m) {
+  f("peer", m.peer, as_shard_index);
+  f("sequence", m.sequence);
+}
+
+constexpr codec::as::list channel_position_list{shard_count_max, "position", codec::as::tuple{2}};
+
+void fields(auto& f, codec::is<acknowledge_command> auto& m) {
+  f("received", m.received, channel_position_list);
+}
+
+void fields(auto& f, codec::is<resync_command> auto& m) {
+  f("to", m.to, as_shard_index);
 }
 
 template <class Empty>
@@ -78,6 +105,10 @@ void fields(auto& f, codec::is<dead_letters_query> auto& m) {
   f("limit", m.limit, codec::as::limit{page_items_max});
 }
 
+void fields(auto& f, codec::is<batches_query> auto& m) {
+  f("after", m.after, channel_position_list);
+}
+
 void fields(auto& f, codec::is<published_event> auto& m) {
   f("value", m.value, codec::as::binary{});
   f("cursor", m.cursor);
@@ -95,21 +126,6 @@ void fields(auto& f, codec::is<actors_reply> auto& m) {
   f("next", m.next);
 }
 
-/// In a list, the length of an item's array says whether it has a trace.
-struct as_listed_item {
-  static constexpr std::size_t untraced_fields = 18;
-
-  static void write(codec::field_writer& w, const work_item& item) {
-    w.array(untraced_fields + (item.trace.empty() ? 0 : 1));
-    fields(w, item);
-  }
-  static void read(codec::field_reader& r, std::string_view field, work_item& item) {
-    const auto count = r.array(field, untraced_fields + 1);
-    r.require(count >= untraced_fields, "item: has too few fields");
-    count == untraced_fields ? fields_before_trace(r, item) : fields(r, item);
-  }
-};
-
 constexpr codec::as::list work_item_list{page_items_max, "item", as_listed_item{}};
 
 void fields(auto& f, codec::is<inspect_reply> auto& m) {
@@ -126,6 +142,31 @@ void fields(auto& f, codec::is<work_reply> auto& m) {
   f("has_more", m.has_more);
 }
 
+void fields(auto& f, codec::is<receive_reply> auto& m) {
+  f("received", m.received);
+}
+
+void fields(auto& f, codec::is<acknowledge_reply> auto& m) {
+  f("has_more", m.has_more);
+}
+
+void fields(auto& f, codec::is<channels_reply> auto& m) {
+  f("place", m.place);
+  f("channels", m.channels, codec::as::list{shard_count_max, "channel", codec::as::tuple{9}});
+}
+
+void fields(auto& f, codec::is<outgoing_batch> auto& m) {
+  f("to", m.to, as_shard_index);
+  f("command", m.command, codec::as::binary{});
+  f("sent", m.sent);
+  f("size", m.size);
+}
+
+void fields(auto& f, codec::is<batches_reply> auto& m) {
+  f("outgoing_added", m.outgoing_added);
+  f("batches", m.batches, codec::as::list{shard_count_max, "batch", codec::as::tuple{5}});
+}
+
 namespace {
 
 constexpr char request_format = 1;
@@ -138,9 +179,9 @@ constexpr std::size_t command_header_bytes = 18;
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
 static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
-              static_cast<std::size_t>(operation::start));
+              static_cast<std::size_t>(operation::resync));
 static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
-              static_cast<std::size_t>(operation::list_dead_letters));
+              static_cast<std::size_t>(operation::read_batches));
 
 /// Which alternative of `Variant` the bytes claim to be.
 template <class Variant>
@@ -193,6 +234,44 @@ void set_stamp(std::string& command, const leader_stamp& stamp) {
   if (!command_alternative(command)) return;
   codec::store_big_endian(stamp.time_ms, command.data() + stamp_time_offset);
   codec::store_big_endian(stamp.origin, command.data() + stamp_origin_offset);
+}
+
+std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count) {
+  if (shard_count == 1) return 0;
+  std::string name;
+  name.reserve(type.size() + 1 + key.size());
+  name.append(type).append(1, '/').append(key);
+  const auto slot = XXH64(name.data(), name.size(), 0) >> 48U;
+  return static_cast<std::uint32_t>((slot * shard_count) >> 16U);
+}
+
+bool final_place(codec::field_writer& w, const shard_place& place) {
+  if (place.count > 1) fields(w, place);
+  return place.count > 1;
+}
+
+bool final_place(codec::field_reader& r, shard_place& place) {
+  if (r.bytes_left() == 0) return false;
+  fields(r, place);
+  r.require(place.count > 1, "shard count: must be left out if it is 1");
+  return true;
+}
+
+void as_shard_set::write(codec::field_writer& w, const std::bitset<shard_count_max>& shards) {
+  std::string bytes;
+  for (auto rest = shards; rest.any(); rest >>= 8) {
+    bytes += static_cast<char>((rest & std::bitset<shard_count_max>(0xff)).to_ulong());
+  }
+  w.binary(bytes);
+}
+
+void as_shard_set::read(codec::field_reader& r, std::string_view field,
+                        std::bitset<shard_count_max>& shards) {
+  std::size_t shift = 0;
+  for (const char byte : r.binary(field, shard_count_max / 8)) {
+    shards |= std::bitset<shard_count_max>(static_cast<unsigned char>(byte)) << shift;
+    shift += 8;
+  }
 }
 
 std::string to_string(const event_cursor& cursor) {
@@ -288,11 +367,19 @@ template std::string encode_reply(const shard_status&);
 template std::string encode_reply(const actors_reply&);
 template std::string encode_reply(const inspect_reply&);
 template std::string encode_reply(const work_reply&);
+template std::string encode_reply(const receive_reply&);
+template std::string encode_reply(const acknowledge_reply&);
+template std::string encode_reply(const channels_reply&);
+template std::string encode_reply(const batches_reply&);
 template raft::expected<call_reply, error> decode_reply(std::string_view);
 template raft::expected<poll_reply, error> decode_reply(std::string_view);
 template raft::expected<shard_status, error> decode_reply(std::string_view);
 template raft::expected<actors_reply, error> decode_reply(std::string_view);
 template raft::expected<inspect_reply, error> decode_reply(std::string_view);
 template raft::expected<work_reply, error> decode_reply(std::string_view);
+template raft::expected<receive_reply, error> decode_reply(std::string_view);
+template raft::expected<acknowledge_reply, error> decode_reply(std::string_view);
+template raft::expected<channels_reply, error> decode_reply(std::string_view);
+template raft::expected<batches_reply, error> decode_reply(std::string_view);
 
 }  // namespace troupe::durable

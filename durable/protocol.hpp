@@ -5,6 +5,7 @@
 // handler's rejection is recorded, so it travels inside a successful result, in call_reply.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -27,10 +28,15 @@ enum class operation : std::uint8_t {
   deliver = 3,
   tick = 4,
   effect_done = 5,
+  receive = 9,
+  acknowledge = 10,
   // Commands of administrators.
   resolve = 6,
   reset_time = 7,
   start = 8,
+  hold = 11,
+  release = 12,
+  resync = 13,
   // Queries of clients.
   query = 64,
   poll = 65,
@@ -41,6 +47,8 @@ enum class operation : std::uint8_t {
   inspect = 69,
   list_effects = 70,
   list_dead_letters = 71,
+  list_channels = 72,
+  read_batches = 73,
 };
 
 /// Nullopt if the bytes do not start like a request. Does not validate the rest.
@@ -69,6 +77,28 @@ struct actor_address {
   friend auto operator<=>(const actor_address&, const actor_address&) = default;
 };
 
+inline constexpr std::uint32_t shard_count_max = 256;
+
+constexpr bool is_valid_shard_count(std::uint32_t count) {
+  return count >= 1 && count <= shard_count_max && (count & (count - 1)) == 0;
+}
+
+/// The shard that owns an actor. Its slot is the top 16 bits of XXH64 of `type/key`, and the shards
+/// own equal ranges of slots, in order. On disk: do not change.
+std::uint32_t shard_of(std::string_view type, std::string_view key, std::uint32_t shard_count);
+
+/// The shard that issued the ID of a request, timer, effect or dead letter.
+constexpr std::uint32_t shard_of_id(std::uint64_t id, std::uint32_t shard_count) {
+  return static_cast<std::uint32_t>(id % shard_count);
+}
+
+/// Which of an app's shards.
+struct shard_place {
+  std::uint32_t index = 0;
+  std::uint32_t count = 1;
+  friend bool operator==(const shard_place&, const shard_place&) = default;
+};
+
 /// A place between two events of a shard. The default is the start of a new shard.
 struct event_cursor {
   std::uint64_t epoch = 0;    ///< counts the terms and restores in the shard's history
@@ -93,6 +123,37 @@ struct call_id {
 inline constexpr std::size_t lane_bytes = 16;
 inline constexpr std::size_t caller_bytes_max = 1024;
 
+/// The values are stored: never renumber them.
+enum class work_kind : std::uint8_t {
+  message = 0,
+  request = 1,
+  response = 2,
+  timer = 3,
+  effect = 4
+};
+std::string_view name_of(work_kind kind);
+
+/// A queued message, a timer, an effect, or the dead letter that one of them became.
+struct work_item {
+  work_kind kind = work_kind::message;
+  std::uint64_t id = 0;       ///< of the request, timer or effect; a response repeats it
+  std::uint64_t time_ms = 0;  ///< when a timer is due; otherwise when the item was created
+  actor_address actor{};      ///< the receiver; for a timer or an effect, its owner
+  actor_address sender{};     ///< of a message or request
+  std::string name{};         ///< of the receiver's handler, or of the effect
+  std::string payload{};
+  error failure{};  ///< a response's error
+  std::string timer_name{};
+  std::string effect_key{};  ///< attempt::key
+  // Only in a dead letter.
+  std::uint64_t dead_letter_id = 0;
+  std::uint64_t failed_ms = 0;
+  error reason{};
+  bool can_retry = false;  ///< false if the sender has already received the error
+
+  std::string trace{};  ///< see trace_link.hpp
+};
+
 // Commands.
 
 /// Runs a public command handler. Reply: call_reply. Errors: invalid_argument, too_large,
@@ -107,11 +168,43 @@ struct call_command {
   std::string trace{};  ///< see trace_link.hpp
 };
 
+/// One message of a channel, the queue from one shard to another.
+struct channel_message {
+  std::uint64_t sequence = 0;       ///< rises, but not always by one
+  std::uint64_t previous = 0;       ///< the sequence of its predecessor; 0 for the first
+  std::optional<work_item> item{};  ///< nullopt after a resync_command
+};
+
+/// Handles the messages of another shard that have not been handled yet, as far as the entry's
+/// budget lasts. Reply: receive_reply. Errors: overloaded if the sender must try again later;
+/// invalid_argument.
+struct receive_command {
+  shard_place from{};
+  std::uint32_t to = 0;
+  std::uint32_t version = 1;  ///< the sender's
+  // The sender's channel::received and channel::queued for this pair of shards.
+  std::uint64_t received = 0;
+  std::uint64_t queued_bytes = 0;
+  std::vector<channel_message> messages{};
+};
+
+/// How far another shard has received this one's messages.
+struct channel_position {
+  std::uint32_t peer = 0;
+  std::uint64_t sequence = 0;
+};
+
+/// Deletes messages that have been received. Reply: acknowledge_reply.
+struct acknowledge_command {
+  std::vector<channel_position> received{};
+};
+
 // The reply to each of the following commands is a shard_status.
 
 /// Stores the schema of the active version.
 struct declare_command {
   std::string schema{};
+  shard_place place{};
 };
 /// Handles the oldest queued messages.
 struct deliver_command {};
@@ -133,10 +226,22 @@ struct resolve_command {
 struct reset_time_command {};
 /// Starts a restored app. Does nothing if the app is running.
 struct start_command {};
+/// Rejects each receive_command for the next hold_ms, so that a backup can save all shards. Like
+/// release_command, it does nothing in a shard that is not running.
+struct hold_command {};
+inline constexpr std::uint64_t hold_ms = 10'000;
+/// Ends a hold.
+struct release_command {};
+/// Sends an empty message to another shard. If either has lost history, the receiver records the
+/// gap, and the channel then satisfies the condition for a backup again.
+struct resync_command {
+  std::uint32_t to = 0;
+};
 
 using shard_command =
     std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
-                 resolve_command, reset_time_command, start_command>;
+                 resolve_command, reset_time_command, start_command, receive_command,
+                 acknowledge_command, hold_command, release_command, resync_command>;
 
 // Queries.
 
@@ -183,9 +288,16 @@ struct dead_letters_query {
   std::uint64_t from = 0;
   std::uint32_t limit = 100;
 };
+/// Reply: channels_reply.
+struct channels_query {};
+/// The next batch for each of these shards. Reply: batches_reply.
+struct batches_query {
+  std::vector<channel_position> after{};
+};
 
-using shard_query = std::variant<actor_query, poll_query, schema_query, status_query, actors_query,
-                                 inspect_query, effects_query, dead_letters_query>;
+using shard_query =
+    std::variant<actor_query, poll_query, schema_query, status_query, actors_query, inspect_query,
+                 effects_query, dead_letters_query, channels_query, batches_query>;
 
 // Replies.
 
@@ -242,41 +354,22 @@ struct shard_status {
   queue_size dead_letters{};
   std::uint64_t dead_letters_dropped = 0;  ///< over the shard's life, for lack of space
 
+  // The rest keeps its defaults in an app with one shard.
+  shard_place place{};
+  queue_size outgoing{};                        ///< the messages that are queued for other shards
+  std::uint64_t oldest_outgoing_ms = 0;         ///< when the oldest of them was sent; 0 if none
+  std::uint64_t outgoing_added = 0;             ///< over the shard's life
+  std::bitset<shard_count_max> destinations{};  ///< for which messages are queued
+  std::uint64_t held_until_ms = 0;
+  /// How often a message did not follow the last one received, because a shard had lost history.
+  std::uint64_t gaps = 0;
+  std::uint64_t last_gap_ms = 0;
+  std::uint32_t last_gap_from = 0;
+
   /// Whether the shard was restored from another cluster and has not been started.
   [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {
     return position > 1 && origin != own_origin;
   }
-};
-
-/// The values are stored: never renumber them.
-enum class work_kind : std::uint8_t {
-  message = 0,
-  request = 1,
-  response = 2,
-  timer = 3,
-  effect = 4
-};
-std::string_view name_of(work_kind kind);
-
-/// A queued message, a timer, an effect, or the dead letter that one of them became.
-struct work_item {
-  work_kind kind = work_kind::message;
-  std::uint64_t id = 0;       ///< of the request, timer or effect; a response repeats it
-  std::uint64_t time_ms = 0;  ///< when a timer is due; otherwise when the item was created
-  actor_address actor{};      ///< the receiver; for a timer or an effect, its owner
-  actor_address sender{};     ///< of a message or request
-  std::string name{};         ///< of the receiver's handler, or of the effect
-  std::string payload{};
-  error failure{};  ///< a response's error
-  std::string timer_name{};
-  std::string effect_key{};  ///< attempt::key
-  // Only in a dead letter.
-  std::uint64_t dead_letter_id = 0;
-  std::uint64_t failed_ms = 0;
-  error reason{};
-  bool can_retry = false;  ///< false if the sender has already received the error
-
-  std::string trace{};  ///< see trace_link.hpp
 };
 
 struct actors_reply {
@@ -299,6 +392,44 @@ struct work_reply {
   bool has_more = false;
 };
 
+struct receive_reply {
+  std::uint64_t received = 0;  ///< channel::received
+};
+
+struct acknowledge_reply {
+  bool has_more = false;  ///< the entry's budget did not suffice
+};
+
+/// A shard's row for one other shard. The numbers are sequences; 0 is none.
+struct channel {
+  std::uint32_t peer = 0;
+  std::uint64_t sent = 0;          ///< the last message that was queued for the peer
+  std::uint64_t acknowledged = 0;  ///< the last one that was deleted
+  std::uint64_t received = 0;      ///< the last message from the peer that was handled
+  queue_size queued{};
+  std::uint64_t oldest_ms = 0;  ///< when the oldest queued message was sent; 0 if none
+  std::uint64_t gaps = 0;       ///< in the messages from the peer
+  std::uint64_t history = 0;    ///< event_cursor::history when `sent` was queued
+};
+
+struct channels_reply {
+  shard_place place{};
+  std::vector<channel> channels{};  ///< by peer; without those that were never used
+};
+
+struct outgoing_batch {
+  std::uint32_t to = 0;
+  std::string command{};   ///< an encoded receive_command; empty if no message is left
+  std::uint64_t sent = 0;  ///< channel::sent
+  queue_size size{};       ///< of the messages in `command`
+};
+
+struct batches_reply {
+  std::uint64_t outgoing_added = 0;  ///< of the state that was read
+  /// In the order of the query, but only as many as fit in one reply.
+  std::vector<outgoing_batch> batches{};
+};
+
 std::string encode(const shard_command& command);
 std::string encode(const shard_query& query);
 
@@ -311,7 +442,7 @@ struct stamped_command {
 raft::expected<stamped_command, error> decode_command(std::string_view bytes);
 raft::expected<shard_query, error> decode_query(std::string_view bytes);
 
-/// For call_reply, poll_reply, shard_status, actors_reply, inspect_reply and work_reply.
+/// For shard_status and the types whose names end in `_reply`.
 template <class Reply>
 std::string encode_reply(const Reply& reply);
 template <class Reply>

@@ -69,7 +69,27 @@ void fields(auto& f, codec::is<call_reply> auto& m) {
   f("position", m.position);
 }
 
-void fields(auto& f, codec::is<shard_status> auto& m) {
+void fields(auto& f, codec::is<shard_place> auto& m) {
+  f("shard", m.index);
+  f("shard count", m.count);
+  f.require(is_valid_shard_count(m.count) && m.index < m.count, "shard: does not exist");
+}
+
+/// Starts the last part of a record, which is left out in an app with one shard. Returns whether
+/// that part is present.
+bool final_place(codec::field_writer& w, const shard_place& place);
+bool final_place(codec::field_reader& r, shard_place& place);
+
+inline constexpr codec::as::at_most as_shard_index{shard_count_max - 1};
+
+/// The rule for a set of shards: one bit each, lowest first, without the zero bytes at the end.
+struct as_shard_set {
+  static void write(codec::field_writer& w, const std::bitset<shard_count_max>& shards);
+  static void read(codec::field_reader& r, std::string_view field,
+                   std::bitset<shard_count_max>& shards);
+};
+
+void fields_before_place(auto& f, codec::is<shard_status> auto& m) {
   f("position", m.position);
   f("now_ms", m.now_ms);
   f("origin", m.origin);
@@ -88,6 +108,23 @@ void fields(auto& f, codec::is<shard_status> auto& m) {
   f("idempotency_keys", m.idempotency_keys);
   f("dead_letters", m.dead_letters);
   f("dead_letters_dropped", m.dead_letters_dropped);
+}
+
+void fields_from_place(auto& f, codec::is<shard_status> auto& m) {
+  if (!final_place(f, m.place)) return;
+  f("outgoing", m.outgoing);
+  f("oldest_outgoing_ms", m.oldest_outgoing_ms);
+  f("outgoing_added", m.outgoing_added);
+  f("destinations", m.destinations, as_shard_set{});
+  f("held_until_ms", m.held_until_ms);
+  f("gaps", m.gaps);
+  f("last_gap_ms", m.last_gap_ms);
+  f("last_gap_from", m.last_gap_from, as_shard_index);
+}
+
+void fields(auto& f, codec::is<shard_status> auto& m) {
+  fields_before_place(f, m);
+  fields_from_place(f, m);
 }
 
 void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
@@ -110,6 +147,38 @@ void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
 void fields(auto& f, codec::is<work_item> auto& m) {
   fields_before_trace(f, m);
   f("trace", m.trace, as_final_trace{});
+}
+
+/// In a list, the length of an item's array says whether it has a trace.
+struct as_listed_item {
+  static constexpr std::size_t untraced_fields = 18;
+
+  static void write(codec::field_writer& w, const work_item& item) {
+    w.array(untraced_fields + (item.trace.empty() ? 0 : 1));
+    fields(w, item);
+  }
+  static void read(codec::field_reader& r, std::string_view field, work_item& item) {
+    const auto count = r.array(field, untraced_fields + 1);
+    r.require(count >= untraced_fields, "item: has too few fields");
+    count == untraced_fields ? fields_before_trace(r, item) : fields(r, item);
+  }
+};
+
+void fields(auto& f, codec::is<channel_message> auto& m) {
+  f("sequence", m.sequence);
+  f("previous", m.previous);
+  f("item", m.item, codec::as::optional{as_listed_item{}});
+}
+
+void fields(auto& f, codec::is<channel> auto& m) {
+  f("peer", m.peer, as_shard_index);
+  f("sent", m.sent);
+  f("acknowledged", m.acknowledged);
+  f("received", m.received);
+  f("queued", m.queued);
+  f("oldest_ms", m.oldest_ms);
+  f("gaps", m.gaps);
+  f("history", m.history);
 }
 
 template <class Record>

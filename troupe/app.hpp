@@ -59,6 +59,13 @@ class app {
     return *this;
   }
 
+  /// Spreads the actors over this many Raft groups: a power of two from 1, the default, to 256. It
+  /// cannot change once the app has been created.
+  app& shards(int count) {
+    shard_count_ = count;
+    return *this;
+  }
+
   /// Adds the handler for context::effect(Request). It is called as handler(request, attempt) on
   /// the leader, from several threads at once, and may block. It returns void, a T or an
   /// outcome<T>. After an exception it is retried; after a rejection or a permanent_error it is
@@ -98,6 +105,7 @@ class app {
 
   std::string name_;
   app_options options_;
+  int shard_count_ = 1;
   std::vector<durable::actor_definition> actors_;
   std::vector<durable::effect_definition> effects_;
 };

@@ -4,6 +4,7 @@
 
 #include "codec/group_name.hpp"
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/protocol.hpp"
 
 namespace troupe {
 
@@ -26,6 +27,15 @@ void check_app_options(const std::string& name, const app_options& options) {
     throw std::invalid_argument("idempotency_key_ttl is " + std::to_string(ttl.count()) +
                                 " ms; it must be from 1 s to 365 days");
   }
+}
+
+std::uint32_t checked_shard_count(int count) {
+  if (count < 1 || !durable::is_valid_shard_count(static_cast<std::uint32_t>(count))) {
+    throw std::invalid_argument("shards is " + std::to_string(count) +
+                                "; it must be a power of two from 1 to " +
+                                std::to_string(durable::shard_count_max));
+  }
+  return static_cast<std::uint32_t>(count);
 }
 
 durable::schema schema_of_app(const durable::app_definition& app) {
@@ -89,6 +99,7 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     defined->version = options_.version;
     defined->oldest_version = options_.oldest_version;
     defined->idempotency_key_ttl = options_.idempotency_key_ttl;
+    defined->shard_count = checked_shard_count(shard_count_);
     defined->actors = index_definitions("actor type", actors_);
     defined->effects = index_definitions("effect", effects_);
     defined->schema = schema_of_app(*defined);

@@ -46,6 +46,7 @@ void driver::set_active_version(std::uint32_t version) {
 }
 
 void driver::completed(std::uint64_t request_id, const result& outcome) {
+  if (channels_.completed(request_id, outcome)) return;
   const auto request = requests_.extract(request_id);
   if (!request) return;
   const auto what = request.mapped();
@@ -119,6 +120,8 @@ driver_output driver::take_output(std::uint64_t now_ms) {
     propose_due_work(out, now_ms);
     propose_results(out);
     fetch_effects(out, now_ms);
+    out.wake_ms = std::min(
+        out.wake_ms, channels_.take_requests(*status_, now_ms, last_request_id_, out.requests));
   }
   return out;
 }
@@ -176,7 +179,8 @@ void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   const auto version = std::max(active_version_, status_->version);
   if (app_->version == version && status_->schema_version < version &&
       count(purpose::declare) == 0) {
-    send(out, {purpose::declare}, encode(declare_command{encode_schema(app_->schema)}));
+    send(out, {purpose::declare},
+         encode(declare_command{encode_schema(app_->schema), status_->place}));
   }
 
   const shard_limits limits;

@@ -15,6 +15,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
+#include "durable/shard/channel_sender.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
@@ -32,13 +33,6 @@ struct driver_options {
   /// earlier leader may have run it, and the receiver may have forgotten its key.
   std::uint64_t last_attempt_ms = 82'800'000;
   std::uint64_t pause_ms = 100;  ///< after a failed request; doubles up to 8 times this
-};
-
-/// Send it to the shard's group, and report its result with completed(), exactly once.
-struct driver_request {
-  std::uint64_t id = 0;
-  bool is_query = false;  ///< a local query is enough; otherwise propose it, with a stamp
-  std::string bytes{};
 };
 
 /// Run it on a worker thread, and report its result with attempt_finished(), exactly once.
@@ -119,6 +113,7 @@ class driver {
   std::uint32_t active_version_ = 1;
   std::uint64_t last_request_id_ = 0;
   std::map<std::uint64_t, in_flight> requests_;
+  channel_sender channels_;
 
   bool has_failed_ = false;  ///< since the last output
   std::uint64_t pause_ms_ = 0;

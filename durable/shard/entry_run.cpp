@@ -1,24 +1,34 @@
 #include "durable/shard/entry_run.hpp"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 
 #include "codec/checksum.hpp"
+#include "codec/group_name.hpp"
 #include "durable/shard/call_record.hpp"
+#include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
 namespace {
 
-std::string id_of_entry(const app_definition& app, const command& entry,
+std::string id_of_entry(const app_definition& app, const shard_place& place, const command& entry,
                         const leader_stamp& stamp) {
   std::string id;
   id.reserve(4 * sizeof(std::uint64_t) + app.name.size());
   for (const auto part : {stamp.origin, entry.term.value(), entry.index.value(), stamp.time_ms}) {
     append_number(id, part);
   }
-  id.append(app.name);
+  id.append(codec::shard_group_name(app.name, place.index, place.count));
   return id;
+}
+
+error full_queue(const std::string& what, std::uint64_t limit, bool is_call) {
+  return {is_call ? error_code::overloaded : error_code::too_large,
+          "the app has more than " + std::to_string(limit) + " bytes of " + what,
+          {}};
 }
 
 }  // namespace
@@ -30,7 +40,7 @@ entry_run::entry_run(const app_definition& app, const schema& active, shard_writ
       entry_(entry),
       stamp_(stamp),
       is_skipped_(is_skipped),
-      entry_id_(id_of_entry(app, entry, stamp)),
+      entry_id_(id_of_entry(app, w.record.status.place, entry, stamp)),
       scope_{app, w.batch, w.record, w.limits, entry_id_},
       messages_(w),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
@@ -65,21 +75,27 @@ bool entry_run::has_budget() const {
          written_bytes_ < w_.limits.entry_written_bytes_max;
 }
 
-error entry_run::check_queues(std::uint64_t message_bytes, std::uint64_t effect_bytes,
-                              bool is_call) const {
-  const auto check = [&](std::string_view what, const queue_size& queue, std::uint64_t added,
-                         std::uint64_t limit) -> error {
-    if (added == 0 || queue.bytes <= limit) return {};
-    return {is_call ? error_code::overloaded : error_code::too_large,
-            "the app has more than " + std::to_string(limit) + " bytes of " + std::string(what),
-            {}};
-  };
-  const auto& limits = w_.limits;
-  auto full = check("queued messages", w_.record.status.messages, message_bytes,
-                    is_call ? limits.message_bytes_soft : limits.message_bytes_hard);
-  if (full.code != error_code::ok) return full;
-  return check("pending effects", w_.record.status.effects, effect_bytes,
-               is_call ? limits.effect_bytes_soft : limits.effect_bytes_hard);
+error entry_run::check_messages(const actor_address& receiver, bool is_call) const {
+  const auto limit = is_call ? w_.limits.message_bytes_soft : w_.limits.message_bytes_hard;
+  if (messages_.queued_bytes(receiver) <= limit) return {};
+  const auto shards = w_.record.status.place.count;
+  const auto to = std::to_string(shard_of(receiver.type, receiver.key, shards));
+  return full_queue(shards == 1 ? "queued messages" : "queued messages for shard " + to, limit,
+                    is_call);
+}
+
+error entry_run::check_effects(bool is_call) const {
+  const auto limit = is_call ? w_.limits.effect_bytes_soft : w_.limits.effect_bytes_hard;
+  if (w_.record.status.effects.bytes <= limit) return {};
+  return full_queue("pending effects", limit, is_call);
+}
+
+error entry_run::check_queues(const handler_run& run, bool is_call) const {
+  for (const auto& message : run.messages()) {
+    auto full = check_messages(message.actor, is_call);
+    if (full.code != error_code::ok) return full;
+  }
+  return run.effect_bytes() == 0 ? error{} : check_effects(is_call);
 }
 
 /// Never 0 for traced work, because W3C Trace Context forbids that span ID.
@@ -112,7 +128,7 @@ void entry_run::conclude(handler_run& run, const run_result& result, handler_rep
 }
 
 reply entry_run::operator()(const call_command& call) {
-  auto problem = check_address(active_, call.actor);
+  auto problem = check_own_address(scope_, active_, call.actor);
   if (problem.code == error_code::ok && !call.idempotency_key.empty()) {
     problem = check_key("idempotency key", call.idempotency_key);
   }
@@ -129,7 +145,7 @@ reply entry_run::operator()(const call_command& call) {
   run.set_trace(next_trace_link(call.trace, span));
   auto result = invoke(run, *target->type, *target->handler, {.message = call.message});
   if (result.how == handler_report::result::returned) {
-    problem = check_queues(run.message_bytes(), run.effect_bytes(), true);
+    problem = check_queues(run, true);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   }
   conclude(run, result,
@@ -164,8 +180,8 @@ run_result entry_run::run_item(const work_item& item, const actor_definition* ty
     // A response counts only if it would grow the outbox, so that requests can always drain it.
     const bool is_growing =
         item.kind == work_kind::request && result.response.size() > size_of(item);
-    auto full = check_queues(run.message_bytes() + (is_growing ? result.response.size() : 0),
-                             run.effect_bytes(), false);
+    auto full = check_queues(run, false);
+    if (full.code == error_code::ok && is_growing) full = check_messages(item.sender, false);
     if (full.code != error_code::ok) result = failed(std::move(full));
   }
   conclude(run, result,
@@ -292,8 +308,7 @@ reply entry_run::operator()(const resolve_command& resolve) {
   if (!resolve.retry) return finish_with_status();
 
   const bool is_effect = letter->kind == work_kind::effect;
-  auto full =
-      check_queues(is_effect ? 0 : size_of(*letter), is_effect ? size_of(*letter) : 0, true);
+  auto full = is_effect ? check_effects(true) : check_messages(letter->actor, true);
   if (full.code != error_code::ok) return failed_reply(std::move(full));
   letter->time_ms = w_.now_ms();
   letter->dead_letter_id = 0;
@@ -311,6 +326,10 @@ reply entry_run::operator()(const resolve_command& resolve) {
 
 reply entry_run::operator()(const declare_command& declare) {
   begin_writing();
+  if (w_.record.status.schema_version == 0) {
+    w_.record.status.place = declare.place;
+    w_.record.status.next_id = declare.place.count + declare.place.index;
+  }
   if (w_.record.status.schema_version < entry_.version) {
     w_.batch.put(row_key(row_kind::schema), declare.schema);
     w_.record.schema_hash = hash_of_schema(declare.schema);
@@ -328,6 +347,56 @@ reply entry_run::operator()(const reset_time_command& /*reset*/) {
 reply entry_run::operator()(const start_command& /*start*/) {
   begin_writing();
   w_.summary.is_reloaded = true;
+  return finish_with_status();
+}
+
+reply entry_run::operator()(const receive_command& batch) {
+  auto problem = check_batch(w_, batch, stamp_.time_ms);
+  if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+  const auto from = batch.from.index;
+  const auto received = load_channel(w_.batch, from).received;
+  const auto first =
+      std::ranges::upper_bound(batch.messages, received, {}, &channel_message::sequence);
+  if (first == batch.messages.end()) return reply::ok(encode_reply(receive_reply{received}));
+
+  begin_writing();
+  delete_received(w_, std::array{channel_position{from, batch.received}});
+  auto next = first;
+  for (; next != batch.messages.end() && has_budget(); ++next) {
+    if (next->item) handle(*next->item);
+  }
+  mark_received(w_, from, {first, next});
+  deliver_own_messages();
+  finish_writing();
+  return reply::ok(encode_reply(receive_reply{std::prev(next)->sequence}));
+}
+
+reply entry_run::operator()(const acknowledge_command& acknowledge) {
+  begin_writing();
+  const bool is_complete = delete_received(w_, acknowledge.received);
+  finish_writing();
+  return reply::ok(encode_reply(acknowledge_reply{!is_complete}));
+}
+
+reply entry_run::operator()(const hold_command& /*hold*/) {
+  begin_writing();
+  if (w_.record.status.place.count > 1) w_.record.status.held_until_ms = stamp_.time_ms + hold_ms;
+  return finish_with_status();
+}
+
+reply entry_run::operator()(const release_command& /*release*/) {
+  begin_writing();
+  w_.record.status.held_until_ms = 0;
+  return finish_with_status();
+}
+
+reply entry_run::operator()(const resync_command& resync) {
+  const auto& place = w_.record.status.place;
+  if (resync.to >= place.count || resync.to == place.index) {
+    return failed_reply(error_code::invalid_argument, "to: is not another shard of the app");
+  }
+  begin_writing();
+  resync_channel(w_, resync.to);
   return finish_with_status();
 }
 

@@ -25,6 +25,11 @@ class entry_run {
   reply operator()(const resolve_command& resolve);
   reply operator()(const reset_time_command& reset);
   reply operator()(const start_command& start);
+  reply operator()(const receive_command& batch);
+  reply operator()(const acknowledge_command& acknowledge);
+  reply operator()(const hold_command& hold);
+  reply operator()(const release_command& release);
+  reply operator()(const resync_command& resync);
 
   /// False after a reply that needed no write, such as a repeated response.
   [[nodiscard]] bool has_written() const { return has_written_; }
@@ -35,8 +40,9 @@ class entry_run {
   reply finish_with_status();
 
   [[nodiscard]] bool has_budget() const;
-  [[nodiscard]] error check_queues(std::uint64_t message_bytes, std::uint64_t effect_bytes,
-                                   bool is_call) const;
+  [[nodiscard]] error check_messages(const actor_address& receiver, bool is_call) const;
+  [[nodiscard]] error check_effects(bool is_call) const;
+  [[nodiscard]] error check_queues(const handler_run& run, bool is_call) const;
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   run_result invoke(handler_run& run, const actor_definition& type,
                     const handler_definition& handler, handler_input input) const;

@@ -155,7 +155,6 @@ void handler_run::post(work_item message) {
   message.sender = actor_;
   message.trace = trace_;
   charge(size_of(message));
-  message_bytes_ += size_of(message);
   messages_.push_back(std::move(message));
 }
 
@@ -171,7 +170,7 @@ std::uint64_t handler_run::request(const actor_definition& to, std::string_view 
         .actor = {to.name, std::string(key)},
         .name = handler.name,
         .payload = std::move(message)});
-  return next_id_++;
+  return new_id();
 }
 
 void handler_run::change_timer(std::string_view name, std::optional<work_item> next) {
@@ -197,7 +196,7 @@ void handler_run::change_timer(std::string_view name, std::optional<work_item> n
 void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
                             const handler_definition& handler, std::string message) {
   change_timer(name, work_item{.kind = work_kind::timer,
-                               .id = next_id_++,
+                               .id = new_id(),
                                .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
                                .actor = actor_,
                                .name = handler.name,
@@ -222,7 +221,7 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));
-  return next_id_++;
+  return new_id();
 }
 
 void handler_run::publish(std::string event) {
@@ -322,6 +321,17 @@ void delete_garbage(shard_write& w, std::uint64_t rows_max) {
 error check_address(const schema& active, const actor_address& actor) {
   if (auto found = find_actor(active, actor.type); !found) return std::move(found).error();
   return check_key("actor key", actor.key);
+}
+
+error check_own_address(const run_scope& scope, const schema& active, const actor_address& actor) {
+  auto problem = check_address(active, actor);
+  const auto& place = scope.shard.status.place;
+  const auto owner = shard_of(actor.type, actor.key, place.count);
+  if (problem.code != error_code::ok || owner == place.index) return problem;
+  return {error_code::invalid_argument,
+          "the actor belongs to shard " + std::to_string(owner) + " of " +
+              std::to_string(place.count) + ", not to shard " + std::to_string(place.index),
+          {}};
 }
 
 raft::expected<public_handler, error> check_request(const app_definition& app, const schema& active,

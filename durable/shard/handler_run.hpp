@@ -47,7 +47,8 @@ class handler_run final : public context_backend {
 
   [[nodiscard]] std::uint64_t revision() const { return record_.revision; }
   [[nodiscard]] std::uint64_t written_bytes() const { return written_bytes_; }
-  [[nodiscard]] std::uint64_t message_bytes() const { return message_bytes_; }
+  /// Until commit().
+  [[nodiscard]] const std::vector<work_item>& messages() const { return messages_; }
   [[nodiscard]] std::uint64_t effect_bytes() const { return effect_bytes_; }
 
   [[nodiscard]] const std::string& key() const override { return actor_.key; }
@@ -81,6 +82,7 @@ class handler_run final : public context_backend {
   /// Counts `added` bytes in place of `replaced` against the handler's limit.
   void charge(std::uint64_t added, std::uint64_t replaced = 0);
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
+  std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
   void post(work_item message);
   void change_timer(std::string_view name, std::optional<work_item> next);
   void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);
@@ -97,7 +99,6 @@ class handler_run final : public context_backend {
   std::uint64_t timer_count_;
   std::uint64_t random_numbers_ = 0;
   std::uint64_t written_bytes_ = 0;
-  std::uint64_t message_bytes_ = 0;
   std::uint64_t effect_bytes_ = 0;
 
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
@@ -126,5 +127,8 @@ raft::expected<public_handler, error> check_request(const app_definition& app, c
                                                     bool is_query);
 /// Error: invalid_argument.
 [[nodiscard]] error check_address(const schema& active, const actor_address& actor);
+/// Like check_address(), and the shard must own the actor.
+[[nodiscard]] error check_own_address(const run_scope& scope, const schema& active,
+                                      const actor_address& actor);
 
 }  // namespace troupe::durable

@@ -22,7 +22,7 @@ struct shard_limits {
   std::uint64_t actor_timers_max = 10'000;
 
   // Above a soft limit, a call that adds to the queue gets overloaded. Above a hard limit, any
-  // other handler that adds to it fails.
+  // other handler that adds to it fails. Messages have one queue for each destination shard.
   std::uint64_t message_bytes_soft = 8 * mib;
   std::uint64_t message_bytes_hard = 32 * mib;
   std::uint64_t effect_bytes_soft = 64 * mib;

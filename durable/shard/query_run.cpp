@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "durable/shard/channel_check.hpp"
+#include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
 
 namespace troupe::durable {
@@ -12,12 +14,17 @@ constexpr std::uint64_t page_bytes_max = std::uint64_t{4} << 20U;
 /// Messages and effects have no index by actor, so an inspection reads this many of each.
 constexpr std::uint64_t inspected_rows_max = 100'000;
 
+work_item item_in_row(std::string_view key, std::string_view value) {
+  if (!key.starts_with(static_cast<char>(row_kind::outgoing))) return decode_row<work_item>(value);
+  return decode_row<channel_message>(value).item.value_or(work_item{});
+}
+
 class query_run {
  public:
   query_run(const run_scope& scope, const schema& active) : scope_(scope), active_(active) {}
 
   reply operator()(const actor_query& query) const {
-    auto problem = check_address(active_, query.actor);
+    auto problem = check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     auto target = check_request(scope_.app, active_, query.actor, query.name, query.message, true);
     if (!target) return failed_reply(std::move(target).error());
@@ -31,7 +38,7 @@ class query_run {
   }
 
   reply operator()(const poll_query& query) const {
-    auto problem = check_address(active_, query.actor);
+    auto problem = check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     return reply::ok(encode_reply(read_events(scope_.view, scope_.shard, query)));
   }
@@ -65,8 +72,8 @@ class query_run {
     std::uint64_t bytes = 0;
     const auto collect = [&](std::string_view prefix, std::string_view from) {
       std::uint64_t rows = 0;
-      scope_.view.scan(prefix, from, [&](auto /*key*/, std::string_view value) {
-        auto item = decode_row<work_item>(value);
+      scope_.view.scan(prefix, from, [&](std::string_view key, std::string_view value) {
+        auto item = item_in_row(key, value);
         const bool is_own = item.actor == query.actor || item.sender == query.actor;
         const bool is_full = out.pending.size() == page_items_max || bytes > page_bytes_max;
         if (++rows > inspected_rows_max || (is_own && is_full)) {
@@ -81,6 +88,7 @@ class query_run {
     };
     collect(row_key(row_kind::timer, query.actor), {});
     collect(row_key(row_kind::message), row_key(row_kind::message, scope_.shard.first_message));
+    collect(row_key(row_kind::outgoing), {});
     collect(row_key(row_kind::effect), {});
     return reply::ok(encode_reply(out));
   }
@@ -92,6 +100,15 @@ class query_run {
   reply operator()(const dead_letters_query& query) const {
     const auto from = std::max(query.from, scope_.shard.first_dead_letter);
     return list_work(row_kind::dead_letter, from, query.limit);
+  }
+
+  reply operator()(const channels_query& /*query*/) const {
+    return reply::ok(encode_reply(read_channels(scope_.view)));
+  }
+
+  reply operator()(const batches_query& query) const {
+    return reply::ok(
+        encode_reply(read_batches(scope_.view, scope_.shard.status, scope_.limits, query)));
   }
 
  private:

@@ -29,10 +29,12 @@ enum class row_kind : char {
   shard = 'm',
   event_index = 'n',
   message = 'o',
+  channel = 'p',
   response_index = 'q',
   response = 'r',
   schema = 's',
   table = 't',
+  outgoing = 'u',
   timer = 'w',
   expiry_index = 'x',
 };
@@ -72,7 +74,7 @@ struct shard_record {
 };
 
 void fields(auto& f, codec::is<shard_record> auto& m) {
-  f("status", m.status);
+  fields_before_place(f, m.status);
   f("schema_hash", m.schema_hash);
   f("last_index", m.last_index);
   f("last_term", m.last_term);
@@ -88,6 +90,7 @@ void fields(auto& f, codec::is<shard_record> auto& m) {
   f("next_expiry_ms", m.next_expiry_ms);
   f("first_garbage", m.first_garbage);
   f("garbage", m.garbage);
+  fields_from_place(f, m.status);
 }
 
 struct actor_record {

@@ -5,6 +5,7 @@
 #include <new>
 #include <stdexcept>
 
+#include "codec/group_name.hpp"
 #include "durable/shard/cached_batch.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
@@ -45,9 +46,16 @@ error check_running(const std::string& app, const shard_status& status,
   return {};
 }
 
+/// A shard that is not running receives nothing, so a backup need not hold it.
+bool is_for_backup(const shard_command& sent) {
+  return std::holds_alternative<hold_command>(sent) ||
+         std::holds_alternative<release_command>(sent);
+}
+
 bool runs_handlers(const shard_command& sent) {
   return std::holds_alternative<call_command>(sent) ||
          std::holds_alternative<deliver_command>(sent) ||
+         std::holds_alternative<receive_command>(sent) ||
          std::holds_alternative<tick_command>(sent) ||
          std::holds_alternative<effect_done_command>(sent);
 }
@@ -70,15 +78,21 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
 
 }  // namespace
 
-shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits)
+shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
+             std::uint32_t index)
     : app_(std::move(app)),
       on_commit_(std::move(on_commit)),
       limits_(limits),
+      place_{index, app_->shard_count},
       cache_(std::make_unique<shard_cache>(limits.cache_bytes_max)),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
 shard::~shard() = default;
+
+std::string shard::group() const {
+  return codec::shard_group_name(app_->name, place_.index, place_.count);
+}
 
 reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
@@ -89,19 +103,22 @@ reply shard::apply(const command& entry, state_batch& rows) {
   }
   cached_batch batch(rows, *cache_, entry.index);
   shard_write w{batch, limits_, batch.shard()};
-  if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
+  if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   auto problem = check_running(app_->name, w.record.status, *sent);
-  if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+  if (problem.code != error_code::ok) {
+    const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(sent->command);
+    return is_done ? reply::ok(encode_reply(w.record.status)) : failed_reply(std::move(problem));
+  }
 
   if (const auto* declare = std::get_if<declare_command>(&sent->command)) {
     const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
     auto declared = check_declared(*declare, entry, app_->name, stored);
     if (!declared) return failed_reply(std::move(declared).error());
-    const auto conflict = check_compatible(*declared, app_->schema);
+    const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {
       publish(std::make_shared<checked_schema>(
-          checked_schema{applied_->hash, applied_->active, conflict}));
+          checked_schema{applied_->hash, applied_->active, conflict, applied_->place}));
       throw schema_conflict(conflict.message);
     }
   }
@@ -109,9 +126,9 @@ reply shard::apply(const command& entry, state_batch& rows) {
   entry_run current(*app_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
-  if (applied_->hash != w.record.schema_hash) applied_ = schema_of(w.record, batch);
+  if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   has_written_ = true;
-  uncommitted_.status = w.record.status;
+  uncommitted_.status = reported(w.record.status);
   uncommitted_.is_reloaded = uncommitted_.is_reloaded || w.summary.is_reloaded;
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
@@ -131,6 +148,7 @@ reply shard::query(std::string_view request, const state_view& view) const {
     record.status.now_ms = std::max(record.status.now_ms, query_clock_());
   }
   const auto current = schema_of(record, view);
+  record.status = reported(record.status);
   if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
     return reply::refused(current->conflict.message);
   }
@@ -140,13 +158,13 @@ reply shard::query(std::string_view request, const state_view& view) const {
 bool shard::query_may_scan(std::string_view request) const {
   const auto what = operation_of(request);
   return what == operation::list_actors || what == operation::inspect ||
-         what == operation::list_dead_letters;
+         what == operation::list_dead_letters || what == operation::list_channels;
 }
 
 void shard::loaded(const state_view& view) {
   cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
   const auto record = load_shard(view);
-  uncommitted_ = {.status = record.status, .is_reloaded = true};
+  uncommitted_ = {.status = reported(record.status), .is_reloaded = true};
   has_written_ = true;
   applied_ = schema_of(record, view);
   committed();
@@ -178,16 +196,39 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
                                                               const state_view& view) const {
   {
     const std::lock_guard lock(mutex_);
-    if (committed_->hash == record.schema_hash) return committed_;
+    if (committed_->is_of(record)) return committed_;
   }
   if (record.schema_hash == 0) {
     return std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}});
   }
   auto stored = decode_schema(view.get(row_key(row_kind::schema)).value_or(""));
   if (!stored) throw std::runtime_error("the stored schema is corrupt: " + stored.error().message);
-  auto conflict = check_compatible(*stored, app_->schema);
-  return std::make_shared<checked_schema>(checked_schema{
-      record.schema_hash, std::make_shared<schema>(*std::move(stored)), std::move(conflict)});
+  auto conflict = conflict_with(*stored, record.status.place);
+  return std::make_shared<checked_schema>(
+      checked_schema{record.schema_hash, std::make_shared<schema>(*std::move(stored)),
+                     std::move(conflict), record.status.place});
+}
+
+bool shard::checked_schema::is_of(const shard_record& record) const {
+  return hash == record.schema_hash && place == record.status.place;
+}
+
+error shard::conflict_with(const schema& declared, const shard_place& place) const {
+  if (place == place_) return check_compatible(declared, app_->schema);
+  const auto describe = [](const shard_place& one) {
+    return "shard " + std::to_string(one.index) + " of " + std::to_string(one.count);
+  };
+  return {error_code::refused,
+          "app " + app_->name + ": the data is " + describe(place) +
+              ", but this program runs it as " + describe(place_) +
+              "; the number of shards cannot change",
+          {}};
+}
+
+/// A shard stores its place with its first schema.
+shard_status shard::reported(shard_status status) const {
+  if (status.schema_version == 0) status.place = place_;
+  return status;
 }
 
 }  // namespace troupe::durable

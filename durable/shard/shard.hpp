@@ -1,4 +1,4 @@
-// shard: runs the actors of one app as an ordinary processor. Their state, timers, messages,
+// shard: runs its share of an app's actors as an ordinary processor. Their state, timers, messages,
 // effects and events are rows of the group's state. Independent of clocks, threads and the network:
 // time comes from the stamps of entries, and a driver (driver.hpp) proposes the work that is due.
 #pragma once
@@ -27,11 +27,12 @@ class shard : public processor {
   /// Called from loaded() and committed(). It must not block.
   using listener = std::function<void(const commit_summary&)>;
 
+  /// `index` is below the app's shard count.
   explicit shard(std::shared_ptr<const app_definition> app, listener on_commit = {},
-                 shard_limits limits = {});
+                 shard_limits limits = {}, std::uint32_t index = 0);
   ~shard() override;
 
-  [[nodiscard]] std::string group() const override { return app_->name; }
+  [[nodiscard]] std::string group() const override;
   /// While incompatibility() is set, throws an exception that derives from std::bad_alloc. The node
   /// then holds the entry back, as it does when it is out of memory, and reports the reason.
   reply apply(const command& entry, state_batch& batch) override;
@@ -48,7 +49,7 @@ class shard : public processor {
 
   /// The schema that calls are checked against: the stored one, or before that the program's own.
   [[nodiscard]] std::shared_ptr<const schema> active_schema() const;
-  /// How this program's schema conflicts with the stored one; ok if it does not.
+  /// How this program's schema or shard count conflicts with the stored one; ok if it does not.
   [[nodiscard]] error incompatibility() const;
 
  private:
@@ -57,15 +58,21 @@ class shard : public processor {
     std::uint64_t hash = 0;  ///< 0 if none is stored
     std::shared_ptr<const schema> active;
     error conflict;
+    shard_place place{};  ///< that is stored with it
+
+    [[nodiscard]] bool is_of(const shard_record& record) const;
   };
 
   [[nodiscard]] std::shared_ptr<const checked_schema> schema_of(const shard_record& record,
                                                                 const state_view& view) const;
+  [[nodiscard]] error conflict_with(const schema& declared, const shard_place& place) const;
+  [[nodiscard]] shard_status reported(shard_status status) const;
   void publish(std::shared_ptr<const checked_schema> current);
 
   const std::shared_ptr<const app_definition> app_;
   const listener on_commit_;
   const shard_limits limits_;
+  const shard_place place_;
   std::function<std::uint64_t()> query_clock_;
   const std::unique_ptr<shard_cache> cache_;
   commit_summary uncommitted_;

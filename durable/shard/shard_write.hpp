@@ -11,6 +11,11 @@
 
 namespace troupe::durable {
 
+/// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
+inline std::uint64_t take_id(std::uint64_t& next_id, const shard_place& place) {
+  return std::exchange(next_id, next_id + place.count);
+}
+
 struct shard_write {
   state_batch& batch;
   const shard_limits& limits;
@@ -18,7 +23,7 @@ struct shard_write {
   commit_summary summary{};  ///< discarded if the entry is rejected
 
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
-  std::uint64_t take_id() { return record.status.next_id++; }
+  std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
 };
 
 /// Rejects an entry or a query.

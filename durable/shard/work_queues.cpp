@@ -1,8 +1,19 @@
 #include "durable/shard/work_queues.hpp"
 
+#include "durable/shard/channels.hpp"
+
 namespace troupe::durable {
 
+std::uint64_t outbox::queued_bytes(const actor_address& receiver) const {
+  const auto& status = w_.record.status;
+  const auto to = shard_of(receiver.type, receiver.key, status.place.count);
+  return to == status.place.index ? status.messages.bytes : load_channel(w_.batch, to).queued.bytes;
+}
+
 void outbox::push(work_item message) {
+  const auto& place = w_.record.status.place;
+  const auto to = shard_of(message.actor.type, message.actor.key, place.count);
+  if (to != place.index) return add_outgoing(w_, to, std::move(message));
   add_to(w_.record.status.messages, size_of(message));
   unstored_.push_back(std::move(message));
 }

@@ -10,8 +10,8 @@
 
 namespace troupe::durable {
 
-/// The messages between actors, first in, first out, during one entry. A message that the same
-/// entry sends and takes is never written.
+/// The messages for this shard's actors, first in, first out, during one entry. A message that the
+/// same entry sends and takes is never written.
 class outbox {
  public:
   explicit outbox(shard_write& w) : w_(w), stored_(w.record.status.messages.count) {}
@@ -19,7 +19,10 @@ class outbox {
   [[nodiscard]] bool empty() const { return stored_ == 0 && unstored_.empty(); }
   /// How many messages from earlier entries are left.
   [[nodiscard]] std::uint64_t stored() const { return stored_; }
+  /// A message for another shard's actor goes to that channel instead.
   void push(work_item message);
+  /// The size of the queue to which push() would add a message for this actor.
+  [[nodiscard]] std::uint64_t queued_bytes(const actor_address& receiver) const;
   /// The outbox must not be empty.
   work_item pop();
   /// Writes the remaining messages. Call it once, at the end of the entry.
