@@ -8,6 +8,7 @@ troupe_unit(group_actor member/group_actor)
 troupe_unit(member member/member member/member_snapshots)
 troupe_unit(registry registry/registry)
 troupe_unit(routing requests/client_router requests/forwarder)
+troupe_unit(directory COLD directory/*)
 # A unit can hold only one source that defines self_pointer.
 troupe_merge_units(member group_actor groups_member_0)
 troupe_merge_units(routing groups_requests_0 groups_0 messages)

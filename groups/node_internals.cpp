@@ -16,6 +16,8 @@
 #include "groups/address.hpp"
 #include "groups/cluster/address_finder.hpp"
 #include "groups/cluster/cluster_keeper.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/placement/app_table.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
@@ -88,6 +90,8 @@ std::optional<start_failure> node::internals::start() {
 
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
+  cluster = groups::make_cluster_directory(backend);
+  apps = std::make_shared<groups::app_table>();
   others = std::make_shared<groups::neighbours>(facts, links);
   groups::serve_peer_reports(*others, *this);
   groups::serve_addresses(*others, *this);

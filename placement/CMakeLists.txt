@@ -1,2 +1,2 @@
-troupe_unit(placement COLD * directory/* planner/*)
+troupe_unit(placement COLD * directory/* format/* planner/*)
 troupe_folder(placement DEPENDS troupe::codec)

@@ -93,11 +93,15 @@ outcome check_unregistered(const directory& state, const std::string& name) {
   return {};
 }
 
-void replace_with_tombstone(directory& state, group_id id, generation now) {
+void erase_group(directory& state, group_id id) {
   auto& group = state.groups.at(id);
   end_move(state, group);
   state.group_ids.erase(group.name);
   state.groups.erase(id);
+}
+
+void replace_with_tombstone(directory& state, group_id id, generation now) {
+  erase_group(state, id);
   state.removed[id] = now;
 }
 
@@ -177,7 +181,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
   return {};
 }
 
-outcome apply(directory& state, const entry_stamp& entry, const remove_group& asked) {
+outcome apply(directory& state, const entry_stamp& /*entry*/, const remove_group& asked) {
   const auto* group = lookup(state.groups, asked.group);
   if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
   if (group->is_shard() || asked.group == directory_group) {
@@ -186,7 +190,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_group& as
   if (auto unregistered = check_unregistered(state, group->name); !unregistered) {
     return unregistered;
   }
-  replace_with_tombstone(state, asked.group, entry.position);
+  erase_group(state, asked.group);
   return {};
 }
 

@@ -21,6 +21,7 @@ outcome check_generation(const directory& state, group_id id, generation expecte
 }
 
 outcome check_target(const directory& state, const group_record& group, const node_record& node) {
+  if (!node.has_registered()) return reject(rejection_code::unknown_node, node.id, group.id);
   if (node.is_down()) return reject(rejection_code::target_down, node.id, group.id);
   if (node.is_draining) return reject(rejection_code::target_draining, node.id, group.id);
   if (group.retiring.contains(node.id)) {
@@ -32,13 +33,20 @@ outcome check_target(const directory& state, const group_record& group, const no
   return {};
 }
 
+bool is_allowed_count(const directory& state, const group_record& group, const node_list& voters) {
+  const auto before = group.desired.voters.size();
+  const auto count = voters.size();
+  if (!group.is_shard() ? is_usual_voter_count(count) : count == state.replicas) return true;
+  // There may be too few nodes for the right count.
+  if (count >= before) return count == before || count < state.replicas;
+  return voters == without_given_up(state, group.desired.voters);
+}
+
 outcome check_voters(const directory& state, const group_record& group, const node_list& voters) {
   if (auto valid = check_node_list(state, voters); !valid) return valid;
-  // A repair must be possible even if there are too few nodes for the right count.
-  const bool is_allowed_count =
-      voters.size() == group.desired.voters.size() ||
-      (group.is_shard() ? voters.size() == state.replicas : is_usual_voter_count(voters.size()));
-  if (!is_allowed_count) return reject(rejection_code::wrong_voter_count, {}, group.id);
+  if (!is_allowed_count(state, group, voters)) {
+    return reject(rejection_code::wrong_voter_count, {}, group.id);
+  }
   if (state.placement_of(group, voters) == group.desired) {
     return reject(rejection_code::no_change, {}, group.id);
   }
@@ -49,17 +57,26 @@ outcome check_voters(const directory& state, const group_record& group, const no
   return {};
 }
 
-outcome check_repair(const directory& state, const group_record& group, const move_group& asked,
-                     std::uint64_t now_ms) {
-  if (is_half_down(state)) return reject(rejection_code::half_down);
-  const bool is_needed = std::ranges::any_of(group.desired.members(), [&](node_id id) {
+bool repairs_something(const directory& state, const group_record& group, const move_group& asked,
+                       std::uint64_t now_ms) {
+  if (asked.reason == move_reason::missing_voter) {
+    return is_missing_voter(group) && asked.voters.size() > group.desired.voters.size();
+  }
+  return std::ranges::any_of(group.desired.members(), [&](node_id id) {
     const auto& node = state.nodes.at(id);
     const bool is_dropped =
         !has(asked.voters, id) && (group.is_shard() || group.desired.is_voter(id));
-    return is_dropped && (asked.reason == move_reason::node_lost ? state.is_lost(node, now_ms)
-                                                                 : node.is_draining);
+    return is_dropped && (asked.reason == move_reason::node_lost
+                              ? state.is_lost(node, now_ms) || node.is_given_up()
+                              : node.is_draining);
   });
-  return is_needed ? outcome{} : reject(rejection_code::nothing_to_repair, {}, group.id);
+}
+
+outcome check_repair(const directory& state, const group_record& group, const move_group& asked,
+                     std::uint64_t now_ms) {
+  if (is_half_down(state)) return reject(rejection_code::half_down);
+  if (repairs_something(state, group, asked, now_ms)) return {};
+  return reject(rejection_code::nothing_to_repair, {}, group.id);
 }
 
 outcome check_balancing(const directory& state, const group_record& group, std::uint64_t now_ms) {

@@ -39,6 +39,20 @@ void forget_replicas(directory& state, node_id node) {
   }
 }
 
+outcome update_node(directory& state, node_record& node, const node_description& description) {
+  if (description.storage_id == 0) return {};
+  if (node.has_registered() && node.description.storage_id != description.storage_id) {
+    // While placement is disabled, each group admits the new disk by itself.
+    if (state.mode != placement_mode::disabled) {
+      if (auto unused = check_unused(state, node.id); !unused) return unused;
+    }
+    forget_replicas(state, node.id);
+    node.is_draining = false;
+  }
+  node.description = description;
+  return {};
+}
+
 bool is_valid(const register_node& asked) {
   return !asked.node.is_none() && asked.description.weight != 0 &&
          std::ranges::all_of(asked.description.supported,
@@ -50,12 +64,7 @@ bool is_valid(const register_node& asked) {
 outcome apply(directory& state, const entry_stamp& entry, const register_node& asked) {
   if (!is_valid(asked)) return reject(rejection_code::invalid_argument, asked.node);
   if (auto* known = lookup(state.nodes, asked.node)) {
-    if (known->description.storage_id != asked.description.storage_id) {
-      if (auto unused = check_unused(state, asked.node); !unused) return unused;
-      forget_replicas(state, asked.node);
-    }
-    known->description = asked.description;
-    return {};
+    return update_node(state, *known, asked.description);
   }
   if (state.nodes.size() >= nodes_max) return reject(rejection_code::too_many_nodes, asked.node);
   auto& added = state.nodes[asked.node];

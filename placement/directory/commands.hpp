@@ -14,7 +14,8 @@ namespace troupe::placement {
 // ---- nodes --------------------------------------------------------------------------------------
 
 /// Adds a node, as a learner of the groups that are on every node, or updates its description.
-/// A new storage ID is accepted only if the node could be removed.
+/// Once placement is enabled, a new storage ID is accepted only if the node could be removed, and
+/// ends its drain. Storage ID 0 adds a placeholder, and never changes a known node.
 struct register_node {
   node_id node;
   node_description description;
@@ -76,7 +77,8 @@ struct remove_app {
   std::string name;
 };
 
-/// For a group that is no shard. No node that is up may still register its processor.
+/// For a group that is no shard. No node that is up may still register its processor. Leaves no
+/// tombstone: the id is the hash of the name, so it returns if the name is used again.
 struct remove_group {
   group_id group;
 };

@@ -33,14 +33,16 @@ void set_desired(group_record& group, raft::configuration desired, generation no
 
 void begin_move(directory& state, group_record& group, move_record move) {
   end_move(state, group);
-  for (const node_id id : move.nodes) ++count_of(state.nodes.at(id).moves, move.reason);
+  for (const node_id id : move.nodes) {
+    if (auto* node = lookup(state.nodes, id)) ++count_of(node->moves, move.reason);
+  }
   group.move = std::move(move);
 }
 
 void end_move(directory& state, group_record& group) {
   if (!group.move) return;
   for (const node_id id : group.move->nodes) {
-    --count_of(state.nodes.at(id).moves, group.move->reason);
+    if (auto* node = lookup(state.nodes, id)) --count_of(node->moves, group.move->reason);
   }
   group.move.reset();
 }

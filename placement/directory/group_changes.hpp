@@ -1,5 +1,5 @@
 // group_changes: the checks and edits of a group's record that several commands share. Only for
-// apply_*.cpp. Independent of the commands.
+// apply_*.cpp and the rows. Independent of the commands.
 #pragma once
 
 #include "placement/directory/records.hpp"

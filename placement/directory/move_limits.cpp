@@ -25,6 +25,12 @@ bool is_half_down(const directory& state) {
   return 2 * state.down_count() >= state.nodes.size();
 }
 
+node_list without_given_up(const directory& state, const node_list& voters) {
+  auto staying = voters;
+  std::erase_if(staying, [&](node_id id) { return state.nodes.at(id).is_given_up(); });
+  return 2 * staying.size() > voters.size() ? staying : voters;
+}
+
 bool is_cooling_down(const group_record& group, std::uint64_t now_ms) {
   return group.balanced_at_ms && !has_passed(balancing_cooldown_ms, *group.balanced_at_ms, now_ms);
 }

@@ -42,6 +42,15 @@ node_list nodes_of_move(const directory& state, const group_record& group, const
 /// With so many nodes down, a network fault is likelier than their loss.
 bool is_half_down(const directory& state);
 
+/// `voters` without the nodes that are given up, provided that a majority remains. They add nothing
+/// to a quorum, so they need no replacement.
+node_list without_given_up(const directory& state, const node_list& voters);
+
+/// Such a group cannot afford to lose a voter, so it grows as a repair.
+inline bool is_missing_voter(const group_record& group) {
+  return group.desired.voters.size() < 3;
+}
+
 bool is_cooling_down(const group_record& group, std::uint64_t now_ms);
 
 }  // namespace troupe::placement

@@ -70,6 +70,10 @@ struct node_record {
   move_counts moves;  ///< always the sum over the groups' `move`
 
   [[nodiscard]] bool is_down() const { return down_since_ms.has_value(); }
+  /// The operator does not expect it back.
+  [[nodiscard]] bool is_given_up() const { return is_down() && is_draining; }
+  /// False for a placeholder: a member of the cluster that has not described itself yet.
+  [[nodiscard]] bool has_registered() const { return description.storage_id != 0; }
   [[nodiscard]] bool supports(const std::string& app, std::uint32_t version) const;
   friend bool operator==(const node_record&, const node_record&) = default;
 };

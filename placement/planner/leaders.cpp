@@ -68,6 +68,8 @@ void move_leaders_off_draining_nodes(load_table& table, plan& out) {
   leader_counts leaders(table, out);
   for (const auto& group : table.groups()) {
     if (group.report == nullptr || !table.node(group.report->leader).is_draining) continue;
+    // A new leader would start the move's snapshot again. One that leaves hands over by itself.
+    if (group.record->move) continue;
     const node_id to = leaders.successor(group, UINT32_MAX);
     if (!to.is_none()) leaders.transfer(group, to, transfer_reason::node_draining);
   }

@@ -42,7 +42,7 @@ struct node_load {
   [[nodiscard]] bool must_be_vacated() const { return is_lost || is_draining; }
   /// Whether it may get a replica, a vote or a leader.
   [[nodiscard]] bool is_available() const {
-    return report != nullptr && !record->is_down() && !is_draining;
+    return report != nullptr && record->has_registered() && !record->is_down() && !is_draining;
   }
   [[nodiscard]] double load_per_weight(double added = 0) const {
     return (load + added) / record->description.weight;
@@ -71,7 +71,6 @@ class load_table {
   /// How many of `voters` are in the zone of `peer`.
   [[nodiscard]] std::size_t in_zone_of(const node_load& peer, const node_list& voters) const;
 
-  void assume_draining(node_id id) { nodes_[index_of(id)].is_draining = true; }
   /// Shifts the group's load from its desired voters to `voters`.
   void book(const group_load& group, const node_list& voters);
   /// Adds the move to the plan and books it. If a node is at its limit, adds a wait instead and

@@ -59,8 +59,9 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
   }
   drain_status status;
   status.obstacles = cluster_obstacles(state);
-  load_table table(state, reports, now_ms);
-  table.assume_draining(node);
+  auto assumed = state;
+  assumed.nodes.at(node).is_draining = true;
+  load_table table(assumed, reports, now_ms);
   for (const auto& group : table.groups()) {
     const auto& record = *group.record;
     if (group.report != nullptr && group.report->leader == node) ++status.leaders_left;

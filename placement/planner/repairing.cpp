@@ -34,6 +34,7 @@ std::optional<move_reason> repair_reason(const load_table& table, const group_re
   };
   consider(group.desired.voters);
   if (group.is_shard() && !reason) consider(group.desired.learners);
+  if (!reason && is_missing_voter(group)) reason = move_reason::missing_voter;
   return reason;
 }
 
@@ -64,12 +65,14 @@ void cancel_stuck_moves(load_table& table, plan& out) {
 }
 
 void plan_repairs(load_table& table, plan& out) {
-  if (std::ranges::none_of(table.nodes(), &node_load::must_be_vacated)) return;
   if (is_half_down(table.state())) {
-    out.waits.push_back({wait_reason::half_down, {}, {}});
+    if (std::ranges::any_of(table.nodes(), &node_load::must_be_vacated)) {
+      out.waits.push_back({wait_reason::half_down, {}, {}});
+    }
     return;
   }
-  for (const auto reason : {move_reason::node_lost, move_reason::node_draining}) {
+  for (const auto reason :
+       {move_reason::missing_voter, move_reason::node_lost, move_reason::node_draining}) {
     // The groups that are on every node go first: the directory is one of them.
     for (const bool shards : {false, true}) {
       for (auto& group : table.groups()) {

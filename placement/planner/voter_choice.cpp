@@ -114,8 +114,10 @@ voter_choice spread_voters(const load_table& table, const group_load& group) {
   return pick_over_zones(table, group, candidates, 3);
 }
 
-voter_choice repaired_voters(load_table& table, const group_load& group, move_reason reason) {
-  if (!group.record->is_shard()) return spread_voters(table, group);
+namespace {
+
+voter_choice repaired_shard(load_table& table, const group_load& group, move_reason reason) {
+  if (reason == move_reason::missing_voter) return resized_voters(table, group, 3, reason);
   const auto replicas = table.state().replicas;
   if (group.voters().size() > replicas) return resized_voters(table, group, replicas, reason);
   const node_id source = choose_source(table, group.voters());
@@ -125,6 +127,17 @@ voter_choice repaired_voters(load_table& table, const group_load& group, move_re
   const auto target = choose_target(table, group, staying, reason);
   if (!target) return raft::unexpected{target.error()};
   return with(std::move(staying), *target);
+}
+
+}  // namespace
+
+voter_choice repaired_voters(load_table& table, const group_load& group, move_reason reason) {
+  auto voters =
+      group.record->is_shard() ? repaired_shard(table, group, reason) : spread_voters(table, group);
+  if (voters) return voters;
+  auto fewer = without_given_up(table.state(), group.voters());
+  if (fewer == group.voters()) return voters;
+  return fewer;
 }
 
 }  // namespace troupe::placement

@@ -30,8 +30,9 @@ voter_choice resized_voters(load_table& table, const group_load& shard, std::siz
 /// would give one of three zones a majority. Current voters are preferred.
 voter_choice spread_voters(const load_table& table, const group_load& group);
 
-/// The next voters of a group that has a member on a lost or draining node. A shard replaces one
-/// voter at a time.
+/// The next voters of a group that has a member on a lost or draining node, or too few voters. A
+/// shard replaces one voter at a time. A node that is given up is dropped even if no other can take
+/// its place.
 voter_choice repaired_voters(load_table& table, const group_load& group, move_reason reason);
 
 }  // namespace troupe::placement
