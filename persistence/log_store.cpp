@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "persistence/replica_record.hpp"
 #include "persistence/rocks_status.hpp"
 #include "persistence/segments/log_contents.hpp"
 #include "persistence/segments/log_reading.hpp"
@@ -82,6 +83,9 @@ class log_store::impl {
                                              std::uint64_t bytes_max);
   status compact(raft::group_id group, log_index index);
   status erase(raft::group_id group, const raft::configuration& initial);
+  status reset_replicas(const replica_records& records);
+  [[nodiscard]] std::shared_ptr<const replica_record> replica(raft::group_id group);
+  [[nodiscard]] replica_records replicas();
   [[nodiscard]] std::uint64_t bytes(raft::group_id group);
   [[nodiscard]] std::set<raft::group_id> groups_with_history() {
     std::lock_guard lock(write_mutex_);
@@ -284,6 +288,15 @@ status log_store::impl::erase(raft::group_id group, const raft::configuration& i
   });
 }
 
+status log_store::impl::reset_replicas(const replica_records& records) {
+  return shrink([&]() -> status {
+    if (records.empty()) return {};
+    if (auto begun = start_frame(0); !begun.ok()) return begun;
+    for (const auto& [group, record] : records) staging_.add_reset(group, log_of(group), record);
+    return commit_shrinking();
+  });
+}
+
 status log_store::impl::write_compaction(raft::group_id group, log_index index) {
   auto& log = log_of(group);
   if (index <= log.point.index) return {};
@@ -329,7 +342,25 @@ raft::expected<raft::restored_state, status> log_store::impl::load(
   state.last = log.last();
   state.terms = log.terms.runs();
   state.configurations = log.configurations;
+  if (log.replica && log.replica->tombstone) {
+    state.votes_only_from = log.replica->tombstone->converged;
+  }
   return state;
+}
+
+std::shared_ptr<const replica_record> log_store::impl::replica(raft::group_id group) {
+  const std::lock_guard guard(contents_mutex_);
+  const auto* log = contents_.find(group);
+  return log == nullptr ? nullptr : log->replica;
+}
+
+replica_records log_store::impl::replicas() {
+  const std::lock_guard guard(contents_mutex_);
+  replica_records found;
+  for (const auto& [group, log] : contents_.groups) {
+    if (log.replica) found.emplace_hint(found.end(), group, log.replica);
+  }
+  return found;
 }
 
 log_store::impl::found_places log_store::impl::find(raft::group_id group, log_index first,
@@ -416,6 +447,18 @@ status log_store::compact(raft::group_id group, log_index index) {
 
 status log_store::erase(raft::group_id group, const raft::configuration& initial) {
   return impl_->erase(group, initial);
+}
+
+status log_store::reset_replicas(const replica_records& records) {
+  return impl_->reset_replicas(records);
+}
+
+std::shared_ptr<const replica_record> log_store::replica(raft::group_id group) const {
+  return impl_->replica(group);
+}
+
+replica_records log_store::replicas() const {
+  return impl_->replicas();
 }
 
 std::set<raft::group_id> log_store::groups_with_history() const {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <span>
@@ -37,6 +38,9 @@ struct group_write {
   raft::group_id group;
   const raft::write* write = nullptr;  ///< replies are not looked at
 };
+
+struct replica_record;
+using replica_records = std::map<raft::group_id, std::shared_ptr<const replica_record>>;
 
 class log_store {
  public:
@@ -71,6 +75,13 @@ class log_store {
   /// must not be running. Releases without this function read an empty log that begins with
   /// `initial`.
   status erase(raft::group_id group, const raft::configuration& initial);
+  /// Gives each group this record, an empty log, and the term and vote of the record's tombstone,
+  /// all or nothing, with one sync. The groups must not be running. Fails like append(). Programs
+  /// below feature level 2 cannot read the log afterwards.
+  status reset_replicas(const replica_records& records);
+  /// Null if the group never was a shard on this node. Does not wait for the disk.
+  [[nodiscard]] std::shared_ptr<const replica_record> replica(raft::group_id group) const;
+  [[nodiscard]] replica_records replicas() const;
   /// Those that have, or had, an entry.
   [[nodiscard]] std::set<raft::group_id> groups_with_history() const;
   [[nodiscard]] bool has_history() const { return !groups_with_history().empty(); }

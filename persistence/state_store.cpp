@@ -4,6 +4,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/table.h>
+#include <rocksdb/write_batch.h>
 
 #include <algorithm>
 #include <map>
@@ -53,6 +54,10 @@ class stored_group final : public group_state {
  private:
   [[nodiscard]] std::unique_ptr<state_view> view_of(state_space space) const {
     auto [moment, generation] = moment_of(database_, *owner_);
+    // Otherwise a query that outlives its replica would report the keys as absent.
+    if (epoch_ <= owner_->erased_through) {
+      moment->fail({status_code::fenced, "group " + to_string(owner_->group) + " was erased"});
+    }
     return make_stored_view(std::move(moment), state_key(generation, space));
   }
 
@@ -122,8 +127,9 @@ class state_store::impl {
   [[nodiscard]] raft::log_index durable_applied(raft::group_id group) const;
   raft::expected<snapshot_manifest, status> export_snapshot(raft::group_id group,
                                                             const std::string& directory);
+  [[nodiscard]] raft::expected<pinned_state, status> pin(raft::group_id group) const;
   void distrust(raft::group_id group);
-  status erase(raft::group_id group);
+  status erase(std::span<const raft::group_id> groups);
   status install_snapshot(raft::group_id group, const std::string& directory);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
 
@@ -230,6 +236,17 @@ raft::expected<snapshot_manifest, status> state_store::impl::export_snapshot(
   return exported;
 }
 
+raft::expected<pinned_state, status> state_store::impl::pin(raft::group_id group) const {
+  const status absent(status_code::absent, "group " + to_string(group) + " has no state here");
+  const auto owner = find(group);
+  if (!owner) return unexpected(absent);
+  auto [moment, generation] = moment_of({db_, writer_, damage_}, *owner);
+  const auto key = state_key(generation, state_space::applied);
+  const auto point = decode_applied_point(key, moment->get(key).value_or(""));
+  if (!point) return unexpected(moment->failure().ok() ? absent : moment->failure());
+  return pinned_state{*point, make_stored_view(std::move(moment), generation_prefix(generation))};
+}
+
 status state_store::impl::install_snapshot(raft::group_id group, const std::string& directory) {
   const auto owner = find(group);
   const auto reader = snapshot_reader::open(directory);
@@ -272,7 +289,7 @@ void state_store::impl::distrust(raft::group_id group) {
   owner->is_wrong = true;
 }
 
-status state_store::impl::erase(raft::group_id group) {
+status state_store::impl::erase(std::span<const raft::group_id> groups) {
   // A write or flush that fails for lack of space would leave the database unwritable.
   constexpr std::uint64_t room_bytes_min = 16U << 20U;
   std::uint64_t free_bytes = 0;
@@ -281,19 +298,25 @@ status state_store::impl::erase(raft::group_id group) {
     return {status_code::no_space,
             "erasing a group needs 16 MiB of free space in " + db_->GetName()};
   }
-  if (const auto owner = find(group)) {
-    const std::lock_guard turn(owner->mutex);
-    ++owner->epoch;
+  const auto end_of = [](raft::group_id group) {
+    return generation_prefix({group, raft::log_index{UINT64_MAX}});
+  };
+  rocksdb::WriteBatch ranges;
+  for (const auto group : groups) {
+    if (const auto owner = find(group)) {
+      const std::lock_guard turn(owner->mutex);
+      ++owner->epoch;
+      owner->erased_through = owner->epoch;
+    }
+    const auto added = ranges.DeleteRange(generation_key(group), end_of(group));
+    if (!added.ok()) return to_status(added, "write state in", db_->GetName());
   }
   if (auto written = writer_->write_all(); !written.ok()) return written;
-  const auto begin = generation_key(group);
-  const auto end = generation_prefix({group, raft::log_index{UINT64_MAX}});
   rocksdb::WriteOptions writes;
   writes.sync = true;
-  auto erased = to_status(db_->DeleteRange(writes, db_->DefaultColumnFamily(), begin, end),
-                          "write state in", db_->GetName());
+  auto erased = to_status(db_->Write(writes, &ranges), "write state in", db_->GetName());
   if (!erased.ok()) return erased;
-  {
+  for (const auto group : groups) {
     const std::lock_guard guard(mutex_);
     groups_.erase(group);
     durable_.erase(group);
@@ -301,10 +324,14 @@ status state_store::impl::erase(raft::group_id group) {
   rocksdb::CompactRangeOptions how;
   how.exclusive_manual_compaction = false;
   how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const rocksdb::Slice from(begin);
-  const rocksdb::Slice to(end);
-  // If this fails, a later compaction frees the space.
-  db_->CompactRange(how, &from, &to).PermitUncheckedError();
+  for (const auto group : groups) {
+    const auto begin = generation_key(group);
+    const auto end = end_of(group);
+    const rocksdb::Slice from(begin);
+    const rocksdb::Slice to(end);
+    // If this fails, a later compaction frees the space.
+    db_->CompactRange(how, &from, &to).PermitUncheckedError();
+  }
   return {};
 }
 
@@ -404,12 +431,16 @@ raft::expected<snapshot_manifest, status> state_store::export_snapshot(
   return impl_->export_snapshot(group, directory);
 }
 
+raft::expected<pinned_state, status> state_store::pin(raft::group_id group) const {
+  return impl_->pin(group);
+}
+
 void state_store::distrust(raft::group_id group) {
   impl_->distrust(group);
 }
 
-status state_store::erase(raft::group_id group) {
-  return impl_->erase(group);
+status state_store::erase_all(std::span<const raft::group_id> groups) {
+  return impl_->erase(groups);
 }
 
 status state_store::install_snapshot(raft::group_id group, const std::string& directory) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "persistence/database/state_transfer.hpp"
@@ -41,6 +42,12 @@ struct state_store_options {
   std::function<void(const status& damage)> damaged = {};
 };
 
+/// A group's state as it was at one entry. Each key starts with the letter of its state_space.
+struct pinned_state {
+  applied_point point;
+  std::shared_ptr<const state_view> records;
+};
+
 /// Whatever the store hands out keeps the database open, and with it locked, until it is released.
 class state_store {
  public:
@@ -66,6 +73,9 @@ class state_store {
   /// applied yet, mismatch when the directory exists.
   raft::expected<snapshot_manifest, status> export_snapshot(raft::group_id group,
                                                             const std::string& directory);
+  /// Copies nothing, and keeps RocksDB from dropping the versions that it shows. absent: the group
+  /// is not open, or has applied nothing yet.
+  [[nodiscard]] raft::expected<pinned_state, status> pin(raft::group_id group) const;
   /// Replaces the state of an open group by the snapshot in `directory`, whose files are used up. A
   /// crash at any point leaves the old state or the new one. Who opened the group before is fenced;
   /// views that are held stay what they are. corrupt: the snapshot is damaged or of another group;
@@ -75,8 +85,11 @@ class state_store {
   /// of the very entry that was applied last.
   void distrust(raft::group_id group);
   /// Deletes all of the group's state in one synced write, and compacts its key range to free the
-  /// space. The group must not be running; it counts as new when it is next opened.
-  status erase(raft::group_id group);
+  /// space. The group must not be running; it counts as new when it is next opened. Views that its
+  /// earlier openers take afterwards fail with fenced.
+  status erase(raft::group_id group) { return erase_all({&group, 1}); }
+  /// The same with one sync for all.
+  status erase_all(std::span<const raft::group_id> groups);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
   /// Applied changes that the database does not have yet, and their limit.

@@ -2,6 +2,7 @@
 // neither.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -11,6 +12,13 @@
 #include "raft/types.hpp"
 
 namespace troupe::raft {
+
+/// An entry's place in a log, ordered as Raft §5.4.1 compares the ends of logs.
+struct log_position {
+  raft::term term;
+  log_index index;
+  friend auto operator<=>(const log_position&, const log_position&) = default;
+};
 
 /// Whether a log is the one that its member last wrote to; see raft/vote_guard.hpp.
 enum class log_origin : std::uint8_t {
@@ -30,6 +38,8 @@ struct restored_state {
   /// Configuration entries in (snapshot.index, last], ascending.
   std::vector<std::pair<log_index, configuration>> configurations;
   log_index applied;  ///< what the state store holds; between snapshot.index and last
+  /// From the tombstone of an earlier replica on this node; see raft/vote_guard.hpp.
+  log_position votes_only_from{};
 };
 
 }  // namespace troupe::raft

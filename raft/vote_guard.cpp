@@ -19,6 +19,7 @@ vote_guard::vote_guard(const core_options& options, const restored_state& state)
     : self_(options.self),
       election_timeout_ticks_(options.election_timeout_ticks),
       heartbeat_ticks_(options.heartbeat_ticks),
+      committed_(state.votes_only_from),
       may_have_lost_all_(options.may_have_lost_all),
       first_election_needs_all_(options.first_election_needs_all) {
   if (options.pre_vote && !state.hard.vote.is_none()) {

@@ -3,7 +3,7 @@
 //
 // Safety argument. Raft elects a leader that holds every committed entry because the majority that
 // stored the entry and the majority that voted share a replica, and that replica remembers both its
-// entries and its votes (Raft §5.4.1). The guard covers three cases in which it may not. In each it
+// entries and its votes (Raft §5.4.1). The guard covers four cases in which it may not. In each it
 // replaces the replica's own memory with a lower bound obtained from the other voters.
 //
 // 1. Any restart: the directory may have been restored from an old copy. The replica asks the
@@ -18,13 +18,15 @@
 // 3. The log is empty and the disk may have been lost. The replica supports only empty logs, that
 //    is, the group's first election. That election can be made to require every voter, so that
 //    empty replicas cannot outvote one that has data.
+// 4. An earlier replica on this node was deleted, after a committed entry had removed it from the
+//    group. Its tombstone keeps its term and vote, and names that entry. The new replica supports
+//    only logs that include the entry, and with it all that the deleted one helped to commit.
 //
 // In cases 1 and 2 a vote may have been forgotten too, so the replica casts none in a term that a
 // peer had entered when it replied. The guard only ever withholds votes and campaigns: it cannot
 // weaken Raft's own rules, which the core applies in addition.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <map>
 
@@ -37,13 +39,6 @@
 namespace troupe::raft {
 
 struct core_options;
-
-/// An entry's place in a log, ordered as Raft §5.4.1 compares the ends of logs.
-struct log_position {
-  raft::term term;
-  log_index index;
-  friend auto operator<=>(const log_position&, const log_position&) = default;
-};
 
 class vote_guard {
  public:
@@ -90,7 +85,7 @@ class vote_guard {
   void allow_majority() { first_election_needs_all_ = false; }
 
  private:
-  /// Whether a log that ends at `end` meets the bounds of cases 1 and 2.
+  /// Whether a log that ends at `end` meets the bounds of cases 1, 2 and 4.
   [[nodiscard]] bool is_complete(const replica& r, log_position end) const;
 
   node_id self_;
@@ -100,7 +95,7 @@ class vote_guard {
 
   std::uint64_t checks_until_ticks_ = 0;  ///< 0: no check is needed
   votes reported_commit_;
-  log_position committed_;  ///< the highest that a peer reported
+  log_position committed_;  ///< the highest that a peer or the tombstone reported
 
   log_origin origin_ = log_origin::own;
   std::map<node_id, log_position> log_ends_;

@@ -37,6 +37,9 @@ reply ask(const processor& p, std::string_view request, const persistence::state
 
 /// Who asks need not know where our files are.
 void fail_reading(actors::promise& done, const persistence::status& why) {
+  if (why.code() == persistence::status_code::fenced) {
+    return done.fail(error_code::no_leader, "the replica was deleted from this node");
+  }
   actors::log_error("a query failed: {}", why.message());
   if (why.code() == persistence::status_code::lacking) {
     return done.fail(error_code::overloaded, "the node is short of memory or open files");

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "persistence/database/damage_watch.hpp"
@@ -42,6 +43,8 @@ class stored_moment {
   /// Whoever is done with it notes its status.
   [[nodiscard]] layered_cursor cursor(const key_range& range, const change_log* above) const;
   void note(const rocksdb::Status& failure) const;
+  /// Before the moment is shared: all reads count as failed.
+  void fail(status why) { failed_ = std::move(why); }
   [[nodiscard]] status failure() const;
 
  private:

@@ -33,6 +33,8 @@ struct group_ownership {
   /// Changes under the mutex, when a snapshot is installed, and may be read without it. What the
   /// generation before holds is deleted only afterwards.
   std::atomic<raft::log_index> generation{};
+  /// Openers up to this epoch have lost their data. Set before the data is deleted.
+  std::atomic<std::uint64_t> erased_through{0};
 
   [[nodiscard]] state_generation current() const { return {group, generation.load()}; }
 };

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -47,6 +48,8 @@ struct staged_bounds {
   raft::term last_term;
 };
 
+struct replica_record;
+
 struct group_log {
   raft::hard_state hard;
   segment_number hard_segment = 0;  ///< of its newest record; 0: there is none
@@ -54,6 +57,9 @@ struct group_log {
   segment_number point_segment = 0;
   std::uint32_t point_bytes = 0;
   bool begins_unwritten = false;  ///< `point` goes along with the group's first write
+  std::shared_ptr<const replica_record> replica;  ///< null unless the group is a shard
+  segment_number replica_segment = 0;
+  std::uint32_t replica_bytes = 0;
   /// Of the entries (point.index, last].
   entry_places places;
   std::uint64_t entry_bytes = 0;  ///< the sum over `places`, with what stands before each entry

@@ -97,17 +97,32 @@ void log_contents::move(group_log& log, log_index first, std::span<const entry_p
   }
 }
 
-void log_contents::erase(raft::group_id group) {
-  const auto& log = groups.at(group);
+void log_contents::set_replica(group_log& log, std::shared_ptr<const replica_record> record,
+                               segment_number segment, std::uint32_t bytes) {
+  if (log.replica) remove(log.replica_segment, log.replica_bytes);
+  add(segment, bytes);
+  log.replica = std::move(record);
+  log.replica_segment = segment;
+  log.replica_bytes = bytes;
+}
+
+void log_contents::clear(group_log& log) {
   remove_entries(log, next(log.point.index), log.last());
   if (log.hard_segment != 0) remove(log.hard_segment, hard_state_record_bytes);
   if (log.point_segment != 0) remove(log.point_segment, log.point_bytes);
+  if (log.replica) remove(log.replica_segment, log.replica_bytes);
+  log = {};
+}
+
+void log_contents::erase(raft::group_id group) {
+  clear(groups.at(group));
   groups.erase(group);
 }
 
 void log_contents::count(const group_log& log) {
   if (log.hard_segment != 0) add(log.hard_segment, hard_state_record_bytes);
   if (log.point_segment != 0) add(log.point_segment, log.point_bytes);
+  if (log.replica) add(log.replica_segment, log.replica_bytes);
   for (std::size_t i = 0; i < log.places.size(); ++i) {
     add(log.places[i].segment, log.places[i].bytes + entry_prefix_bytes);
   }

@@ -39,6 +39,10 @@ class log_contents {
               std::span<const entry_place> places, std::span<const raft::entry_ptr> entries);
   /// Entries that now stand elsewhere.
   void move(group_log& log, raft::log_index first, std::span<const entry_place> places);
+  void set_replica(group_log& log, std::shared_ptr<const replica_record> record,
+                   segment_number segment, std::uint32_t bytes);
+  /// Like erase(), but references to `log` stay valid.
+  void clear(group_log& log);
   /// None of the group's records is needed any more. Nor is the record of the erasure: segments
   /// are deleted in order, so it outlasts those that it cancels.
   void erase(raft::group_id group);

@@ -52,6 +52,7 @@ status log_reclaiming::stage_slice(log_contents& log, segment_number written, st
     if (staged_.index.is_none()) {
       if (group.hard_segment == oldest) to.copy_hard_state(at->first, group);
       if (group.point_segment == oldest) to.copy_point(at->first, group);
+      if (group.replica_segment == oldest) to.copy_replica(at->first, group);
     }
     if (auto done = stage_entries(log, at->first, group, end, to); !done.ok()) return done;
     if (staged_.index > group.last()) staged_ = {oldest, raft::group_id{at->first.value() + 1}, {}};

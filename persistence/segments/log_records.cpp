@@ -5,6 +5,7 @@
 
 #include "codec/raft_codec.hpp"
 #include "persistence/big_endian.hpp"
+#include "persistence/replica_record.hpp"
 
 namespace troupe::persistence {
 namespace {
@@ -12,6 +13,22 @@ namespace {
 constexpr std::uint32_t configuration_flag = 1U << 31U;
 constexpr std::size_t integer_bytes = sizeof(std::uint64_t);
 constexpr std::size_t size_bytes = sizeof(std::uint32_t);
+
+constexpr std::uint32_t created_flag = 1;
+constexpr std::uint32_t tombstone_flag = 2;
+/// Flags, three positions, term and vote, shard, shard count and the size of the app's name.
+constexpr std::size_t replica_head_bytes = 8 * integer_bytes + 4 * size_bytes;
+
+template <class Position>
+void append_position(const Position& position, std::string& body) {
+  append_big_endian(body, position.term.value());
+  append_big_endian(body, position.index.value());
+}
+
+void append_sized(std::string_view bytes, std::string& body) {
+  append_big_endian(body, static_cast<std::uint32_t>(bytes.size()));
+  body += bytes;
+}
 
 void append_kind(log_record kind, raft::group_id group, std::string& body) {
   body.push_back(static_cast<char>(kind));
@@ -42,9 +59,23 @@ void append_point(log_record kind, raft::group_id group, const raft::snapshot_po
   append_kind(kind, group, body);
   append_big_endian(body, point.index.value());
   append_big_endian(body, point.term.value());
-  const auto peers = codec::encode_configuration(point.peers);
-  append_big_endian(body, static_cast<std::uint32_t>(peers.size()));
-  body += peers;
+  append_sized(codec::encode_configuration(point.peers), body);
+}
+
+void append_replica(raft::group_id group, const replica_record& record, std::string& body) {
+  append_kind(log_record::replica, group, body);
+  append_big_endian(
+      body, (record.created ? created_flag : 0U) | (record.tombstone ? tombstone_flag : 0U));
+  append_position(record.created.value_or(placement::generation{}), body);
+  const auto tombstone = record.tombstone.value_or(placement::tombstone{});
+  append_position(tombstone.order, body);
+  append_big_endian(body, tombstone.hard.term.value());
+  append_big_endian(body, tombstone.hard.vote.value());
+  append_position(tombstone.converged, body);
+  append_big_endian(body, record.shard);
+  append_big_endian(body, record.shard_count);
+  append_sized(record.app, body);
+  append_sized(codec::encode_configuration(record.initial), body);
 }
 
 void append_run(log_record kind, raft::group_id group, raft::log_index first, raft::term term,
@@ -81,17 +112,51 @@ std::uint32_t log_record_reader::small_number() {
   return read_big_endian<std::uint32_t>(body_, at_ - size_bytes);
 }
 
-bool log_record_reader::read_point(log_record_view& to) {
-  if (!holds(2 * integer_bytes + size_bytes)) return false;
-  to.index = raft::log_index{number()};
-  to.term = raft::term{number()};
+template <class Position>
+Position log_record_reader::position() {
+  const raft::term term{number()};
+  return {term, raft::log_index{number()}};
+}
+
+bool log_record_reader::read_peers(raft::configuration& to) {
+  if (!holds(size_bytes)) return false;
   const auto bytes = small_number();
   if (!holds(bytes)) return false;
   auto peers = codec::decode_configuration(body_.substr(at_, bytes));
   at_ += bytes;
   if (!peers) return false;
-  to.peers = *std::move(peers);
+  to = *std::move(peers);
   return true;
+}
+
+bool log_record_reader::read_replica(log_record_view& to) {
+  if (!holds(replica_head_bytes)) return false;
+  replica_record record;
+  const auto flags = small_number();
+  const auto created = position<placement::generation>();
+  placement::tombstone tombstone;
+  tombstone.order = position<placement::generation>();
+  tombstone.hard.term = raft::term{number()};
+  tombstone.hard.vote = raft::node_id{number()};
+  tombstone.converged = position<raft::log_position>();
+  if ((flags & created_flag) != 0) record.created = created;
+  if ((flags & tombstone_flag) != 0) record.tombstone = tombstone;
+  record.shard = small_number();
+  record.shard_count = small_number();
+  const auto app_bytes = small_number();
+  if (flags > (created_flag | tombstone_flag) || !holds(app_bytes)) return false;
+  record.app = body_.substr(at_, app_bytes);
+  at_ += app_bytes;
+  if (!read_peers(record.initial)) return false;
+  to.replica = std::make_shared<const replica_record>(std::move(record));
+  return true;
+}
+
+bool log_record_reader::read_point(log_record_view& to) {
+  if (!holds(2 * integer_bytes)) return false;
+  to.index = raft::log_index{number()};
+  to.term = raft::term{number()};
+  return read_peers(to.peers);
 }
 
 bool log_record_reader::read(log_record_view& to) {
@@ -112,6 +177,8 @@ bool log_record_reader::read(log_record_view& to) {
     case log_record::point:
     case log_record::install:
       return read_point(to);
+    case log_record::replica:
+      return read_replica(to);
     case log_record::entries:
     case log_record::copies:
       if (!holds(2 * integer_bytes + size_bytes)) return false;

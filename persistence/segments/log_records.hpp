@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@
 
 namespace troupe::persistence {
 
+struct replica_record;
+
 enum class log_record : char {
   begin = 'b',       ///< segments below this one hold nothing that is needed
   copies = 'c',      ///< entries that stood in an older segment, once more
@@ -24,6 +27,7 @@ enum class log_record : char {
   hard_state = 'h',  ///< term and vote
   install = 'i',     ///< a point, and the log is empty behind it
   point = 'p',       ///< the log begins behind it; what stands above it stays
+  replica = 'r',     ///< replaces the group's replica_record
 };
 
 constexpr std::uint32_t hard_state_record_bytes = 25;
@@ -35,6 +39,7 @@ void append_hard_state(raft::group_id group, const raft::hard_state& hard, std::
 /// `kind` is point or install.
 void append_point(log_record kind, raft::group_id group, const raft::snapshot_point& point,
                   std::string& body);
+void append_replica(raft::group_id group, const replica_record& record, std::string& body);
 /// `kind` is entries or copies; `count` entries, all of this term, are appended next.
 void append_run(log_record kind, raft::group_id group, raft::log_index first, raft::term term,
                 std::uint32_t count, std::string& body);
@@ -54,6 +59,7 @@ struct log_record_view {
   raft::configuration peers;  ///< point, install
   std::uint32_t count = 0;    ///< of a run
   std::size_t bytes = 0;      ///< of the whole record, but for the entries of a run
+  std::shared_ptr<const replica_record> replica;
 };
 
 struct run_entry_view {
@@ -80,6 +86,10 @@ class log_record_reader {
   [[nodiscard]] bool holds(std::size_t bytes) const { return body_.size() - at_ >= bytes; }
   std::uint64_t number();
   std::uint32_t small_number();
+  template <class Position>
+  Position position();
+  bool read_peers(raft::configuration& to);
+  bool read_replica(log_record_view& to);
   bool read_point(log_record_view& to);
   bool read(log_record_view& to);
 

@@ -25,6 +25,13 @@ void replayed_group::set_point(raft::snapshot_point point, segment_number segmen
   head_.point_bytes = bytes;
 }
 
+void replayed_group::set_replica(std::shared_ptr<const replica_record> record,
+                                 segment_number segment, std::uint32_t bytes) {
+  head_.replica = std::move(record);
+  head_.replica_segment = segment;
+  head_.replica_bytes = bytes;
+}
+
 void replayed_group::forget_from(log_index first) {
   runs_.erase(runs_.lower_bound(first), runs_.end());
   configurations_.erase(configurations_.lower_bound(first), configurations_.end());
@@ -124,6 +131,10 @@ bool log_replay::add_record(segment_number segment, std::size_t body_at, log_rec
   switch (record.kind) {
     case log_record::hard_state:
       group.set_hard({record.term, record.vote}, segment);
+      return true;
+    case log_record::replica:
+      group.set_replica(std::move(record.replica), segment,
+                        static_cast<std::uint32_t>(record.bytes));
       return true;
     case log_record::install:
       group.forget_from(log_index{0});

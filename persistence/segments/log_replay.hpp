@@ -24,6 +24,8 @@ class replayed_group {
   void set_hard(const raft::hard_state& hard, segment_number segment);
   /// What stands above the point stays; what does not is passed over in the end.
   void set_point(raft::snapshot_point point, segment_number segment, std::uint32_t bytes);
+  void set_replica(std::shared_ptr<const replica_record> record, segment_number segment,
+                   std::uint32_t bytes);
   void forget_from(raft::log_index first);
   /// Behind the last one, or anywhere above it.
   void append(raft::log_index index, raft::term term, const entry_place& place);
@@ -43,7 +45,7 @@ class replayed_group {
 
   std::string finish_run(raft::log_index first, const run& entries, group_log& log);
 
-  group_log head_;  ///< hard state and point
+  group_log head_;  ///< hard state, point and replica record
   std::map<raft::log_index, run> runs_;
   std::map<raft::log_index, raft::configuration> configurations_;
 };

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "persistence/replica_record.hpp"
 #include "persistence/segments/log_frames.hpp"
 
 namespace troupe::persistence {
@@ -115,6 +116,25 @@ void log_staging::add_erasure(raft::group_id group, const raft::configuration& i
   erased_ = group;
 }
 
+void log_staging::add_reset(raft::group_id group, group_log& log,
+                            const std::shared_ptr<const replica_record>& record) {
+  append_point(log_record::install, group, {}, frame_);
+  add_replica(group, log, record).clears = true;
+  if (record->tombstone) add_hard_state(group, log, record->tombstone->hard);
+}
+
+log_staging::change& log_staging::add_replica(raft::group_id group, group_log& log,
+                                              const std::shared_ptr<const replica_record>& record) {
+  const auto before = frame_.size();
+  append_replica(group, *record, frame_);
+  auto& c = changes_.emplace_back();
+  c.log = &log;
+  c.kind = log_record::replica;
+  c.replica = record;
+  c.bytes = static_cast<std::uint32_t>(frame_.size() - before);
+  return c;
+}
+
 void log_staging::add_hard_state(raft::group_id group, group_log& log,
                                  const raft::hard_state& hard) {
   append_hard_state(group, hard, frame_);
@@ -160,6 +180,10 @@ void log_staging::copy_hard_state(raft::group_id group, group_log& log) {
 
 void log_staging::copy_point(raft::group_id group, group_log& log) {
   add_point(log_record::point, group, log, log.point);
+}
+
+void log_staging::copy_replica(raft::group_id group, group_log& log) {
+  add_replica(group, log, log.replica);
 }
 
 void log_staging::copy_run(raft::group_id group, group_log& log, log_index first,
@@ -209,6 +233,10 @@ void log_staging::apply(log_contents& to, segment_number segment, std::uint64_t 
         break;
       case log_record::copies:
         to.move(*c.log, c.first, places);
+        break;
+      case log_record::replica:
+        if (c.clears) to.clear(*c.log);
+        to.set_replica(*c.log, std::move(c.replica), segment, c.bytes);
         break;
       case log_record::begin:
         break;

@@ -29,10 +29,15 @@ class log_staging {
   status add_compaction(raft::group_id group, group_log& log, const raft::snapshot_point& point);
   /// The last change of its frame: an empty hard state and an installation at index 0.
   void add_erasure(raft::group_id group, const raft::configuration& initial);
+  /// The only change of the group in its frame, besides copies: an erasure, the record, and the
+  /// hard state of its tombstone.
+  void add_reset(raft::group_id group, group_log& log,
+                 const std::shared_ptr<const replica_record>& record);
 
   // ---- what an old segment still holds, once more; ahead of everything else ------------------
   void copy_hard_state(raft::group_id group, group_log& log);
   void copy_point(raft::group_id group, group_log& log);
+  void copy_replica(raft::group_id group, group_log& log);
   /// `count` entries of one term follow by copy_entry.
   void copy_run(raft::group_id group, group_log& log, raft::log_index first, std::uint32_t count);
   void copy_entry(std::string_view encoded, bool is_configuration);
@@ -52,7 +57,9 @@ class log_staging {
     raft::term term;
     raft::hard_state hard;
     std::optional<raft::snapshot_point> point;
-    std::uint32_t bytes = 0;  ///< of the record of a point
+    std::shared_ptr<const replica_record> replica;
+    bool clears = false;      ///< the log, before `replica` is set
+    std::uint32_t bytes = 0;  ///< of the record of a point or replica
     std::size_t first_place = 0;
     std::size_t count = 0;
     std::span<const raft::entry_ptr> entries;
@@ -64,6 +71,8 @@ class log_staging {
   void add_hard_state(raft::group_id group, group_log& log, const raft::hard_state& hard);
   void add_point(log_record kind, raft::group_id group, group_log& log,
                  const raft::snapshot_point& point);
+  change& add_replica(raft::group_id group, group_log& log,
+                      const std::shared_ptr<const replica_record>& record);
   void add_run(raft::group_id group, group_log& log, std::span<const raft::entry_ptr> run);
   void add_place(std::size_t at);
 

@@ -1,0 +1,33 @@
+// replica_record: what the log holds about a shard's replica besides its Raft state: which shard it
+// is, who created it, and its tombstone. Independent of when records are written.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "codec/group_name.hpp"
+#include "placement/replica_rule.hpp"
+
+namespace troupe::persistence {
+
+struct replica_record {
+  std::string app;
+  std::uint32_t shard = 0;
+  std::uint32_t shard_count = 1;
+  /// None once the replica's state is erased.
+  std::optional<placement::generation> created;
+  raft::configuration initial;  ///< empty: the replica waits to be added
+  std::optional<placement::tombstone> tombstone;
+
+  [[nodiscard]] std::string name() const {
+    return codec::shard_group_name(app, shard, shard_count);
+  }
+  /// Whether the replica exists and its deletion has not begun.
+  [[nodiscard]] bool is_live() const {
+    return created && (!tombstone || tombstone->order < *created);
+  }
+  friend bool operator==(const replica_record&, const replica_record&) = default;
+};
+
+}  // namespace troupe::persistence
