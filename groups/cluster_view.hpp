@@ -36,6 +36,18 @@ struct group_status {
   std::vector<group_problem> problems{};
   group_versions versions{};
   std::uint64_t processor_exceptions = 0;  ///< thrown by apply, queries and hooks since the start
+  raft::group_id id{};
+  std::string app{};  ///< of a shard; empty for a group that is on every node
+};
+
+/// A replica of a shard that the directory does not place on this node. It is kept until the
+/// directory orders its deletion.
+struct unaccounted_replica {
+  std::string name;
+  raft::group_id id;
+  std::string app;
+  std::uint32_t shard_count = 1;
+  bool is_group_known = false;  ///< the directory has the group, but on other nodes
 };
 
 /// A group that is on this node's disk although the program registers no processor for it.
@@ -74,6 +86,7 @@ struct node_status {
   std::uint64_t made_way = 0;                ///< leaderships that ended as the log's disk stalled
   std::vector<actors::queue_fill> queues{};  ///< beside those of the groups
   std::vector<unregistered_group> unregistered{};  ///< sorted by name; not among `groups`
+  std::vector<unaccounted_replica> unaccounted{};  ///< sorted by id
 };
 
 class cluster_view {

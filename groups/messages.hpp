@@ -161,6 +161,10 @@ struct group_spec {
   /// The program lacks the processor: the replica votes and stores the log, but applies nothing.
   bool is_stand_in = false;
   std::shared_ptr<request_gate> gate{};  ///< null for most groups
+  /// Set by the replica keeper for a shard; empty for a group that is on every node.
+  std::string app{};
+
+  [[nodiscard]] bool is_shard() const { return !app.empty(); }
 };
 
 struct add_group {
@@ -169,6 +173,13 @@ struct add_group {
 
 struct added {
   error why;  ///< code ok, duplicate_group or invalid_argument
+};
+
+/// Ends the group's replica and removes it from local_groups. `done` succeeds once nothing of it
+/// can write to the stores any more; also if the group was not running.
+struct stop_group {
+  raft::group_id id;
+  promise_ptr done;
 };
 
 /// Which member does this text name, in this group?
@@ -197,9 +208,11 @@ struct nodes_changed {};
 
 using roster_keeper_actor = caf::typed_actor<caf::reacts_to<nodes_changed>>;
 
-using registry_actor = caf::typed_actor<
-    caf::replies_to<add_group>::with<added>, caf::replies_to<resolve_peer>::with<resolved_peer>,
-    caf::reacts_to<restart_group>, caf::reacts_to<group_settled>, caf::reacts_to<nodes_changed>>;
+using registry_actor =
+    caf::typed_actor<caf::replies_to<add_group>::with<added>,
+                     caf::replies_to<resolve_peer>::with<resolved_peer>,
+                     caf::reacts_to<restart_group>, caf::reacts_to<group_settled>,
+                     caf::reacts_to<nodes_changed>, caf::reacts_to<stop_group>>;
 
 // ---- cluster keeper ----------------------------------------------------------------------------
 
@@ -288,6 +301,7 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::answer_next)      \
   X(troupe::groups::add_group)        \
   X(troupe::groups::added)            \
+  X(troupe::groups::stop_group)       \
   X(troupe::groups::resolve_peer)     \
   X(troupe::groups::resolved_peer)    \
   X(troupe::groups::restart_group)    \

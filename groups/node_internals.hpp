@@ -21,6 +21,11 @@
 
 namespace troupe {
 
+namespace groups {
+struct app_spec;
+class replica_keeper;
+}  // namespace groups
+
 /// What the registry gets, and the sockets and threads around it.
 class node::internals : public groups::registry_options,
                         public std::enable_shared_from_this<node::internals> {
@@ -31,6 +36,9 @@ class node::internals : public groups::registry_options,
   /// Empty on success.
   [[nodiscard]] std::optional<start_failure> start();
   error add(groups::group_spec spec);
+  /// Registers an app. The directory then decides which of its shards this node holds. Errors:
+  /// invalid_argument, duplicate_group.
+  error add_app(groups::app_spec app);
   /// For a group that is being removed: its name may be founded again. Blocks; idempotent.
   error forget_group(raft::group_id group);
   void hand_over_leadership(std::chrono::milliseconds patience);
@@ -46,6 +54,7 @@ class node::internals : public groups::registry_options,
   std::shared_ptr<groups::local_backend> backend;
   std::shared_ptr<groups::neighbours> others;
   std::shared_ptr<groups::stored_groups> stored;
+  std::shared_ptr<groups::replica_keeper> replicas;  ///< null without a directory
   std::shared_ptr<groups::inbound_service> inbound;
   std::unique_ptr<actors::peer_listener> listener;
   const std::size_t threads;
@@ -65,6 +74,9 @@ class node::internals : public groups::registry_options,
   std::optional<start_failure> listen();
   void start_stand_in(const std::string& name);
   error add_to_registry(groups::group_spec spec);
+  void start_replica_keeper();
+  void start_shard(groups::group_spec spec);
+  bool stop_shards(const std::set<raft::group_id>& ids);
   void start_registry();
   void registry_ended();
   void end_registry();

@@ -15,6 +15,7 @@
 #include "groups/cluster/address_finder.hpp"
 #include "groups/cluster/cluster_keeper.hpp"
 #include "groups/cluster/roster_keeper.hpp"
+#include "groups/member/directory_wakeups.hpp"
 #include "groups/member/group_actor.hpp"
 #include "groups/registry/content_checker.hpp"
 #include "groups/registry/leader_balancer.hpp"
@@ -42,6 +43,7 @@ struct running_group {
   group_entry_ptr entry;
   std::uint32_t restarts = 0;  ///< since it last ran calmly
   clock::time_point started;
+  promise_ptr stopped{};  ///< of the stop_group that waits for the member to end
 };
 
 struct registry_state {
@@ -60,6 +62,7 @@ struct registry_state {
   std::optional<actors::woken_actor> content_checker;
   actors::woken_actor replica_watch;
   actors::woken_actor address_finder;
+  std::shared_ptr<void> wakeups;
 };
 
 using self_pointer = registry_actor::stateful_pointer<registry_state>;
@@ -295,7 +298,8 @@ void stop_all_groups(registry_state& state) {
 
 error add(self_pointer self, const group_spec& spec) {
   auto& state = self->state;
-  if (!codec::is_valid_group_name(spec.name)) {
+  const bool is_internal = spec.is_shard() || spec.name == codec::directory_group_name;
+  if (!is_internal && !codec::is_valid_group_name(spec.name)) {
     return {error_code::invalid_argument,
             "group name '" + spec.name + "' must be a letter, then letters, digits, '_' or '-', " +
                 "at most " + std::to_string(codec::group_name_bytes_max) + " bytes",
@@ -313,15 +317,47 @@ error add(self_pointer self, const group_spec& spec) {
             "The Raft Group [" + taken->second.spec.name + "] is already used",
             {}};
   }
-  auto entry = state.options.groups->find(spec.id);
-  if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id);
+  auto entry = state.options.groups->find(spec.name);
+  if (entry && entry->id() != spec.id) {
+    return {error_code::duplicate_group, "this node already has a group '" + spec.name + "'", {}};
+  }
+  if (!entry) entry = std::make_shared<group_entry>(spec.name, spec.id, spec.app);
   entry->describe(spec);
   state.groups.emplace(spec.id, running_group{spec, entry, 0, {}});
   state.options.groups->put(entry);
-  if (const auto keeper = state.options.keeper->get()) actors::send(*keeper, groups_added{});
+  if (const auto keeper = state.options.keeper->get(); keeper && !spec.is_shard()) {
+    actors::send(*keeper, groups_added{});
+  }
   state.starts->add(spec.id);
   start_next(self);
   return {};
+}
+
+/// The member has ended, but its jobs may still be queued. A job behind them at the log writer and
+/// at the snapshotter shows when they are done; loading also fences the member's processor.
+void release_group(self_pointer self, raft::group_id id, const promise_ptr& done) {
+  auto& state = self->state;
+  state.groups.erase(id);
+  state.starts->remove(id);
+  state.options.groups->remove(id);
+  self->request(state.shared.log_writer, caf::infinite, actors::load_job{id, {}})
+      .then(
+          [self, done](const actors::loaded_member&) {
+            actors::send(
+                self->state.shared.snapshotter,
+                actors::content_job{{}, [done](const auto&) { done->answer(response{}); }});
+          },
+          [](const caf::error&) {});
+  start_next(self);
+}
+
+void stop_replica(self_pointer self, const stop_group& asked) {
+  const auto found = self->state.groups.find(asked.id);
+  const auto member =
+      found == self->state.groups.end() ? std::nullopt : found->second.entry->actor();
+  if (!member) return release_group(self, asked.id, asked.done);
+  found->second.stopped = asked.done;
+  actors::kill(*member);
 }
 
 // ---- when a child ends -------------------------------------------------------------------------
@@ -329,6 +365,7 @@ error add(self_pointer self, const group_spec& spec) {
 void group_ended(self_pointer self, running_group& g, const caf::error& why) {
   auto& starts = *self->state.starts;
   g.entry->set_actor(std::nullopt);
+  if (const auto done = g.stopped) return release_group(self, g.spec.id, done);
   starts.make_room(g.spec.id);
   if (self->clock().now() - g.started > calm) g.restarts = 0;
   // A member that installed a snapshot, or saw that it has a successor, ends on purpose.
@@ -413,6 +450,7 @@ registry_actor::behavior_type make_registry(self_pointer self, registry_options 
   self->state.starts.emplace(self->state.options.groups_starting_max);
   self->set_down_handler([=](const caf::down_msg& m) { child_ended(self, m); });
   start_shared(self);
+  self->state.wakeups = wake_on_directory_changes(self->state.options);
   for (const auto& spec : std::exchange(self->state.options.specs, {})) add(self, spec);
   return {
       [=](const add_group& a) -> caf::result<added> { return added{add(self, a.spec)}; },
@@ -430,6 +468,7 @@ registry_actor::behavior_type make_registry(self_pointer self, registry_options 
         self->state.starts->make_room(s.id);
         start_next(self);
       },
+      [=](const stop_group& s) { stop_replica(self, s); },
       [=](nodes_changed) {
         update_links(self);
         actors::send(self->state.roster_keeper, nodes_changed{});

@@ -26,6 +26,7 @@ class start_queue {
   }
   /// The next group to start; none while all slots are taken.
   std::optional<raft::group_id> next() {
+    while (!order_.empty() && !waiting_.contains(order_.front())) order_.pop_front();
     if (order_.empty() || starting_.size() >= starting_max_) return std::nullopt;
     const auto g = order_.front();
     order_.pop_front();
@@ -35,11 +36,16 @@ class start_queue {
   }
   /// The group has started, or exited before that.
   void make_room(raft::group_id g) { starting_.erase(g); }
+  /// The group is not to start any more.
+  void remove(raft::group_id g) {
+    waiting_.erase(g);
+    starting_.erase(g);
+  }
 
  private:
   std::size_t starting_max_;
   std::deque<raft::group_id> order_;
-  std::set<raft::group_id> waiting_;  ///< those in `order_`
+  std::set<raft::group_id> waiting_;  ///< those in `order_` that were not removed
   std::set<raft::group_id> starting_;
 };
 

@@ -7,6 +7,7 @@
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
 #include "codec/unnamed_group.hpp"
+#include "persistence/replica_record.hpp"
 #include "persistence/thread_name.hpp"
 
 namespace troupe::groups {
@@ -32,6 +33,13 @@ group_problem unregistered_problem(const std::string& name, raft::group_id group
   return {problem_kind::unregistered, message + name};
 }
 
+group_problem unregistered_shard_problem(const std::string& app) {
+  return {problem_kind::unregistered,
+          "this node stores the shard, but its app is not registered. Register the app again, or "
+          "delete the data with troupectl app remove " +
+              app};
+}
+
 }  // namespace
 
 stored_groups::stored_groups(persistence::log_store& log, persistence::state_store& states,
@@ -41,6 +49,7 @@ stored_groups::stored_groups(persistence::log_store& log, persistence::state_sto
       states_(states),
       grace_(grace),
       names_(data_directory + "/group-names"),
+      registered_{placement::directory_group},
       adding_until_(std::chrono::steady_clock::now() + grace),
       worker_([this] { run(); }) {}
 
@@ -67,6 +76,7 @@ void stored_groups::claim(const std::string& name) {
   const std::lock_guard lock(guard_);
   registered_.insert(group);
   if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
+  std::erase_if(unregistered_, [&](const auto& each) { return each.second.stored.app == name; });
   if (adding_until_) adding_until_ = std::chrono::steady_clock::now() + grace_;
 }
 
@@ -74,9 +84,16 @@ unregistered_group stored_groups::describe(raft::group_id group) {
   unregistered_group found;
   found.id = group;
   auto& shown = found.stored;
-  shown.name = names_.name_of(group);
+  shown.id = group;
   shown.available = false;
-  shown.problems.push_back(unregistered_problem(shown.name, group));
+  if (const auto shard = log_.replica(group)) {
+    shown.name = shard->name();
+    shown.app = shard->app;
+    shown.problems.push_back(unregistered_shard_problem(shard->app));
+  } else {
+    shown.name = names_.name_of(group);
+    shown.problems.push_back(unregistered_problem(shown.name, group));
+  }
   const auto log = log_.load(group, {});
   if (!log) return found;
   auto& core = shown.core;
@@ -101,7 +118,10 @@ void stored_groups::finish_adding() {
   {
     const std::lock_guard lock(guard_);
     if (!adding_until_) return;
-    std::erase_if(unclaimed, [this](raft::group_id id) { return registered_.contains(id); });
+    std::erase_if(unclaimed, [this](raft::group_id id) {
+      const auto shard = log_.replica(id);
+      return registered_.contains(shard ? codec::group_id_of(shard->app) : id);
+    });
   }
   std::map<raft::group_id, unregistered_group> found;
   for (const auto group : unclaimed) {
@@ -113,12 +133,22 @@ void stored_groups::finish_adding() {
   adding_until_.reset();
 }
 
+bool stored_groups::is_adding() const {
+  const std::lock_guard lock(guard_);
+  return adding_until_.has_value();
+}
+
 std::vector<unregistered_group> stored_groups::unregistered() const {
   std::vector<unregistered_group> all;
   {
     const std::lock_guard lock(guard_);
     for (const auto& [id, group] : unregistered_) all.push_back(group);
   }
+  // The replica keeper may have deleted a shard since it was listed.
+  std::erase_if(all, [this](const auto& group) {
+    const auto shard = log_.replica(group.id);
+    return shard && !shard->is_live();
+  });
   std::sort(all.begin(), all.end(),
             [](const auto& a, const auto& b) { return a.stored.name < b.stored.name; });
   return all;
@@ -129,6 +159,9 @@ raft::expected<bool, error> stored_groups::check(raft::group_id group) const {
   if (stopping_) return raft::unexpected(error{error_code::shutting_down, "it is stopping", {}});
   if (registered_.contains(group)) {
     return raft::unexpected(error{error_code::refused, "it still registers the group", {}});
+  }
+  if (log_.replica(group)) {
+    return raft::unexpected(error{error_code::refused, "the group is a shard of an app", {}});
   }
   if (adding_until_) {
     return raft::unexpected(

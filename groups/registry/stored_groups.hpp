@@ -36,16 +36,18 @@ class stored_groups {
   stored_groups(const stored_groups&) = delete;
   stored_groups& operator=(const stored_groups&) = delete;
 
-  /// Called before a group starts: from now on it is neither reported nor erased. Blocks until an
-  /// erasure in progress has finished.
+  /// Called before a group starts: from now on it is neither reported nor erased. The name of an
+  /// app covers its shards. Blocks until an erasure in progress has finished.
   void claim(const std::string& name);
   /// Logs and lists the stored groups that are not claimed. Blocks; only the first call counts.
   void finish_adding();
-  /// Sorted by name; empty before finish_adding().
+  /// Whether the program may still register groups.
+  [[nodiscard]] bool is_adding() const;
+  /// Sorted by name; empty before finish_adding(). Includes the shards of unregistered apps.
   [[nodiscard]] std::vector<unregistered_group> unregistered() const;
 
   /// Whether the node stores the group, provided that it may be erased. Errors: refused (it is
-  /// registered), change_pending (the program may still register it), shutting_down.
+  /// registered, or a shard), change_pending (the program may still register it), shutting_down.
   [[nodiscard]] raft::expected<bool, error> check(raft::group_id group) const;
   /// Erases the state, then the log, so that an interrupted erasure is reported again. Succeeds if
   /// nothing is stored. `voters` is for log_store::erase. Errors: those of check(), overloaded,

@@ -32,9 +32,10 @@ struct difference {
 /// One group on this node. The actor changes when it is restarted; the rest stays.
 class group_entry {
  public:
-  group_entry(std::string name, raft::group_id id)
+  group_entry(std::string name, raft::group_id id, std::string app = {})
       : name_(std::move(name)),
         id_(id),
+        app_(std::move(app)),
         not_taken_(std::make_shared<const error>(
             error{error_code::no_leader,
                   "group '" + name_ + "' was restarted before it accepted the request",
@@ -42,10 +43,21 @@ class group_entry {
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] raft::group_id id() const { return id_; }
+  /// Empty for a group that is on every node.
+  [[nodiscard]] const std::string& app() const { return app_; }
+  [[nodiscard]] bool is_shard() const { return !app_.empty(); }
   [[nodiscard]] std::optional<group_actor> actor() const { return actor_.get(); }
   /// Until the core has taken a request, losing it means that it surely did not happen.
   [[nodiscard]] const actors::shared_error& not_taken() const { return not_taken_; }
-  void set_actor(std::optional<group_actor> a) { actor_.set(std::move(a)); }
+  void set_actor(std::optional<group_actor> a) {
+    if (!a) set_serves(service::none);
+    actor_.set(std::move(a));
+  }
+  [[nodiscard]] clock::time_point added_at() const { return added_at_; }
+  /// Which requests to a shard stay on this node; see groups/requests/shard_router.hpp.
+  enum class service : std::uint8_t { none, local_reads, all };
+  [[nodiscard]] service serves() const { return serves_.load(); }
+  void set_serves(service s) { serves_.store(s); }
   [[nodiscard]] newest_batch& proposals() { return proposals_; }
   /// What its members have agreed on; applied here.
   void agreed(codec::group_level level) { level_.store(level); }
@@ -112,6 +124,9 @@ class group_entry {
  private:
   std::string name_;
   raft::group_id id_;
+  std::string app_;
+  clock::time_point added_at_ = clock::now();
+  std::atomic<service> serves_{service::none};
   actors::shared_error not_taken_;
   std::atomic<std::uint32_t> waiting_{0};
   std::atomic<std::uint64_t> waiting_bytes_{0};
@@ -151,55 +166,76 @@ inline std::string held_up(const group_entry& g) {
 
 using group_entry_ptr = std::shared_ptr<group_entry>;
 
-class local_groups {
+/// Entries under distinct, evenly spread keys. Reads take no lock; one thread writes at a time.
+class entry_index {
  public:
-  /// Null when there is no such group.
-  [[nodiscard]] group_entry_ptr find(const std::string& name) const {
-    auto entry = find(codec::group_id_of(name));
-    return entry != nullptr && entry->name() == name ? entry : nullptr;
-  }
-  [[nodiscard]] group_entry_ptr find(raft::group_id id) const {
-    const auto part = part_of(id).load();
+  [[nodiscard]] group_entry_ptr find(raft::group_id key) const {
+    const auto part = parts_[key.value() % parts_.size()].load();
     if (part == nullptr) return nullptr;
-    const auto at = place_of(id, *part);
-    return at != part->end() && (*at)->id() == id ? *at : nullptr;
+    const auto at = std::ranges::lower_bound(*part, key, {}, &slot::key);
+    return at != part->end() && at->key == key ? at->entry : nullptr;
   }
   [[nodiscard]] std::vector<group_entry_ptr> all() const {
     std::vector<group_entry_ptr> entries;
     for (const auto& held : parts_) {
-      if (const auto part = held.load()) entries.insert(entries.end(), part->begin(), part->end());
+      const auto part = held.load();
+      if (part == nullptr) continue;
+      for (const auto& each : *part) entries.push_back(each.entry);
     }
     return entries;
   }
-  void put(const group_entry_ptr& entry) {
-    std::lock_guard lock(writing_);
-    auto& held = parts_[entry->id().value() % parts_.size()];
+  /// Null removes the key.
+  void set(raft::group_id key, const group_entry_ptr& entry) {
+    auto& held = parts_[key.value() % parts_.size()];
     const auto before = held.load();
     auto changed = before ? std::make_shared<shelf>(*before) : std::make_shared<shelf>();
-    const auto at = place_of(entry->id(), *changed);
-    if (at != changed->end() && (*at)->id() == entry->id()) {
-      (*changed)[static_cast<std::size_t>(at - changed->begin())] = entry;
-    } else {
-      changed->insert(at, entry);
-    }
+    auto at = std::ranges::lower_bound(*changed, key, {}, &slot::key);
+    if (at != changed->end() && at->key == key) at = changed->erase(at);
+    if (entry) changed->insert(at, {key, entry});
     held.store(std::move(changed));
   }
 
  private:
-  /// Sorted by id. Replaced as a whole when a group comes: so there are many parts, else each of
-  /// ten thousand groups would copy all the others.
-  using shelf = std::vector<group_entry_ptr>;
+  struct slot {
+    raft::group_id key;
+    group_entry_ptr entry;
+  };
+  /// Sorted by key, and replaced as a whole at each change. With a single part, each of ten
+  /// thousand groups would copy all the others.
+  using shelf = std::vector<slot>;
 
-  [[nodiscard]] static shelf::const_iterator place_of(raft::group_id id, const shelf& in) {
-    return std::lower_bound(in.begin(), in.end(), id,
-                            [](const auto& entry, raft::group_id g) { return entry->id() < g; });
-  }
-  [[nodiscard]] const std::atomic<std::shared_ptr<const shelf>>& part_of(raft::group_id id) const {
-    return parts_[id.value() % parts_.size()];
-  }
-
-  std::mutex writing_;
   std::array<std::atomic<std::shared_ptr<const shelf>>, 256> parts_;
+};
+
+/// A shard's entry is removed when its replica leaves this node, and a later replica gets a new
+/// one. So keep the shared pointer while using an entry or its gate. Other entries stay.
+class local_groups {
+ public:
+  /// Null when there is no such group.
+  [[nodiscard]] group_entry_ptr find(const std::string& name) const {
+    auto entry = by_name_.find(codec::group_id_of(name));
+    return entry != nullptr && entry->name() == name ? entry : nullptr;
+  }
+  [[nodiscard]] group_entry_ptr find(raft::group_id id) const { return by_id_.find(id); }
+  [[nodiscard]] std::vector<group_entry_ptr> all() const { return by_id_.all(); }
+  /// No entry with another id may have this name.
+  void put(const group_entry_ptr& entry) {
+    const std::lock_guard lock(writing_);
+    by_id_.set(entry->id(), entry);
+    by_name_.set(codec::group_id_of(entry->name()), entry);
+  }
+  void remove(raft::group_id id) {
+    const std::lock_guard lock(writing_);
+    const auto entry = by_id_.find(id);
+    if (!entry) return;
+    by_name_.set(codec::group_id_of(entry->name()), nullptr);
+    by_id_.set(id, nullptr);
+  }
+
+ private:
+  std::mutex writing_;
+  entry_index by_id_;
+  entry_index by_name_;  ///< by the hash of the name, which is not the id of a shard
 };
 
 using directory = local_groups;  ///< its name in earlier releases
