@@ -6,6 +6,8 @@
 #include "codec/group_name.hpp"
 #include "groups/gated_processor.hpp"
 #include "groups/node_internals.hpp"
+#include "groups/placement/replica_keeper.hpp"
+#include "groups/placement/shard_readiness.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/registry/group_removal.hpp"
 #include "groups/replicas/problems.hpp"
@@ -77,13 +79,16 @@ groups::removal_parts removal_parts_of(const node::internals& node) {
   return {node.facts->self, node.others, node.stored, node.monitors};
 }
 
-void collect(const std::vector<groups::group_entry_ptr>& asked, status_collector::completed done) {
+void collect(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
+             status_collector::completed done) {
   const auto collector = std::make_shared<status_collector>(std::move(done));
   for (const auto& entry : asked) {
     const auto member = entry->actor();
     if (!member) {
       group_status away;
       away.name = entry->name();
+      away.id = entry->id();
+      away.app = entry->app();
       away.available = false;
       groups::describe_processor(*entry->monitor(), away);
       const auto why = groups::held_up(*entry);
@@ -91,7 +96,8 @@ void collect(const std::vector<groups::group_entry_ptr>& asked, status_collector
       continue;
     }
     auto answer = std::make_shared<std::function<void(group_status, std::string)>>(
-        [collector](group_status s, std::string why) {
+        [collector, entry, facts = node.facts](group_status s, std::string why) {
+          if (groups::is_leaderless_shard(*facts, *entry, s)) why.clear();
           collector->add(std::move(s), std::move(why));
         });
     actors::send_urgent(*member, groups::status_request{std::move(answer)});
@@ -111,7 +117,8 @@ void report_status(const node::internals& node, const std::vector<groups::group_
     s.members.push_back({id, address});
   }
   s.unregistered = node.stored->unregistered();
-  collect(asked, [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
+  s.unaccounted = node.replicas->unaccounted();
+  collect(node, asked, [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
     s.groups = std::move(found);
     done(std::move(s));
   });
@@ -228,8 +235,11 @@ void node::content(const std::string& group, std::function<void(content_result)>
 }
 
 void node::readiness(std::function<void(std::vector<std::string>)> done) {
-  collect(internals_->groups->all(),
-          [done = std::move(done), without = internals_->dispensable](const auto&, auto reasons) {
+  auto scope = groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted());
+  collect(*internals_, scope.replicas,
+          [done = std::move(done), missing = std::move(scope.missing),
+           without = internals_->dispensable](const auto&, auto reasons) {
+            reasons.insert(reasons.end(), missing.begin(), missing.end());
             std::erase_if(reasons, [&](const std::string& why) {
               return std::any_of(without.begin(), without.end(),
                                  [&](const std::string& name) { return why.rfind(name, 0) == 0; });

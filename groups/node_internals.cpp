@@ -18,6 +18,7 @@
 #include "groups/cluster/cluster_keeper.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/placement/app_table.hpp"
+#include "groups/placement/replica_keeper.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
@@ -112,6 +113,7 @@ std::optional<start_failure> node::internals::start() {
   start_io();
   if (auto failed = listen()) return failed;
   start_registry();
+  start_replica_keeper();
   return std::nullopt;
 }
 
@@ -229,6 +231,9 @@ std::optional<groups::registry_actor> node::internals::registry() {
 
 error node::internals::add(groups::group_spec spec) {
   const std::lock_guard turn(adding_);
+  if (apps->find(spec.name)) {
+    return {error_code::duplicate_group, "this node already has an app '" + spec.name + "'", {}};
+  }
   if (monitors->declared(spec.id).highest == 0) monitors->declare(spec.id, {});  // had a stand-in
   return add_to_registry(std::move(spec));
 }
@@ -307,6 +312,7 @@ void node::internals::stop() {
     if (std::exchange(stopped_, true)) return;
   }
   if (backend) backend->stop();
+  if (replicas) replicas->stop();
   end_registry();
   listener.reset();
   for (const auto& entry : groups->all()) entry->set_actor(std::nullopt);
@@ -320,6 +326,9 @@ void node::internals::stop() {
   if (queries) queries->stop();
   for (const auto& entry : groups->all()) {
     if (auto* const gate = entry->gate()) gate->stop();
+  }
+  if (apps) {
+    for (const auto& app : apps->all()) app->stop();
   }
   if (system_) system_->await_all_actors_done();
   if (backend) groups::pauses::of_process().cut_short(backend.get());

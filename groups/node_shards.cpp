@@ -1,0 +1,120 @@
+// How a node registers apps, and runs the shards that its replica keeper asks for.
+
+#include <algorithm>
+#include <future>
+#include <iterator>
+
+#include "groups/node_internals.hpp"
+#include "groups/placement/app_table.hpp"
+#include "groups/placement/replica_keeper.hpp"
+
+namespace troupe {
+namespace {
+
+/// Initial voters are named with their storage IDs, so such a replica has lost nothing.
+groups::replica_start start_of_shard(const raft::configuration& initial) {
+  if (initial.voters.empty()) return {};
+  return {.initial = initial, .may_have_lost_all = false, .joins_first_election = true};
+}
+
+}  // namespace
+
+error node::internals::add_app(groups::app_spec app) {
+  const auto name = app.name;
+  if (!codec::is_valid_group_name(name)) {
+    return {error_code::invalid_argument, "'" + name + "' is not a valid name for an app", {}};
+  }
+  const std::lock_guard turn(adding_);
+  if (groups->find(name) || apps->find(name)) {
+    return {error_code::duplicate_group, "this node already has a group '" + name + "'", {}};
+  }
+  stored->claim(name);
+  apps->add(std::move(app));
+  replicas->app_added();
+  if (const auto to = keeper->get()) actors::send(*to, groups::groups_added{});
+  return {};
+}
+
+void node::internals::start_replica_keeper() {
+  class host : public groups::replica_host {
+   public:
+    explicit host(internals& node) : node_(node) {}
+
+    void read_directory(const std::function<void(const placement::directory&)>& reader) override {
+      node_.cluster->read(reader);
+    }
+    bool supports(const persistence::replica_record& shard) override {
+      const auto app = node_.apps->find(shard.app);
+      return app && app->shard_count == shard.shard_count;
+    }
+    persistence::status raise_level() override {
+      return node_.raise_level(codec::group_level::third);
+    }
+    bool start(raft::group_id id, const persistence::replica_record& shard) override {
+      if (node_.groups->find(shard.name())) return false;
+      const auto app = node_.apps->find(shard.app);
+      node_.monitors->declare(id, {app->versions.first, app->versions.last});
+      node_.nodes_->set_founding(id, {start_of_shard(shard.initial), true});
+      auto spec = app->make_replica(shard.shard, id);
+      spec.name = shard.name();
+      spec.id = id;
+      spec.app = shard.app;
+      node_.start_shard(std::move(spec));
+      return true;
+    }
+    bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
+    void erased(raft::group_id id) override {
+      node_.nodes_->forget(id);
+      node_.monitors->faults().forget(id);
+    }
+
+   private:
+    internals& node_;
+  };
+  replicas = std::make_shared<groups::replica_keeper>(
+      groups::shard_replicas::parts{facts->self, facts->birth, log, states,
+                                    std::make_shared<host>(*this)},
+      cluster, fatal);
+}
+
+/// Cannot fail: if the registry exits first, its successor finds the shard in `specs`.
+void node::internals::start_shard(groups::group_spec spec) {
+  std::unique_lock lock(guard_);
+  specs.push_back(spec);
+  const auto running = registry_;
+  lock.unlock();
+  if (!running) return;
+  caf::scoped_actor asking{*system_};
+  asking->request(*running, caf::infinite, groups::add_group{std::move(spec)})
+      .receive([](const groups::added&) {}, [](const caf::error&) {});
+}
+
+bool node::internals::stop_shards(const std::set<raft::group_id>& ids) {
+  std::unique_lock lock(guard_);
+  const auto leaving = std::stable_partition(
+      specs.begin(), specs.end(), [&ids](const auto& spec) { return !ids.contains(spec.id); });
+  const std::vector stopped(std::make_move_iterator(leaving), std::make_move_iterator(specs.end()));
+  specs.erase(leaving, specs.end());
+  const auto running = registry_;
+  lock.unlock();
+
+  std::vector<std::future<bool>> outcomes;
+  for (const auto id : ids) {
+    const auto outcome = std::make_shared<std::promise<bool>>();
+    outcomes.push_back(outcome->get_future());
+    const auto done = std::make_shared<actors::promise>(
+        [outcome](const result& r) { outcome->set_value(r.has_value()); },
+        error{error_code::shutting_down, "the registry exited", {}});
+    if (running) actors::send(*running, groups::stop_group{id, done});
+  }
+  bool have_stopped = true;
+  for (auto& outcome : outcomes) have_stopped = outcome.get() && have_stopped;
+  for (const auto& spec : stopped) {
+    if (!spec.gate) continue;
+    spec.gate->drain();
+    spec.gate->stop();
+  }
+  return have_stopped;
+}
+
+}  // namespace troupe

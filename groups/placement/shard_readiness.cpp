@@ -1,0 +1,105 @@
+#include "groups/placement/shard_readiness.hpp"
+
+#include <algorithm>
+
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/placement/app_table.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// Election timeouts for which a shard's replica that has just started is expected to find a
+/// leader.
+constexpr int timeouts_to_find_leader = 5;
+
+/// A replica that is still being added, or is on its way out, serves nobody.
+bool is_settled_voter(const placement::group_record& group, raft::node_id node) {
+  return group.desired.is_voter(node) && placement::has(group.settled_voters, node);
+}
+
+/// False while the app waits for a rolling upgrade or for an operator: an upgrade in turn waits for
+/// this node to be ready.
+bool can_be_created(const node_facts& facts, const placement::directory& state,
+                    const app_spec& app) {
+  if (state.mode == placement::placement_mode::paused) return false;
+  const auto lacks_app = [&](const auto& each) {
+    const auto& [id, node] = each;
+    if (id == facts.self || !node.has_registered()) return false;
+    const auto* count = placement::lookup(node.description.shard_counts, app.name);
+    const auto* versions = placement::lookup(node.description.supported, app.name);
+    return count == nullptr || *count != app.shard_count || versions == nullptr ||
+           versions->last < app.versions.first || versions->first > app.versions.last;
+  };
+  return std::ranges::none_of(state.nodes, lacks_app);
+}
+
+/// Whether the directory has a quorum or is about to: all nodes are connected and support it, or
+/// there is no other group that would keep a new node unready until they are.
+bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr>& local) {
+  constexpr auto needed = codec::group_level::third;
+  const auto& facts = *node.facts;
+  if (facts.level_max < needed) return false;
+  return facts.nodes->common_level(facts.level_max) >= needed ||
+         std::ranges::all_of(
+             local, [](const auto& entry) { return entry->id() == placement::directory_group; });
+}
+
+void list_missing_apps(const node_parts& node, const placement::directory& state,
+                       bool is_directory_expected, std::vector<std::string>& missing) {
+  for (const auto& app : node.apps->all()) {
+    const auto* created = placement::lookup(state.apps, app->name);
+    if (created == nullptr && is_directory_expected && can_be_created(*node.facts, state, *app)) {
+      missing.push_back(app->name + ": waits to be created");
+    } else if (created != nullptr && created->shard_count != app->shard_count) {
+      missing.push_back(app->name + ": was created with " + std::to_string(created->shard_count) +
+                        " shards, but this program has " + std::to_string(app->shard_count));
+    }
+  }
+}
+
+void list_missing_shards(const node_parts& node, const placement::directory& state,
+                         std::vector<std::string>& missing) {
+  for (const auto& [id, group] : state.groups) {
+    if (!group.is_shard() || !is_settled_voter(group, node.facts->self)) continue;
+    if (node.groups->find(id)) continue;
+    const auto app = node.apps->find(group.app);
+    if (app && app->shard_count == state.apps.at(group.app).shard_count) {
+      missing.push_back(group.name + ": starting");
+    }
+  }
+}
+
+}  // namespace
+
+readiness_scope scope_of_readiness(const node_parts& node,
+                                   const std::vector<unaccounted_replica>& unaccounted) {
+  readiness_scope scope;
+  node.cluster->read([&](const placement::directory& state) {
+    list_missing_shards(node, state, scope.missing);
+    // Only now, so that a shard that starts meanwhile is in one of the two lists.
+    scope.replicas = node.groups->all();
+    list_missing_apps(node, state, expects_directory(node, scope.replicas), scope.missing);
+    std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {
+      // Until placement is enabled, no group depends on the directory's quorum.
+      if (entry->id() == placement::directory_group) {
+        return state.mode == placement::placement_mode::disabled;
+      }
+      if (!entry->is_shard()) return false;
+      if (const auto* group = placement::lookup(state.groups, entry->id())) {
+        return !is_settled_voter(*group, node.facts->self);
+      }
+      // Unless it is reported, the view is older than the replica.
+      return std::ranges::binary_search(unaccounted, entry->id(), {}, &unaccounted_replica::id);
+    });
+  });
+  return scope;
+}
+
+bool is_leaderless_shard(const node_facts& facts, const group_entry& entry,
+                         const group_status& status) {
+  const auto patience = facts.tick * facts.election_timeout_ticks * timeouts_to_find_leader;
+  return entry.is_shard() && status.available && status.problems.empty() &&
+         status.core.soft.leader.is_none() && clock::now() - entry.added_at() > patience;
+}
+
+}  // namespace troupe::groups

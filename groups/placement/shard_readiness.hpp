@@ -1,0 +1,25 @@
+// shard_readiness: which replicas a node's readiness depends on, now that a node holds only some
+// shards. Independent of how replicas are asked. See docs/internals/placement.md. Never blocks.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "groups/tables/node_parts.hpp"
+
+namespace troupe::groups {
+
+struct readiness_scope {
+  std::vector<group_entry_ptr> replicas;  ///< each must be ready
+  std::vector<std::string> missing;       ///< reasons: apps and shards that do not run here yet
+};
+
+readiness_scope scope_of_readiness(const node_parts& node,
+                                   const std::vector<unaccounted_replica>& unaccounted);
+
+/// Whether this is a shard that only lacks a leader, and has had time to find one. Other nodes
+/// cannot serve it either, so it does not make this one unready.
+bool is_leaderless_shard(const node_facts& facts, const group_entry& entry,
+                         const group_status& status);
+
+}  // namespace troupe::groups

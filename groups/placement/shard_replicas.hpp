@@ -1,0 +1,93 @@
+// shard_replicas: carries out placement/replica_rule.hpp for the shards of this node: creates,
+// starts, stops and deletes their replicas. Each step covers all given shards with one sync, and
+// after a crash the next call continues from what is on disk. Independent of threads, of the
+// network and of how a replica runs. Blocks; not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "groups/cluster_view.hpp"
+#include "persistence/log_store.hpp"
+#include "persistence/replica_record.hpp"
+#include "persistence/state_store.hpp"
+#include "placement/directory/commands.hpp"
+
+namespace troupe::groups {
+
+using group_ids = std::set<raft::group_id>;
+
+/// What shard_replicas needs from its node. Every function may block.
+class replica_host {
+ public:
+  replica_host() = default;
+  replica_host(const replica_host&) = delete;
+  replica_host& operator=(const replica_host&) = delete;
+  virtual ~replica_host() = default;
+
+  /// The node's replica of the directory, which may be arbitrarily old.
+  virtual void read_directory(const std::function<void(const placement::directory&)>& reader) = 0;
+  /// Whether the program has registered the app, with the same shard count.
+  [[nodiscard]] virtual bool supports(const persistence::replica_record& shard) = 0;
+  /// Called before a replica record is written.
+  virtual persistence::status raise_level() = 0;
+  /// False if another group has the name.
+  virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
+  /// True once these replicas can write no more. False: call it again later.
+  virtual bool stop(const group_ids& ids) = 0;
+  /// The replica's state was erased.
+  virtual void erased(raft::group_id id) = 0;
+};
+
+class shard_replicas {
+ public:
+  struct parts {
+    raft::node_id self;
+    std::uint64_t storage_id = 0;
+    std::shared_ptr<persistence::log_store> log;
+    std::shared_ptr<persistence::state_store> states;
+    std::shared_ptr<replica_host> host;
+  };
+
+  /// What the caller has to do next.
+  struct outcome {
+    group_ids to_read;  ///< pass them as `current` after a linearizable read
+    std::vector<placement::confirm_deletion> to_confirm;
+    persistence::status failure;  ///< unless ok, some steps were not taken
+  };
+
+  explicit shard_replicas(parts node);
+
+  /// The shards that this node stores, or that the directory expects something of it for.
+  [[nodiscard]] group_ids all() const;
+  /// Takes every step that is possible for `due` and `current`. The directory was read
+  /// linearizably after `current` was requested. Ids of other groups than shards are ignored.
+  outcome settle(const group_ids& due, const group_ids& current);
+  [[nodiscard]] std::vector<unaccounted_replica> unaccounted() const;
+
+ private:
+  struct shard;
+  using shards = std::map<raft::group_id, shard>;
+
+  [[nodiscard]] shards look_up(const group_ids& due, const group_ids& current) const;
+  [[nodiscard]] group_ids needing(placement::replica_action action, const shards& all) const;
+  persistence::status write(const persistence::replica_records& records, shards& all);
+  persistence::status stop(const group_ids& ids);
+  persistence::status write_tombstones(shards& all);
+  persistence::status erase_states(shards& all);
+  persistence::status create(shards& all);
+  persistence::status run(const shards& all);
+  void conclude(const shards& all, outcome& next);
+
+  parts node_;
+  group_ids running_;
+  group_ids stopping_;  ///< stop() has not succeeded yet
+  group_ids blocked_;   ///< another replica has their name
+  std::map<raft::group_id, unaccounted_replica> unaccounted_;
+};
+
+}  // namespace troupe::groups
