@@ -132,6 +132,7 @@ class state_store::impl {
   status erase(std::span<const raft::group_id> groups);
   status install_snapshot(raft::group_id group, const std::string& directory);
   [[nodiscard]] raft::expected<content, status> content_of(raft::group_id group) const;
+  [[nodiscard]] std::uint64_t estimated_bytes(raft::group_id group) const;
 
   raft::expected<std::shared_ptr<group_state>, status> open_group(
       raft::group_id group, const raft::configuration& initial) {
@@ -217,6 +218,19 @@ status state_store::impl::flush() {
     }
   }
   return done;
+}
+
+std::uint64_t state_store::impl::estimated_bytes(raft::group_id group) const {
+  const auto owner = find(group);
+  if (!owner) return 0;
+  const auto first = generation_prefix(owner->current());
+  const auto end = end_of_prefix(first);
+  const rocksdb::Range keys(first, end);
+  rocksdb::SizeApproximationOptions options;
+  options.include_memtables = true;
+  std::uint64_t bytes = 0;
+  const auto read = db_->GetApproximateSizes(options, db_->DefaultColumnFamily(), &keys, 1, &bytes);
+  return read.ok() ? bytes : 0;
 }
 
 raft::log_index state_store::impl::durable_applied(raft::group_id group) const {
@@ -420,6 +434,10 @@ bool state_store::is_out_of_space() const {
 
 status state_store::flush() {
   return impl_->flush();
+}
+
+std::uint64_t state_store::estimated_bytes(raft::group_id group) const {
+  return impl_->estimated_bytes(group);
 }
 
 raft::log_index state_store::durable_applied(raft::group_id group) const {

@@ -92,6 +92,8 @@ class state_store {
   status erase_all(std::span<const raft::group_id> groups);
   /// Tells replicas apart that ought to be the same.
   raft::expected<content, status> content_of(raft::group_id group) const;
+  /// RocksDB's estimate for an open group, otherwise 0. Reads no data, but may read table indexes.
+  [[nodiscard]] std::uint64_t estimated_bytes(raft::group_id group) const;
   /// Applied changes that the database does not have yet, and their limit.
   [[nodiscard]] std::uint64_t held_bytes() const;
   [[nodiscard]] std::uint64_t held_bytes_max() const;

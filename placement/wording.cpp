@@ -206,6 +206,25 @@ std::string describe(const wait& why) {
   return with_node(phrase_of(why.reason).text, why.node);
 }
 
+std::string describe(const app_problem& problem, const directory& state) {
+  switch (problem.kind) {
+    case app_problem_kind::too_few_hosts:
+      return with_node("too few nodes have the app; deploy it on NODE", problem.node);
+    case app_problem_kind::no_common_version:
+      return "the nodes' programs have no version of the app in common";
+    case app_problem_kind::name_in_use:
+      return "a processor's group has this name; rename the app, or run `troupectl group remove`";
+    case app_problem_kind::placement_paused:
+      return "no app is created while placement is paused; run `troupectl placement resume`";
+    case app_problem_kind::shard_count_differs:
+      break;
+  }
+  const auto declared = state.nodes.at(problem.node).description.shard_counts.at(problem.app);
+  return "the program on node " + to_string(problem.node) + " has shards(" +
+         std::to_string(declared) + "), but the app has " + std::to_string(problem.shard_count) +
+         " in this cluster; the number cannot change, so correct the program";
+}
+
 std::string_view describe(move_reason reason) {
   return phrase_of(reason).text;
 }

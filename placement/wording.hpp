@@ -7,6 +7,7 @@
 
 #include "placement/directory/records.hpp"
 #include "placement/directory/rejection.hpp"
+#include "placement/planner/app_plan.hpp"
 #include "placement/planner/plan.hpp"
 
 namespace troupe::placement {
@@ -23,6 +24,8 @@ std::string_view name_of(transfer_reason reason);
 std::string describe(const rejection& why, const directory& state);
 /// Names the node, if the wait has one, but not the group: callers list many groups per reason.
 std::string describe(const wait& why);
+/// Does not name the app.
+std::string describe(const app_problem& problem, const directory& state);
 std::string_view describe(move_reason reason);
 std::string_view describe(cancel_reason reason);
 std::string_view describe(transfer_reason reason);

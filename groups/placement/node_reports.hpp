@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include "groups/requests/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
@@ -10,8 +11,14 @@
 
 namespace troupe::groups {
 
-/// Includes this node. A node that does not respond within two seconds is left out.
+/// Includes this node. Another that is not connected, or does not respond within two seconds, is
+/// left out. `done` is called once, on any thread.
 void collect_reports(const node_parts& node, const neighbours& others,
                      std::function<void(placement::cluster_reports)> done);
+
+/// From now on the node responds to collect_reports(). Each report is prepared on a thread of its
+/// own; with 8 in progress, a request fails with `overloaded`. It wakes no idle group.
+void serve_reports(neighbours& others, const node_parts& node, caf::actor_system& system,
+                   std::string data_directory);
 
 }  // namespace troupe::groups

@@ -33,17 +33,26 @@ outcome check_new_group(const directory& state, const std::string& name, const n
   return check_node_list(state, group.voters);
 }
 
+app_record record_of(const create_app& asked) {
+  return {asked.name, static_cast<std::uint32_t>(asked.shards.size()), asked.version};
+}
+
+/// While placement is disabled, the voters are not chosen, so a majority of them is enough.
+outcome check_hosts(const directory& state, const app_record& app, const new_group& shard) {
+  auto unable = shard.voters;
+  std::erase_if(unable, [&](node_id id) { return state.nodes.at(id).can_host(app); });
+  const bool is_disabled = state.mode == placement_mode::disabled;
+  if (unable.empty() || (is_disabled && 2 * unable.size() < shard.voters.size())) return {};
+  return reject(rejection_code::unsupported_version, unable.front(), shard.id);
+}
+
 outcome check_shards(const directory& state, const create_app& asked) {
   std::set<group_id> ids;
   for (std::size_t i = 0; i < asked.shards.size(); ++i) {
     const auto& shard = asked.shards[i];
     if (auto valid = check_new_group(state, shard_name(asked, i), shard); !valid) return valid;
     if (!ids.insert(shard.id).second) return reject(rejection_code::id_in_use, {}, shard.id);
-    for (const node_id id : shard.voters) {
-      if (!state.nodes.at(id).supports(asked.name, asked.version)) {
-        return reject(rejection_code::unsupported_version, id, shard.id);
-      }
-    }
+    if (auto valid = check_hosts(state, record_of(asked), shard); !valid) return valid;
   }
   return {};
 }
@@ -64,6 +73,9 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   }
   group.settled_voters = voters;
   set_desired(group, state.placement_of(group, voters), now);
+  for (const node_id id : group.desired.learners) {
+    group.initial_learners[id] = state.nodes.at(id).description.storage_id;
+  }
 }
 
 /// A rescue may have rolled the directory back, so a retiring node may be a member again. It gets a
@@ -116,7 +128,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
   if (state.groups.size() + count > groups_max) return reject(rejection_code::too_many_groups);
   if (auto valid = check_shards(state, asked); !valid) return valid;
 
-  state.apps[asked.name] = {asked.name, static_cast<std::uint32_t>(count), asked.version};
+  state.apps[asked.name] = record_of(asked);
   for (std::size_t i = 0; i < count; ++i) {
     auto& shard = insert_group(state, asked.shards[i].id, shard_name(asked, i), asked.name);
     found_group(state, shard, asked.shards[i].voters, entry.position);

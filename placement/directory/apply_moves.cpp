@@ -27,7 +27,7 @@ outcome check_target(const directory& state, const group_record& group, const no
   if (group.retiring.contains(node.id)) {
     return reject(rejection_code::target_retiring, node.id, group.id);
   }
-  if (group.is_shard() && !node.supports(group.app, state.apps.at(group.app).active_version)) {
+  if (group.is_shard() && !node.can_host(state.apps.at(group.app))) {
     return reject(rejection_code::unsupported_version, node.id, group.id);
   }
   return {};

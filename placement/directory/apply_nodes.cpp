@@ -7,6 +7,8 @@
 namespace troupe::placement {
 namespace {
 
+constexpr std::uint64_t no_disk = UINT64_MAX;
+
 bool is_on_every_node(const directory& state, const group_record& group) {
   return !group.is_shard() || state.mode == placement_mode::disabled;
 }
@@ -39,9 +41,22 @@ void forget_replicas(directory& state, node_id node) {
   }
 }
 
+/// A placeholder has created no replica, so its first disk may start with the initial
+/// configuration.
+void name_first_disk(directory& state, node_id node, std::uint64_t storage_id) {
+  for (auto& [id, group] : state.groups) {
+    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
+      auto* named = lookup(*initial, node);
+      if (named != nullptr && *named == 0) *named = storage_id;
+    }
+  }
+}
+
 outcome update_node(directory& state, node_record& node, const node_description& description) {
   if (description.storage_id == 0) return {};
-  if (node.has_registered() && node.description.storage_id != description.storage_id) {
+  if (!node.has_registered()) {
+    name_first_disk(state, node.id, description.storage_id);
+  } else if (node.description.storage_id != description.storage_id) {
     // While placement is disabled, each group admits the new disk by itself.
     if (state.mode != placement_mode::disabled) {
       if (auto unused = check_unused(state, node.id); !unused) return unused;
@@ -77,6 +92,8 @@ outcome apply(directory& state, const entry_stamp& entry, const register_node& a
 outcome apply(directory& state, const entry_stamp& entry, const remove_node& asked) {
   if (!state.nodes.contains(asked.node)) return reject(rejection_code::unknown_node, asked.node);
   if (auto unused = check_unused(state, asked.node); !unused) return unused;
+  // A later node with this id may have been added to the groups, so it must start empty.
+  name_first_disk(state, asked.node, no_disk);
   state.nodes.erase(asked.node);
   update_learners(state, entry.position);
   forget_replicas(state, asked.node);

@@ -10,6 +10,11 @@ bool node_record::supports(const std::string& app, std::uint32_t version) const 
   return range != nullptr && range->first <= version && version <= range->last;
 }
 
+bool node_record::can_host(const app_record& app) const {
+  const auto* count = lookup(description.shard_counts, app.name);
+  return supports(app.name, app.active_version) && (count == nullptr || *count == app.shard_count);
+}
+
 bool group_record::counts_on(node_id node) const {
   return desired.contains(node) || has(leaving, node);
 }

@@ -62,6 +62,13 @@ struct move_counts {
   friend bool operator==(const move_counts&, const move_counts&) = default;
 };
 
+struct app_record {
+  std::string name;
+  std::uint32_t shard_count = 1;
+  std::uint32_t active_version = 0;
+  friend bool operator==(const app_record&, const app_record&) = default;
+};
+
 struct node_record {
   node_id id;
   node_description description;
@@ -75,14 +82,9 @@ struct node_record {
   /// False for a placeholder: a member of the cluster that has not described itself yet.
   [[nodiscard]] bool has_registered() const { return description.storage_id != 0; }
   [[nodiscard]] bool supports(const std::string& app, std::uint32_t version) const;
+  /// Whether it supports the active version, and declares no other shard count.
+  [[nodiscard]] bool can_host(const app_record& app) const;
   friend bool operator==(const node_record&, const node_record&) = default;
-};
-
-struct app_record {
-  std::string name;
-  std::uint32_t shard_count = 1;
-  std::uint32_t active_version = 0;
-  friend bool operator==(const app_record&, const app_record&) = default;
 };
 
 enum class move_reason : std::uint8_t {
@@ -113,8 +115,10 @@ struct group_record {
   group_id id;
   std::string name;
   std::string app;  ///< empty: not a shard, so the group is on every node
-  /// With their storage IDs. Never changes; empty if the group is older than the directory.
+  /// The initial configuration, with storage IDs; empty if the group is older than the directory.
+  /// It never changes, except that a placeholder's 0 becomes its first storage ID.
   std::map<node_id, std::uint64_t> initial_voters;
+  std::map<node_id, std::uint64_t> initial_learners;
 
   raft::configuration desired;       ///< never joint
   placement::generation generation;  ///< of `desired`

@@ -33,6 +33,7 @@ void fields(auto& f, codec::is<group_record> auto& m) {
   f("name", m.name, name_rule);
   f("app", m.app, as::name_or_empty(name_bytes_max));
   f("initial_voters", m.initial_voters, map_rule<>{nodes_max});
+  f("initial_learners", m.initial_learners, map_rule<>{nodes_max});
   f("desired", m.desired, configuration_rule{});
   f("generation", m.generation, position_rule{});
   f("is_converged", m.is_converged);

@@ -52,17 +52,18 @@ void load_table::add_groups(const cluster_reports& reports) {
       added.report = nullptr;
     }
     if (!record.is_shard()) continue;
-    added.version = state_->apps.at(record.app).active_version;
+    added.app = &state_->apps.at(record.app);
     if (added.report == nullptr) continue;
     reported_bytes += added.report->bytes;
     ++reported_shards;
   }
   const auto mean_bytes = reported_bytes / std::max<std::uint64_t>(reported_shards, 1);
+  const auto margin = std::max<std::uint64_t>(reports.size_error_bytes, 1);
   for (auto& group : groups_) {
     if (!group.record->is_shard()) continue;
     group.bytes = group.report != nullptr ? group.report->bytes : mean_bytes;
     const double size =
-        mean_bytes == 0 ? 1 : static_cast<double>(group.bytes) / static_cast<double>(mean_bytes);
+        static_cast<double>(group.bytes + margin) / static_cast<double>(mean_bytes + margin);
     group.load = (1 + size) / 2;
   }
 }

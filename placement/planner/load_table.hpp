@@ -17,7 +17,7 @@ namespace troupe::placement {
 struct group_load {
   const group_record* record = nullptr;
   const group_report* report = nullptr;  ///< null: it has no leader
-  std::uint32_t version = 0;             ///< of its app
+  const app_record* app = nullptr;       ///< of a shard
   std::uint64_t bytes = 0;               ///< the average, if there is no report
   /// The mean of its shares of count and bytes, scaled so that the average shard has 1. Zero for a
   /// group that is on every node.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "placement/planner/app_plan.hpp"
 #include "placement/planner/load_table.hpp"
 #include "placement/planner/stages.hpp"
 #include "placement/planner/voter_choice.hpp"
@@ -79,12 +80,18 @@ raft::expected<std::vector<node_list>, wait_reason> place_new_app(const director
   record.app = app.name;
   group_load shard;
   shard.record = &record;
-  shard.version = app.active_version;
+  shard.app = &app;
   shard.load = 1;  // it is assumed to grow like the others
+
+  // Repair adds the missing voters when there are nodes for them.
+  const std::size_t hosts = std::ranges::count_if(table.nodes(), [&](const node_load& node) {
+    return node.is_available() && node.record->can_host(app);
+  });
+  const auto count = std::clamp<std::size_t>(hosts, hosts_needed(state), state.replicas);
 
   std::vector<node_list> shards;
   while (shards.size() < app.shard_count) {
-    auto voters = resized_voters(table, shard, state.replicas, std::nullopt);
+    auto voters = resized_voters(table, shard, count, std::nullopt);
     if (!voters) return raft::unexpected{voters.error()};
     table.book(shard, *voters);
     shards.push_back(std::move(*voters));

@@ -14,7 +14,7 @@ namespace {
 std::optional<wait_reason> obstacle_of(const node_load& node, const group_load& shard) {
   const auto& record = *shard.record;
   if (!node.is_available()) return wait_reason::no_spare_node;
-  if (!node.record->supports(record.app, shard.version)) return wait_reason::unsupported_version;
+  if (!node.record->can_host(*shard.app)) return wait_reason::unsupported_version;
   if (record.retiring.contains(node.id())) return wait_reason::target_retiring;
   const bool has_replica = record.counts_on(node.id());
   if (has_replica ? node.is_full() : !node.has_space_for(shard.bytes)) {

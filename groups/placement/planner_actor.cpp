@@ -1,0 +1,325 @@
+#include "groups/placement/planner_actor.hpp"
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <random>
+#include <set>
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/placement/node_reports.hpp"
+#include "placement/planner/app_plan.hpp"
+#include "placement/planner/planner.hpp"
+#include "placement/wording.hpp"
+
+namespace troupe::groups {
+namespace {
+
+// Times are in election timeouts, which are one second by default.
+constexpr double between_reports = 5;
+/// Moves that converge in quick succession share one plan.
+constexpr double between_plans = 0.2;
+/// How long a new app waits for further nodes to declare it. With placement enabled, each node that
+/// misses the creation costs moves.
+constexpr double wait_for_hosts = 3;
+constexpr double wait_for_placed_hosts = 30;
+
+/// What other threads pass to the planner.
+class planner_inbox {
+ public:
+  struct events {
+    bool has_changes = false;      ///< of the directory
+    bool has_app_changes = false;  ///< that plan_apps() depends on
+    bool has_failure = false;      ///< of a proposal
+    std::size_t completed = 0;     ///< proposals
+    std::optional<placement::cluster_reports> reports;
+  };
+
+  explicit planner_inbox(actors::woken_actor planner) : planner_(std::move(planner)) {}
+
+  void post(const std::function<void(events&)>& change) {
+    std::unique_lock lock(guard_);
+    const bool is_first = !events_;
+    if (is_first) events_.emplace();
+    change(*events_);
+    lock.unlock();
+    if (is_first) actors::send(planner_, actors::woken{});
+  }
+  events take() {
+    const std::lock_guard lock(guard_);
+    return std::exchange(events_, std::nullopt).value_or(events{});
+  }
+
+ private:
+  actors::woken_actor planner_;
+  std::mutex guard_;
+  std::optional<events> events_;
+};
+
+class planner {
+ public:
+  planner(caf::actor_system& system, node_parts node, std::string data_directory,
+          actors::woken_actor self)
+      : node_(std::move(node)),
+        others_(node_.facts, node_.links),
+        inbox_(std::make_shared<planner_inbox>(std::move(self))) {
+    serve_reports(others_, node_, system, std::move(data_directory));  // for this node's own
+    subscription_ = node_.cluster->subscribe([inbox = inbox_](const directory_change& change) {
+      const bool concerns_apps = change.has_nodes_or_apps ||
+                                 std::ranges::count(change.groups, placement::directory_group) != 0;
+      inbox->post([&](auto& events) {
+        events.has_changes = true;
+        events.has_app_changes = events.has_app_changes || concerns_apps;
+      });
+    });
+  }
+
+  /// Does what is due. Returns when to call again, unless an event comes first.
+  std::optional<clock::time_point> step(clock::time_point now) {
+    now_ = now;
+    if (const auto term = node_.cluster->leading_term();
+        term != (lead_ ? std::optional{lead_->term} : std::nullopt)) {
+      lead_.reset();
+      if (term) lead_.emplace().term = *term;
+    }
+    receive(inbox_->take());
+    // A plan must see the results of the previous one.
+    if (!lead_ || proposals_ > 0) return std::nullopt;
+
+    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::disabled;
+    if (is_enabled && !is_collecting_ && now >= lead_->reports_due) request_reports();
+    if (now >= lead_->apps_due) plan_apps(is_enabled);
+    if (proposals_ == 0 && lead_->reports && now >= lead_->plan_due) plan_moves();
+
+    auto next = lead_->apps_due;
+    if (is_enabled && !is_collecting_) next = std::min(next, lead_->reports_due);
+    if (lead_->reports) next = std::min(next, lead_->plan_due);
+    return next == never || proposals_ > 0 ? std::nullopt : std::optional{next};
+  }
+
+ private:
+  static constexpr auto never = clock::time_point::max();
+
+  struct waiting_app {
+    std::size_t hosts = 0;
+    clock::time_point until;
+  };
+
+  /// Dropped when this node stops leading.
+  struct leadership {
+    raft::term term;
+    clock::time_point apps_due;
+    clock::time_point reports_due;
+    clock::time_point plan_due = never;
+    clock::time_point planned_at;
+    std::optional<placement::cluster_reports> reports;
+    bool are_reports_new = false;
+    std::map<std::string, waiting_app> waiting;
+    std::set<std::string> logged;  ///< the problems that still exist
+  };
+
+  [[nodiscard]] clock::duration timeouts(double count) const {
+    const auto& facts = *node_.facts;
+    return std::chrono::duration_cast<clock::duration>(facts.tick * facts.election_timeout_ticks *
+                                                       count);
+  }
+
+  void receive(planner_inbox::events events) {
+    proposals_ -= events.completed;
+    if (events.reports) is_collecting_ = false;
+    if (!lead_) return;
+    if (events.has_app_changes) lead_->apps_due = now_;
+    if (events.has_failure)
+      lead_->apps_due = std::min(lead_->apps_due, now_ + timeouts(between_plans));
+    if (events.has_changes) lead_->plan_due = lead_->planned_at + timeouts(between_plans);
+    if (events.reports) {
+      lead_->reports = std::move(events.reports);
+      lead_->are_reports_new = true;
+      lead_->plan_due = now_;
+      if (!lead_->waiting.empty()) lead_->apps_due = now_;
+    }
+  }
+
+  void request_reports() {
+    is_collecting_ = true;
+    lead_->reports_due = now_ + timeouts(between_reports);
+    collect_reports(node_, others_, [inbox = inbox_](placement::cluster_reports reports) {
+      inbox->post([&](auto& events) { events.reports = std::move(reports); });
+    });
+  }
+
+  /// `success` is logged if the directory applies the command.
+  void propose(const placement::command& command, std::string success) {
+    ++proposals_;
+    node_.cluster->propose(
+        command, lead_->term,
+        [inbox = inbox_, success = std::move(success)](const directory_result& outcome) {
+          const bool is_applied = outcome.why.code == error_code::ok;
+          if (is_applied) {
+            actors::log_info("{}", success);
+          } else {
+            actors::log_debug("not applied ({}): {}", success, outcome.why.message);
+          }
+          inbox->post([&](auto& events) {
+            ++events.completed;
+            events.has_failure = events.has_failure || !is_applied;
+          });
+        });
+  }
+
+  // ---- apps -------------------------------------------------------------------------------------
+
+  void plan_apps(bool is_enabled) {
+    placement::app_plan plan;
+    std::set<std::string> problems;
+    node_.cluster->read([&](const placement::directory& state) {
+      plan = placement::plan_apps(state);
+      for (const auto& problem : plan.problems) {
+        // Normal while the nodes start one after another.
+        if (problem.kind == placement::app_problem_kind::too_few_hosts) continue;
+        problems.insert("app " + problem.app + ": " + placement::describe(problem, state));
+      }
+    });
+    for (const auto& activation : plan.activations) {
+      propose(activation, "app " + activation.app + ": all nodes support version " +
+                              std::to_string(activation.version));
+    }
+    lead_->apps_due = never;
+    const auto waited = std::exchange(lead_->waiting, {});
+    for (const auto& [app, hosts, is_complete] : plan.creations) {
+      const auto* before = placement::lookup(waited, app.name);
+      const auto& waits = lead_->waiting[app.name] =
+          before != nullptr && before->hosts == hosts
+              ? *before
+              : waiting_app{hosts,
+                            now_ + timeouts(is_enabled ? wait_for_placed_hosts : wait_for_hosts)};
+      if (!is_complete && now_ < waits.until) {
+        lead_->apps_due = std::min(lead_->apps_due, waits.until);
+      } else if (auto obstacle = create(app)) {
+        problems.insert("app " + app.name + " is not created yet: " + *obstacle);
+      }
+    }
+    for (const auto& problem : problems) {
+      if (!lead_->logged.contains(problem)) actors::log_warning("{}", problem);
+    }
+    lead_->logged = std::move(problems);
+  }
+
+  /// Returns what prevents the creation, if an operator should know.
+  std::optional<std::string> create(const placement::app_record& app) {
+    const auto state = node_.cluster->snapshot();
+    std::vector<placement::node_list> voters(app.shard_count, placement::default_voters(*state));
+    if (state->mode != placement::placement_mode::disabled) {
+      // One app per plan, so that each sees the load of the one before.
+      if (!lead_->reports || proposals_ > 0) return std::nullopt;
+      auto placed = placement::place_new_app(*state, *lead_->reports, app, node_.cluster->now_ms());
+      if (!placed) return placement::describe(placement::wait{placed.error(), {}, {}});
+      voters = *std::move(placed);
+    }
+    if (state->groups.size() + app.shard_count > placement::groups_max) {
+      return placement::describe({placement::rejection_code::too_many_groups, {}, {}}, *state);
+    }
+    // A random id is new even to a directory that a rescue has rolled back. `apply` rejects one
+    // that it knows.
+    placement::create_app asked{app.name, app.active_version, {}};
+    for (auto& shard : voters)
+      asked.shards.push_back({raft::group_id{ids_(random_)}, std::move(shard)});
+    propose(asked,
+            "app " + app.name + ": created with " + std::to_string(app.shard_count) + " shard(s)");
+    return std::nullopt;
+  }
+
+  // ---- moves ------------------------------------------------------------------------------------
+
+  void plan_moves() {
+    lead_->plan_due = never;
+    lead_->planned_at = now_;
+    const auto state = node_.cluster->snapshot();
+    const auto plan = placement::make_plan(*state, *lead_->reports, node_.cluster->now_ms());
+    for (const auto& health : plan.health) {
+      propose(health, "node " + to_string(health.node) + (health.is_down ? " is down" : " is up"));
+    }
+    for (const auto& [cancel, reason] : plan.cancellations) {
+      propose(cancel, "group " + state->groups.at(cancel.group).name + ": move cancelled because " +
+                          std::string(placement::describe(reason)));
+    }
+    for (const auto& move : plan.moves) {
+      propose(move, "group " + state->groups.at(move.group).name + ": moving the voters to " +
+                        node_names(move.voters) + " because " +
+                        std::string(placement::describe(move.reason)));
+    }
+    // The directory does not record transfers, so the same reports would repeat them.
+    if (!plan.health.empty() || !std::exchange(lead_->are_reports_new, false)) return;
+    for (const auto& transfer : plan.transfers)
+      request(transfer, state->groups.at(transfer.group).name);
+  }
+
+  void request(const placement::leader_transfer& transfer, const std::string& group) {
+    const auto timeout =
+        std::chrono::duration_cast<std::chrono::milliseconds>(timeouts(between_reports));
+    const auto ignore = [](const result&) {};  // the next reports show what happened
+    if (transfer.from != node_.facts->self) {
+      codec::request asked;
+      asked.kind = codec::request_kind::transfer;
+      asked.group = group;
+      asked.data = raft::bytes(to_string(transfer.to));
+      return ask_node(*node_.links, transfer.from, std::move(asked), now_, timeout, ignore);
+    }
+    const auto entry = node_.groups->find(transfer.group);
+    if (const auto member = entry ? entry->actor() : std::nullopt) {
+      actors::send(*member,
+                   transfer_request{to_string(transfer.to), transfer.to, now_ + timeout, false,
+                                    std::make_shared<actors::promise>(ignore, entry->not_taken())});
+    }
+  }
+
+  node_parts node_;
+  neighbours others_;
+  std::shared_ptr<planner_inbox> inbox_;
+  std::shared_ptr<void> subscription_;
+  std::random_device random_;
+  std::uniform_int_distribution<std::uint64_t> ids_{placement::directory_group.value() + 1};
+
+  clock::time_point now_;
+  std::size_t proposals_ = 0;  ///< in flight
+  bool is_collecting_ = false;
+  std::optional<leadership> lead_;
+};
+
+struct planner_state {
+  static inline const char* name = "planner";
+  planner_state() = default;
+  std::unique_ptr<planner> work;
+  std::set<clock::time_point> timers;  ///< that are pending
+};
+
+using planner_self = actors::woken_actor::stateful_pointer<planner_state>;
+
+actors::woken_actor::behavior_type make_planner(planner_self self, node_parts node,
+                                                std::string data_directory) {
+  self->state.work = std::make_unique<planner>(
+      self->system(), std::move(node), std::move(data_directory), actors::woken_actor(self));
+  actors::send(actors::woken_actor(self), actors::woken{});
+  return {[=](actors::woken) {
+    auto& timers = self->state.timers;
+    const auto now = self->clock().now();
+    timers.erase(timers.begin(), timers.upper_bound(now));
+    const auto next = self->state.work->step(now);
+    if (!next || (!timers.empty() && *timers.begin() <= *next)) return;
+    timers.insert(*next);
+    self->delayed_send(actors::woken_actor(self),
+                       std::chrono::ceil<std::chrono::milliseconds>(*next - now), actors::woken{});
+  }};
+}
+
+}  // namespace
+
+actors::woken_actor spawn_planner(caf::actor_system& system, node_parts node,
+                                  std::string data_directory) {
+  return actors::spawn_blocking(system, make_planner, std::move(node), std::move(data_directory));
+}
+
+}  // namespace troupe::groups
