@@ -9,6 +9,7 @@
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
 #include "groups/node_internals.hpp"
+#include "groups/placement/app_table.hpp"
 
 namespace troupe {
 
@@ -50,6 +51,7 @@ void node::internals::finish_requests(std::chrono::milliseconds patience) {
   for (const auto& entry : groups->all()) {
     if (auto* const gate = entry->gate()) gate->drain();
   }
+  for (const auto& app : apps->all()) app->drain();
   const auto waits = [](const auto& entry) { return entry->waiting() > 0; };
   // Twice in a row: a request leaves its place just before its answer goes to the socket.
   for (int idle = 0; idle < 2 && clock::now() < end;) {

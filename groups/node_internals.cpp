@@ -93,6 +93,7 @@ std::optional<start_failure> node::internals::start() {
   backend = std::make_shared<groups::local_backend>(facts, groups);
   cluster = groups::make_cluster_directory(backend);
   apps = std::make_shared<groups::app_table>();
+  backend->route_to_shards(*this);
   others = std::make_shared<groups::neighbours>(facts, links);
   groups::serve_peer_reports(*others, *this);
   groups::serve_addresses(*others, *this);

@@ -110,9 +110,7 @@ bool node::internals::stop_shards(const std::set<raft::group_id>& ids) {
   bool have_stopped = true;
   for (auto& outcome : outcomes) have_stopped = outcome.get() && have_stopped;
   for (const auto& spec : stopped) {
-    if (!spec.gate) continue;
-    spec.gate->drain();
-    spec.gate->stop();
+    if (spec.gate) spec.gate->stop();
   }
   return have_stopped;
 }

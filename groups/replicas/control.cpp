@@ -8,9 +8,8 @@ namespace troupe {
 
 void control_group(node& on, const std::string& group, const codec::control& wanted,
                    std::function<void(error)> done) {
-  groups::send_control(
-      on.inside().groups->find(group), wanted, true,
-      [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
+  on.inside().backend->control(
+      group, wanted, [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
 }
 
 void groups::send_control(const std::shared_ptr<group_entry>& entry, const codec::control& wanted,

@@ -14,6 +14,8 @@ using actors::send;
 namespace {
 
 constexpr std::chrono::milliseconds router_pause{20};
+/// Nodes that do not serve a shard may name each other.
+constexpr std::uint64_t hints_per_pause = 4;
 
 /// A node that was not given, but learnt of, is let go when it has not been asked for so long. The
 /// few that were asked last stay: they may be all that is left when the given ones are replaced.
@@ -140,7 +142,9 @@ void try_elsewhere(router_self self, client_answer& a) {
   const auto& group = a.asked.request.group;
   if (a.why.code == error_code::not_leader && !a.why.leader.empty()) {
     leaders[group] = node_at(state, a.why.leader);
-    ask(self, a.asked);
+    // The link numbers its own copy of the request, so `id` is free to count the hints.
+    ++a.asked.request.id % hints_per_pause == 0 ? wait(self, std::move(a.asked))
+                                                : ask(self, a.asked);
     return let_idle_nodes_go(self);
   }
   // Nobody knows better: go round, with a pause so that an election can end.

@@ -7,6 +7,7 @@
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
 #include "groups/requests/asked_leaders.hpp"
+#include "groups/requests/shard_router.hpp"
 #include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {
@@ -64,10 +65,20 @@ void wait(self_pointer self, held h) {
   wake_by(self, again);
 }
 
+/// The backend then gives the request to the shard_router.
+bool is_for_other_nodes(const group_entry_ptr& entry, const held& h) {
+  if (const auto* query = std::get_if<retry_query>(&h)) {
+    return !is_served(entry, service_for(query->request.consistency));
+  }
+  return std::holds_alternative<forward_proposal>(h) ? !is_served(entry, group_entry::service::all)
+                                                     : !entry;
+}
+
 void ask_member(self_pointer self, held h) {
   std::visit(
       [&](auto& f) {
         const auto entry = self->state.options.groups->find(f.group);
+        if (is_for_other_nodes(entry, h)) return give_up(h);
         const auto member = entry ? entry->actor() : std::nullopt;
         if (member) {
           send(*member, std::move(f.request));

@@ -9,7 +9,8 @@
 //   bound    every request holds an admission of its group (node_facts.requests_max) and a deadline
 //            each change of a leader is remembered for an election timeout
 //   gives up a write that a former leader was asked for, with an unknown outcome: at once when its
-//            node is silent, else after an election timeout, as it may still answer
+//            node is silent, else after an election timeout, as it may still answer;
+//            a request for a shard that this node no longer serves, with no_leader
 #pragma once
 
 #include <memory>

@@ -4,11 +4,23 @@
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
+#include "groups/replicas/control.hpp"
+#include "groups/replicas/replica_watch.hpp"
+#include "groups/requests/shard_router.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
 
 namespace troupe::groups {
 namespace {
+
+using service = group_entry::service;
+
+codec::request request_of(codec::request_kind kind, raft::bytes data) {
+  codec::request r;
+  r.kind = kind;
+  r.data = std::move(data);
+  return r;
+}
 
 void fail(const completion& done, error why) {
   done(raft::unexpected(std::move(why)));
@@ -79,10 +91,13 @@ void hand_over(const group_entry_ptr& entry, Request request) {
 
 }  // namespace
 
-group_entry_ptr local_backend::admit(const std::string& group, std::size_t bytes,
-                                     const completion& done) const {
-  auto entry = groups_->find(group);
-  return admit(entry, group, bytes, done) ? entry : nullptr;
+void local_backend::route_to_shards(const node_parts& node) {
+  router_ = std::make_shared<shard_router>(node, this);
+}
+
+void local_backend::stop() {
+  is_stopping_ = true;
+  if (router_) router_->stop();
 }
 
 bool local_backend::admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
@@ -108,6 +123,66 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
   return false;
 }
 
+// ---- shards that this node does not serve ------------------------------------------------------
+
+bool local_backend::is_routed(const group_entry_ptr& entry, service needs,
+                              std::size_t bytes) const {
+  return !is_served(entry, needs) && router_ && !is_stopping_ && bytes <= codec::payload_bytes_max;
+}
+
+bool local_backend::redirects(const group_entry_ptr& entry, const std::string& group,
+                              completion& done) const {
+  if (entry || !is_routed(entry, service::all, 0)) return false;
+  router_->redirect(group, std::move(done));
+  return true;
+}
+
+void local_backend::route(const std::string& group, raft::bytes command,
+                          const propose_options& options, clock::time_point deadline,
+                          completion done) {
+  using kind = codec::request_kind;
+  auto sent = request_of(options.in_session ? kind::propose_session : kind::propose, command);
+  sent.expected_term = options.expected_term;
+  auto here = [this, group, command = std::move(command), options](std::chrono::milliseconds left,
+                                                                   completion then) {
+    propose(group, command, {left, options.expected_term, options.in_session, options.trace}, true,
+            std::move(then));
+  };
+  router_->forward({group, std::move(sent), deadline, service::all, std::move(here),
+                    options.trace == nullptr ? nullptr : options.trace->shared_from_this()},
+                   std::move(done));
+}
+
+void local_backend::route(const std::string& group, raft::bytes request,
+                          const query_options& options, clock::time_point deadline,
+                          completion done) {
+  using kind = codec::request_kind;
+  const auto wanted = options.consistency;
+  auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query, request);
+  auto here = [this, group, request = std::move(request), wanted](std::chrono::milliseconds left,
+                                                                  completion then) {
+    query(group, request, {left, wanted}, std::move(then));
+  };
+  router_->forward({group, std::move(sent), deadline, service_for(wanted), std::move(here)},
+                   std::move(done));
+}
+
+/// A shard's replica may lose its leader, restart or leave while it holds a request. The request
+/// then goes to the router, if it was surely not applied.
+template <class Options>
+completion local_backend::or_routed(const group_entry_ptr& entry, service needs,
+                                    const raft::bytes& data, const Options& options,
+                                    clock::time_point now, completion done) {
+  if (!entry->is_shard()) return done;
+  return [this, entry, needs, data, options, now, done = std::move(done)](result r) mutable {
+    const bool was_declined = !r && r.error().code == error_code::no_leader;
+    if (!was_declined || !is_routed(entry, needs, 0)) return done(std::move(r));
+    route(entry->name(), data, options, deadline_after(now, options.timeout), std::move(done));
+  };
+}
+
+// ---- single requests ---------------------------------------------------------------------------
+
 void local_backend::propose(const std::string& group, raft::bytes command,
                             const propose_options& options, completion done) {
   auto* const call = actors::processor_call::current();
@@ -124,37 +199,89 @@ void local_backend::propose(const std::string& group, raft::bytes command,
 
 void local_backend::propose(const std::string& group, raft::bytes command,
                             const propose_options& options, bool may_forward, completion done) {
-  const auto entry = admit(group, command.size(), done);
-  if (!entry) return;
+  const auto entry = groups_->find(group);
+  const auto now = now_();
+  if (may_forward && is_routed(entry, service::all, command.size())) {
+    if (options.trace != nullptr) {
+      done = recorded_in(options.trace->shared_from_this(), group, std::move(done));
+    }
+    return route(group, std::move(command), options, deadline_after(now, options.timeout),
+                 std::move(done));
+  }
+  if (!may_forward && redirects(entry, group, done)) return;
+  if (!admit(entry, group, command.size(), done)) return;
+  if (may_forward) done = or_routed(entry, service::all, command, options, now, std::move(done));
   auto fresh = entry->proposals().add(
-      proposal(entry, std::move(command), options, may_forward, std::move(done), now_()));
+      proposal(entry, std::move(command), options, may_forward, std::move(done), now));
   if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
 }
 
 void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, completion done) {
   if (auto* const call = actors::processor_call::current()) call->note_request();
-  const auto entry = admit(group, request.size(), done);
-  if (!entry || is_held(*entry, request, options, done)) return;
-  hand_over(entry, question(entry, std::move(request), options, std::move(done), now_()));
+  const auto entry = groups_->find(group);
+  const auto now = now_();
+  const auto needs = service_for(options.consistency);
+  if (is_routed(entry, needs, request.size())) {
+    return route(group, std::move(request), options, deadline_after(now, options.timeout),
+                 std::move(done));
+  }
+  if (!admit(entry, group, request.size(), done) || is_held(*entry, request, options, done)) return;
+  done = or_routed(entry, needs, request, options, now, std::move(done));
+  hand_over(entry, question(entry, std::move(request), options, std::move(done), now));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,
                              std::chrono::milliseconds timeout, bool may_forward, completion done) {
+  const auto entry = groups_->find(group);
+  const auto deadline = deadline_after(now_(), timeout);
+  if (may_forward && is_routed(entry, service::local_reads, 0)) {
+    auto here = [this, group, peer](std::chrono::milliseconds left, completion then) {
+      transfer(group, peer, left, true, std::move(then));
+    };
+    return router_->forward({group, request_of(codec::request_kind::transfer, raft::bytes(peer)),
+                             deadline, service::local_reads, std::move(here)},
+                            std::move(done));
+  }
+  if (redirects(entry, group, done)) return;
   const auto to = resolve(*facts_, *groups_, group, peer);
   if (to.why.code != error_code::ok) return fail(done, to.why);
-  const auto entry = admit(group, 0, done);
-  if (!entry) return;
-  hand_over(entry, transfer_request{peer, to.node, deadline_after(now_(), timeout), may_forward,
+  if (!admit(entry, group, 0, done)) return;
+  hand_over(entry, transfer_request{peer, to.node, deadline, may_forward,
                                     admitted(entry, 0, std::move(done))});
 }
 
 void local_backend::change(const std::string& group, codec::membership_request wanted,
                            std::chrono::milliseconds timeout, bool may_forward, completion done) {
-  const auto entry = admit(group, 0, done);
-  if (!entry) return;
-  hand_over(entry, change_request{std::move(wanted), deadline_after(now_(), timeout), may_forward,
+  const auto entry = groups_->find(group);
+  const auto deadline = deadline_after(now_(), timeout);
+  if (may_forward && is_routed(entry, service::local_reads, 0)) {
+    auto sent = request_of(codec::request_kind::change, raft::bytes(codec::encode_change(wanted)));
+    auto here = [this, group, wanted](std::chrono::milliseconds left, completion then) {
+      change(group, wanted, left, true, std::move(then));
+    };
+    return router_->forward(
+        {group, std::move(sent), deadline, service::local_reads, std::move(here)}, std::move(done));
+  }
+  if (redirects(entry, group, done) || !admit(entry, group, 0, done)) return;
+  hand_over(entry, change_request{std::move(wanted), deadline, may_forward,
                                   admitted(entry, 0, std::move(done))});
+}
+
+void local_backend::control(const std::string& group, const codec::control& wanted,
+                            completion done) {
+  const auto entry = groups_->find(group);
+  const auto id = !entry && router_ ? router_->id_of(group) : raft::group_id{};
+  if (id.is_none()) return send_control(entry, wanted, true, std::move(done));
+  auto sent = request_of(codec::request_kind::query_local,
+                         raft::bytes(codec::encode_group_control({id, wanted})));
+  sent.group = control_question;
+  auto here = [this, group, wanted](std::chrono::milliseconds /*left*/, completion then) {
+    control(group, wanted, std::move(then));
+  };
+  router_->forward(
+      {group, std::move(sent), now_() + control_timeout, service::local_reads, std::move(here)},
+      std::move(done));
 }
 
 // ---- requests that came together ---------------------------------------------------------------
@@ -163,9 +290,13 @@ gathered_requests::gathered_requests(local_backend& backend, const std::string* 
     : backend_(backend), client_(client), now_(backend.now_()) {}
 
 gathered_requests::part* gathered_requests::admit(const std::string& group, std::size_t bytes,
-                                                  const completion& done) {
+                                                  completion& done) {
   if (newest_ == nullptr || newest_->to->name() != group) {
     const auto entry = backend_.groups_->find(group);
+    if (backend_.is_routed(entry, service::local_reads, bytes)) {
+      backend_.router_->redirect(group, std::move(done));
+      return nullptr;
+    }
     if (!backend_.admit(entry, group, bytes, done)) return nullptr;
     newest_ = &parts_[entry->id()];
     newest_->to = entry;

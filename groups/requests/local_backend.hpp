@@ -1,6 +1,7 @@
 // local_backend: requests from inside a node: straight to the group's actor on this node, which
-// forwards what only the leader can do. Safe from every thread. gathered_requests is the same for
-// requests that came together, on one thread.
+// forwards what only the leader can do; to the shard_router if this node does not serve the group.
+// Safe from every thread. gathered_requests is the same for requests that came together, on one
+// thread.
 #pragma once
 
 #include <atomic>
@@ -15,6 +16,8 @@
 
 namespace troupe::groups {
 
+class shard_router;
+
 class local_backend : public group_backend {
  public:
   local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
@@ -26,8 +29,10 @@ class local_backend : public group_backend {
   void query(const std::string& group, raft::bytes request, const query_options& options,
              completion done) override;
 
+  /// Call it before the first request. Without it, only the groups on this node are known.
+  void route_to_shards(const node_parts& node);
   /// From now on every request is told that the node is stopping.
-  void stop() { is_stopping_ = true; }
+  void stop();
 
   /// As propose(), for a request that another node may have forwarded: then it goes no further.
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
@@ -37,18 +42,35 @@ class local_backend : public group_backend {
   /// Answered once the new configuration is committed.
   void change(const std::string& group, codec::membership_request wanted,
               std::chrono::milliseconds timeout, bool may_forward, completion done);
+  /// See groups/replicas/control.hpp.
+  void control(const std::string& group, const codec::control& wanted, completion done);
 
  private:
   friend class gathered_requests;
 
+  /// Whether a request goes to the router. Those that admit() rejects anyway do not.
+  [[nodiscard]] bool is_routed(const group_entry_ptr& entry, group_entry::service needs,
+                               std::size_t bytes) const;
+  /// A request that may not be forwarded stays with any replica on this node. If there is none,
+  /// `done` gets a hint and the result is true.
+  bool redirects(const group_entry_ptr& entry, const std::string& group, completion& done) const;
+  void route(const std::string& group, raft::bytes command, const propose_options& options,
+             clock::time_point deadline, completion done);
+  void route(const std::string& group, raft::bytes request, const query_options& options,
+             clock::time_point deadline, completion done);
+  template <class Options>
+  completion or_routed(const group_entry_ptr& entry, group_entry::service needs,
+                       const raft::bytes& data, const Options& options, clock::time_point now,
+                       completion done);
+
   /// The group, with room for one more request of this size; else `done` was told why not.
-  group_entry_ptr admit(const std::string& group, std::size_t bytes, const completion& done) const;
   bool admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
              const completion& done) const;
 
   std::shared_ptr<const node_facts> facts_;
   std::shared_ptr<local_groups> groups_;
   std::function<clock::time_point()> now_;  ///< what deadlines are counted from
+  std::shared_ptr<shard_router> router_;
   std::atomic<bool> is_stopping_{false};
 };
 
@@ -71,7 +93,7 @@ class gathered_requests {
     request_batch requests;
   };
 
-  part* admit(const std::string& group, std::size_t bytes, const completion& done);
+  part* admit(const std::string& group, std::size_t bytes, completion& done);
 
   bool readmit(const part& to, request_gate::screened screened, raft::bytes& request,
                const completion& done);

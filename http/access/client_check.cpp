@@ -6,6 +6,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
+#include "groups/requests/shard_names.hpp"
 
 namespace troupe::http {
 
@@ -44,6 +45,10 @@ error check_client_request(const account_table& accounts, const std::string& use
                            const codec::request& r,
                            const std::function<bool(const std::string&)>& is_app) {
   if (accounts.is_administrator(user)) return {};
+  const std::string app(groups::app_named_by(r.group));
+  const bool is_shard_count =
+      r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app);
+  if (is_shard_count) return {};
   const auto actor = actor_requested_by(r);
   if (!actor) {
     return {error_code::refused,
@@ -51,8 +56,7 @@ error check_client_request(const account_table& accounts, const std::string& use
             {}};
   }
   const bool writes = r.kind == codec::request_kind::propose;
-  const resource touched{std::string(actor_namespace), r.group, actor->type + '/' + actor->key,
-                         true};
+  const resource touched{std::string(actor_namespace), app, actor->type + '/' + actor->key, true};
   // Matching a wildcard takes time, and no actor has a longer address.
   const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
   if (!is_address) return durable::check_key("actor type and key", touched.name);
@@ -63,8 +67,8 @@ error check_client_request(const account_table& accounts, const std::string& use
             {}};
   }
   // Any other group would take the bytes for a request of its own.
-  if (is_app(r.group)) return {};
-  return {error_code::unknown_group, "this node has no app '" + r.group + "'", {}};
+  if (is_app(app)) return {};
+  return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
 }
 
 actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
