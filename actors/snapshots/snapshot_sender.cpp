@@ -94,9 +94,8 @@ bool send_chunk(self_pointer self) {
     ++state.file;
     state.offset = 0;
   }
-  const auto pause =
-      std::chrono::nanoseconds(size * 1'000'000'000 / state.options.bytes_per_second);
-  state.next_at = std::max(state.next_at, self->clock().now()) + pause;
+  const auto& o = state.options;
+  state.next_at = o.pace->sent(size, o.bytes_per_second, self->clock().now());
   return true;
 }
 

@@ -4,7 +4,7 @@
 //   accepts  part_answered, woken   from itself
 //   sends    forward_request to the peer link; snapshot_sent to the member, once, at its end
 //   blocks   yes: detached; reads files
-//   bound    parts_max unanswered parts; bytes_per_second
+//   bound    parts_max unanswered parts; bytes_per_second for all senders that share a pace
 //   fails    any refusal, lost part or damaged file ends it with snapshot_sent{ok = false}; not so
 //            the loss of the last answer alone: the follower may have everything, and whether its
 //            member goes on from there is what the leader asks next
@@ -14,6 +14,7 @@
 
 #include "actors/links/peer_links.hpp"
 #include "actors/messages.hpp"
+#include "actors/snapshots/byte_pace.hpp"
 
 namespace troupe::actors {
 
@@ -30,6 +31,7 @@ struct snapshot_sender_options {
   std::chrono::milliseconds part_timeout{10'000};
   /// Older nodes check all files at the end, and may read them no faster than this.
   std::uint64_t checked_bytes_per_second = 8U << 20U;
+  std::shared_ptr<byte_pace> pace = std::make_shared<byte_pace>();
 };
 
 snapshot_sender_actor spawn_snapshot_sender(caf::actor_system& system,

@@ -1,7 +1,10 @@
 #include "actors/snapshots/snapshotter.hpp"
 
+#include <algorithm>
 #include <atomic>
+#include <deque>
 #include <filesystem>
+#include <mutex>
 
 #include "actors/aside.hpp"
 #include "actors/contained.hpp"
@@ -18,29 +21,85 @@ namespace {
 /// that are still being sent.
 std::atomic<std::uint64_t> exports{0};
 
+/// Counts the exports that exist, and keeps the jobs that wait for one of them to be deleted.
+class export_turns {
+ public:
+  /// False if the job has to wait. It replaces that of an earlier replica of its group.
+  bool take(const export_job& job, std::size_t exports_max) {
+    const std::scoped_lock lock(guard_);
+    if (taken_ < exports_max) {
+      ++taken_;
+      return true;
+    }
+    const auto earlier = std::ranges::find(waiting_, job.group, &export_job::group);
+    if (earlier == waiting_.end()) {
+      waiting_.push_back(job);
+    } else {
+      *earlier = job;
+    }
+    return false;
+  }
+
+  /// Returns the job that should try again.
+  std::optional<export_job> give_back() {
+    const std::scoped_lock lock(guard_);
+    --taken_;
+    if (waiting_.empty()) return std::nullopt;
+    auto next = std::move(waiting_.front());
+    waiting_.pop_front();
+    return next;
+  }
+
+ private:
+  std::mutex guard_;
+  std::size_t taken_ = 0;
+  std::deque<export_job> waiting_;
+};
+
 struct snapshotter_state {
   static inline const char* name = "snapshotter";
   snapshotter_state() = default;
   snapshotter_options options;
   /// Expires with this actor, and so before the system does.
   std::shared_ptr<caf::actor_system*> system;
+  std::shared_ptr<export_turns> turns = std::make_shared<export_turns>();
 };
+
+using snapshotter_pointer = snapshotter_actor::stateful_pointer<snapshotter_state>;
+
+/// Null if the job has to wait. The turn ends with the result's last owner, on any thread.
+std::shared_ptr<void> take_turn(snapshotter_pointer self, const export_job& job) {
+  auto& state = self->state;
+  if (!state.turns->take(job, state.options.exports_max)) return nullptr;
+  return {state.turns.get(), [weak = std::weak_ptr(state.turns),
+                              me = caf::actor_cast<caf::weak_actor_ptr>(self)](void*) {
+            const auto turns = weak.lock();
+            auto next = turns ? turns->give_back() : std::nullopt;
+            if (!next) return;
+            if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(me)) {
+              contained("resuming an export",
+                        [&] { send(caf::actor_cast<snapshotter_actor>(alive), *std::move(next)); });
+            }
+          }};
+}
 
 using snapshot_ptr = std::shared_ptr<const exported_snapshot>;
 
 /// Deleting the files can take a second, and their last owner may be a member or a message to it.
-snapshot_ptr deleted_aside(const snapshotter_state& state, snapshot_ptr files) {
+snapshot_ptr deleted_aside(const snapshotter_state& state, snapshot_ptr files,
+                           std::shared_ptr<void> turn) {
   const auto* const shown = files.get();
-  return {shown, [files = std::move(files),
+  return {shown, [files = std::move(files), turn = std::move(turn),
                   weak = std::weak_ptr(state.system)](const exported_snapshot*) mutable {
             const auto system = weak.lock();
             if (!system) return;
-            contained("deleting a snapshot",
-                      [&] { do_aside(**system, [last = std::move(files)] {}); });
+            contained("deleting a snapshot", [&] {
+              do_aside(**system, [held = std::pair(std::move(turn), std::move(files))] {});
+            });
           }};
 }
 
-exported export_state(snapshotter_state& state, const export_job& job) {
+exported export_state(snapshotter_state& state, const export_job& job, std::shared_ptr<void> turn) {
   auto directory =
       state.options.directory + "/" + to_string(job.group) + "-" + std::to_string(++exports);
   auto manifest = state.options.states->export_snapshot(job.group, directory);
@@ -51,8 +110,9 @@ exported export_state(snapshotter_state& state, const export_job& job) {
   }
   log_info("group {}: snapshot at index {} exported", state.options.name_of(job.group),
            to_string(manifest->point.index));
-  return {deleted_aside(state, std::make_shared<const exported_snapshot>(std::move(directory),
-                                                                         std::move(*manifest)))};
+  return {deleted_aside(
+      state, std::make_shared<const exported_snapshot>(std::move(directory), std::move(*manifest)),
+      std::move(turn))};
 }
 
 installed install(snapshotter_state& state, const install_job& job) {
@@ -90,13 +150,16 @@ log_compacted compact(snapshotter_state& state, const compact_job& job) {
   return {index, o.log->bytes(job.group)};
 }
 
-snapshotter_actor::behavior_type make_snapshotter(
-    snapshotter_actor::stateful_pointer<snapshotter_state> self, snapshotter_options options) {
+snapshotter_actor::behavior_type make_snapshotter(snapshotter_pointer self,
+                                                  snapshotter_options options) {
   persistence::name_this_thread(snapshotter_state::name);
   self->state.options = std::move(options);
   self->state.system = std::make_shared<caf::actor_system*>(&self->system());
   return {
-      [=](const export_job& job) { send(job.member, export_state(self->state, job)); },
+      [=](const export_job& job) {
+        if (auto turn = take_turn(self, job))
+          send(job.member, export_state(self->state, job, std::move(turn)));
+      },
       [=](const install_job& job) { send(job.member, install(self->state, job)); },
       [=](const compact_job& job) { send(job.member, compact(self->state, job)); },
       [=](const content_job& job) { job.done(self->state.options.states->content_of(job.group)); },

@@ -7,10 +7,13 @@
 //            compact_job   answered with log_compacted
 //            content_job   answered through its callback
 //   blocks   yes: detached; an export reads from a consistent view and stops no writer
-//   bound    one job of each kind a group: a member asks again only when it was answered
+//   bound    one job of each kind a group: a member asks again only when it was answered.
+//            exports_max exports exist at a time, and further ones wait: that bounds the senders'
+//            threads and the disk space
 //   fails    a disk that fails is reported as fatal; other failures are logged and go to the member
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,6 +32,7 @@ struct snapshotter_options {
   fatal_handler fatal;
   /// For log messages.
   std::function<std::string(raft::group_id)> name_of = [](auto id) { return to_string(id); };
+  std::size_t exports_max = 8;
 };
 
 snapshotter_actor spawn_snapshotter(caf::actor_system& system, snapshotter_options options);
