@@ -23,6 +23,12 @@ report_cursor take_cursor(cursor& c) {
   return {run, c.number("cursor.revision")};
 }
 
+report_request take_report_request(cursor& c) {
+  c.array("request", 2, 2);
+  const auto after = take_cursor(c);
+  return {after, raft::node_id{c.number("request.node")}};
+}
+
 void pack_report(string_packer& p, const replica_report& r) {
   p.pack_array(report_fields);
   pack(p, r.group);
@@ -97,16 +103,18 @@ report_batch take_report_batch(cursor& c) {
 
 }  // namespace
 
-std::string encode_report_cursor(const report_cursor& at) {
+std::string encode_report_request(const report_request& request) {
   std::string out;
   string_sink sink{out};
   string_packer p(sink);
-  pack_cursor(p, at);
+  p.pack_array(2);
+  pack_cursor(p, request.after);
+  pack(p, request.node);
   return out;
 }
 
-raft::expected<report_cursor, decode_error> decode_report_cursor(std::string_view record) {
-  return decode_whole(record, "cursor", 3, take_cursor);
+raft::expected<report_request, decode_error> decode_report_request(std::string_view record) {
+  return decode_whole(record, "request", 5, take_report_request);
 }
 
 std::string encode_report_batch(const report_batch& batch) {

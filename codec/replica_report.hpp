@@ -62,14 +62,20 @@ struct report_cursor {
   friend bool operator==(const report_cursor&, const report_cursor&) = default;
 };
 
+struct report_request {
+  report_cursor after;
+  raft::node_id node;  ///< the requester: it gets the reports of the groups that it is a member of
+  friend bool operator==(const report_request&, const report_request&) = default;
+};
+
 struct report_batch {
   report_cursor next;
   std::vector<replica_report> reports;
   friend bool operator==(const report_batch&, const report_batch&) = default;
 };
 
-std::string encode_report_cursor(const report_cursor& at);
-raft::expected<report_cursor, decode_error> decode_report_cursor(std::string_view record);
+std::string encode_report_request(const report_request& request);
+raft::expected<report_request, decode_error> decode_report_request(std::string_view record);
 std::string encode_report_batch(const report_batch& batch);
 raft::expected<report_batch, decode_error> decode_report_batch(std::string_view record);
 

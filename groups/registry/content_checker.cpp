@@ -15,7 +15,7 @@ namespace {
 constexpr std::chrono::seconds response_timeout{30};
 constexpr int pause_per_reading = 200;
 
-/// The pause between groups while some node is waiting for data.
+/// The shortest pause between groups; also the pause while some node is waiting for data.
 constexpr std::chrono::milliseconds short_pause{200};
 
 bool is_same_entry(const replica& one, const replica& other) {
@@ -35,7 +35,8 @@ struct checker_state {
   static inline const char* name = "content_checker";
   checker_state() = default;
   content_checker_options options;
-  std::size_t turn = 0;
+  std::vector<raft::group_id> left;  ///< of this round
+  std::size_t groups_in_round = 0;
   std::shared_ptr<findings> found = std::make_shared<findings>();
 };
 
@@ -131,14 +132,15 @@ class comparison {
 };
 
 void ask_others(const content_checker_options& o, const std::shared_ptr<findings>& found,
-                const group_entry_ptr& entry, const replica& own, clock::time_point now) {
-  const auto nodes = o.facts->nodes->addresses();
-  const auto all =
-      std::make_shared<comparison>(entry, own, nodes.size(), found, o.groups->all().size());
-  for (const auto& [node, address] : nodes) {
+                const group_entry_ptr& entry, const replica& own, std::size_t groups,
+                clock::time_point now) {
+  const auto members = entry->monitor()->facts().members.members();
+  if (std::ranges::count(members, o.facts->self) == 0) return;
+  const auto all = std::make_shared<comparison>(entry, own, members.size(), found, groups);
+  for (const auto node : members) {
     if (node == o.facts->self || !o.links->find(node)) continue;
     ask_part(*o.links, node, content_question, raft::bytes(entry->name()), now, response_timeout,
-             [all, node = node](const result& answer) { all->add(node, answer); });
+             [all, node](const result& answer) { all->add(node, answer); });
   }
 }
 
@@ -147,16 +149,34 @@ void wake_after(self_pointer self, clock::duration pause) {
                actors::wake_request{self->clock().now() + pause, actors::woken_actor(self)});
 }
 
-/// The groups whose members all support the request.
-std::vector<group_entry_ptr> comparable(const local_groups& all) {
-  auto groups = all.all();
-  std::erase_if(groups, [](const auto& g) { return g->level() < codec::group_level::second; });
-  return groups;
+/// A round takes the groups whose members all support the request.
+void begin_round(checker_state& state) {
+  const auto& local = *state.options.groups;
+  for (const auto& entry : local.all()) {
+    if (entry->level() >= codec::group_level::second) state.left.push_back(entry->id());
+  }
+  state.groups_in_round = state.left.size();
+  const std::lock_guard guard(state.found->guard);
+  std::erase_if(state.found->same_at, [&](const auto& same) { return !local.find(same.first); });
 }
 
-std::chrono::milliseconds next_pause(const content_checker_options& o, findings& found) {
+/// Null if no group is left in this round.
+group_entry_ptr take_next_group(checker_state& state) {
+  if (state.left.empty()) begin_round(state);
+  group_entry_ptr entry;
+  for (; !entry && !state.left.empty(); state.left.pop_back()) {
+    entry = state.options.groups->find(state.left.back());
+  }
+  return entry;
+}
+
+std::chrono::milliseconds next_pause(const content_checker_options& o, std::size_t groups,
+                                     findings& found) {
   const std::lock_guard guard(found.guard);
-  if (found.urgent == 0) return o.pause_min;
+  if (found.urgent == 0) {
+    return std::max(std::min(short_pause, o.pause_min),
+                    o.pause_min / static_cast<std::int64_t>(groups));
+  }
   --found.urgent;
   return std::min(short_pause, o.pause_min);
 }
@@ -164,20 +184,20 @@ std::chrono::milliseconds next_pause(const content_checker_options& o, findings&
 void look_at_next(self_pointer self) {
   auto& state = self->state;
   const auto& o = state.options;
-  const auto groups = comparable(*o.groups);
-  if (groups.empty()) return wake_after(self, o.pause_min);
-  const auto& entry = groups[state.turn++ % groups.size()];
+  const auto entry = take_next_group(state);
+  if (!entry) return wake_after(self, o.pause_min);
   const auto begun = self->clock().now();
   const auto me = caf::actor_cast<caf::weak_actor_ptr>(self);
-  auto done = [o, entry, begun, me, all = state.found, &time = self->clock()](const auto& found) {
+  auto done = [o, entry, begun, me, groups = state.groups_in_round, all = state.found,
+               &time = self->clock()](const auto& found) {
     const auto now = time.now();
     if (found) {
       const group_content own{found->point.index, found->point.term, found->compared_hash()};
-      ask_others(o, all, entry, {own, entry->copied_at()}, now);
+      ask_others(o, all, entry, {own, entry->copied_at()}, groups, now);
     }
     if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(me)) {
-      const auto pause =
-          std::max<actors::clock::duration>(next_pause(o, *all), (now - begun) * pause_per_reading);
+      const auto pause = std::max<actors::clock::duration>(next_pause(o, groups, *all),
+                                                           (now - begun) * pause_per_reading);
       actors::send(o.ticker,
                    actors::wake_request{now + pause, caf::actor_cast<actors::woken_actor>(alive)});
     }

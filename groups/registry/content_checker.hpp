@@ -1,5 +1,5 @@
-// content_checker: compares state hashes with the other nodes, one group at a time, and reports
-// replicas whose data differs. Replicas are compared only at the same applied index, so a busy
+// content_checker: compares state hashes with a group's other replicas, one group at a time, and
+// reports those whose data differs. Replicas are compared only at the same applied index, so a busy
 // group is compared when they happen to match. Groups below feature level 1 are skipped. It also
 // records which nodes a leader should send its state to. Independent of what the data means.
 //
@@ -9,8 +9,7 @@
 //            content_job       to the snapshotter, which reads the group's whole state
 //            forward_request   to the links of the other members
 //   blocks   no
-//   bound    one group at a time, and a pause of 200 times the reading time; a short one
-//            once a node is found to have lost its data, which may affect all groups
+//   bound    one group at a time, and a pause of 200 times the reading time, at least 200 ms
 #pragma once
 
 #include <memory>
@@ -69,7 +68,7 @@ struct content_checker_options {
   std::shared_ptr<actors::peer_links> links;
   actors::snapshotter_actor snapshotter;
   actors::ticker_actor ticker;
-  std::chrono::milliseconds pause_min{5'000};
+  std::chrono::milliseconds pause_min{5'000};  ///< between two checks of the same group
 };
 
 actors::woken_actor spawn_content_checker(caf::actor_system& system,

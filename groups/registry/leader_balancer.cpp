@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "groups/directory/cluster_directory.hpp"
 #include "groups/member/leader_preference.hpp"
 
 namespace troupe::groups {
@@ -62,6 +63,7 @@ void wake_after(balancer_self self, std::chrono::milliseconds pause) {
 void look_on(balancer_self self) {
   auto& state = self->state;
   const auto& o = state.options;
+  if (o.cluster && o.cluster->mode() != placement::placement_mode::disabled) return;
   if (state.left.empty()) {
     // Whoever was not caught up, or could not be elected, is asked for once more.
     const bool is_done = state.rounds > 0 && state.away->exchange(0) == 0;

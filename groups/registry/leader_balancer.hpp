@@ -1,6 +1,6 @@
 // leader_balancer: after its node has come up, takes over the groups that should rather be led here
 // (leader_preference.hpp), a few at a time. Then it rests: what an operator moves later stays where
-// it was put. Knows nothing of load.
+// it was put. Knows nothing of load. Once placement is enabled, the planner balances leaders.
 //
 //   accepts  woken              from itself, a second later
 //   sends    status_request     to group actors, at most groups_at_once a second
@@ -26,6 +26,7 @@ struct balancer_options {
   std::chrono::milliseconds interval{1'000};
   std::size_t groups_at_once = 50;
   std::uint32_t rounds_max = 10;
+  std::shared_ptr<const cluster_directory> cluster{};  ///< null: the node has no directory
 };
 
 actors::woken_actor spawn_leader_balancer(caf::actor_system& system, balancer_options options);

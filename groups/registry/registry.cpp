@@ -266,7 +266,9 @@ void start_shared(self_pointer self) {
   start_cluster_keeper(self);
   update_links(self);
   start_address_finder(self);
-  adopt(self, "leader_balancer", spawn_leader_balancer(self->system(), {o.facts, o.groups}));
+  adopt(self, "leader_balancer",
+        spawn_leader_balancer(self->system(),
+                              {.facts = o.facts, .groups = o.groups, .cluster = o.cluster}));
   for (const auto& worker : o.queries->workers()) adopt(self, "query_worker", worker);
 }
 

@@ -80,8 +80,8 @@ bool can_rebuild(const replica_report& source, const replica_report& faulty) {
 }
 
 std::uint32_t version_to_activate(const replica_set& all, std::uint32_t pinned) {
-  if (all.replicas.size() != all.members.members().size()) return 0;
-  auto version = pinned != 0 ? pinned : UINT32_MAX;
+  if (!all.app_version && all.replicas.size() != all.members.members().size()) return 0;
+  auto version = std::min(pinned != 0 ? pinned : UINT32_MAX, all.app_version.value_or(UINT32_MAX));
   for (const auto& each : all.replicas) version = std::min(version, each.report->version_highest);
   return version > all.own().version_active ? version : 0;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "actors/applying/apply_monitor.hpp"
@@ -23,6 +24,9 @@ struct replica_set {
   std::vector<reported_replica> replicas;
   /// Members that respond, but run a release without reports. They count as healthy.
   std::vector<raft::node_id> unreported{};
+  /// Of a shard: the version that the directory has made active for its app, or 0 if some member
+  /// has not registered it. That stands in for the reports of members that are down.
+  std::optional<std::uint32_t> app_version{};
 
   [[nodiscard]] const codec::replica_report& own() const { return *replicas.front().report; }
 };

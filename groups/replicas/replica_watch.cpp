@@ -15,6 +15,7 @@ constexpr const char* reports_part = "#replicas";
 constexpr std::chrono::milliseconds reports_timeout{2'000};
 constexpr std::chrono::seconds stuck_after_min{2};
 constexpr std::size_t groups_per_turn = 256;
+constexpr std::chrono::seconds forget_interval{10};
 
 struct watch_state {
   static inline const char* name = "replica_watch";
@@ -34,15 +35,17 @@ struct watch_state {
   std::map<raft::group_id, watched_replica> replicas;
   std::set<raft::group_id> due;   ///< in this interval
   std::set<raft::group_id> next;  ///< in the next one
+  clock::time_point forget_at{};
 };
 
 using watch_pointer = actors::woken_actor::stateful_pointer<watch_state>;
 
 void request_reports(const std::shared_ptr<actors::peer_links>& links,
-                     const std::shared_ptr<report_table>& reports, raft::node_id peer) {
+                     const std::shared_ptr<report_table>& reports, raft::node_id self,
+                     raft::node_id peer) {
   const auto cursor = reports->begin_request(peer);
   if (!cursor) return;
-  auto receive = [weak = std::weak_ptr(links), reports, peer](const result& answer) {
+  auto receive = [weak = std::weak_ptr(links), reports, self, peer](const result& answer) {
     if (!answer) {
       return reports->request_failed(peer, answer.error().code == error_code::unknown_group);
     }
@@ -51,9 +54,10 @@ void request_reports(const std::shared_ptr<actors::peer_links>& links,
     // The rest is needed now: by the next interval the first groups have changed again.
     const bool has_more = batch->reports.size() == codec::reports_per_batch_max;
     reports->received(peer, *std::move(batch));
-    if (const auto again = weak.lock(); again && has_more) request_reports(again, reports, peer);
+    if (const auto again = weak.lock(); again && has_more)
+      request_reports(again, reports, self, peer);
   };
-  ask_part(*links, peer, reports_part, raft::bytes(codec::encode_report_cursor(*cursor)),
+  ask_part(*links, peer, reports_part, raft::bytes(codec::encode_report_request({*cursor, self})),
            clock::now(), reports_timeout, std::move(receive));
 }
 
@@ -63,11 +67,25 @@ void watch_group(watch_state& state, raft::group_id group, clock::time_point now
   if (!entry) return;
   const auto stuck_after =
       std::max<clock::duration>(stuck_after_min, 2 * facts.election_timeout_ticks * facts.tick);
+  if (const auto known = state.replicas.find(group);
+      known != state.replicas.end() && &known->second.entry() != entry.get()) {
+    state.replicas.erase(known);  // the group has left this node and come back
+  }
   auto& replica = state.replicas.try_emplace(group, entry, facts.self, stuck_after).first->second;
-  const auto outcome = replica.look(*state.reports, now);
+  const auto outcome = replica.look(*state.reports, state.node->cluster.get(), now);
   if (outcome.looks_again) state.next.insert(group);
   if (!outcome.wakes_member) return;
   if (const auto member = entry->actor()) actors::send(*member, actors::flush{});
+}
+
+void forget_deleted_replicas(watch_state& state, clock::time_point now) {
+  if (now < state.forget_at) return;
+  state.forget_at = now + forget_interval;
+  std::erase_if(state.replicas, [&state](const auto& watched) {
+    if (state.node->groups->find(watched.first)) return false;
+    state.reports->forget(watched.first);
+    return true;
+  });
 }
 
 void watch_turn(watch_pointer self) {
@@ -82,9 +100,11 @@ void watch_turn(watch_pointer self) {
     watch_group(state, state.due.extract(state.due.begin()).value(), now);
   }
   if (!state.due.empty()) return actors::send(actors::woken_actor(self), actors::woken{});
+  forget_deleted_replicas(state, now);
   const auto& node = *state.node;
   for (const auto& [peer, address] : node.facts->nodes->addresses()) {
-    if (peer != node.facts->self) request_reports(node.links, state.reports, peer);
+    if (peer != node.facts->self)
+      request_reports(node.links, state.reports, node.facts->self, peer);
   }
   self->delayed_send(actors::woken_actor(self), watch_interval, actors::woken{});
 }
@@ -109,10 +129,9 @@ std::shared_ptr<report_table> serve_replica_watch(neighbours& others, const node
                                                   std::uint64_t run) {
   auto reports = std::make_shared<report_table>(run);
   others.serve(reports_part, [reports](const raft::bytes& question, const completion& done) {
-    const auto cursor = codec::decode_report_cursor(question.view());
-    if (!cursor) return reject_request(done, cursor.error());
-    done(
-        response{raft::bytes(codec::encode_report_batch(reports->changes_since(*cursor))), {}, {}});
+    const auto asked = codec::decode_report_request(question.view());
+    if (!asked) return reject_request(done, asked.error());
+    done(response{raft::bytes(codec::encode_report_batch(reports->changes_for(*asked))), {}, {}});
   });
   others.serve(std::string(control_question),
                [groups = node.groups](const raft::bytes& question, completion done) {

@@ -23,27 +23,37 @@ codec::replica_report continued(const codec::replica_report& older, codec::repli
 
 }  // namespace
 
-codec::replica_report report_table::publish(codec::replica_report report) {
+codec::replica_report report_table::publish(codec::replica_report report,
+                                            std::vector<raft::node_id> members) {
   const std::scoped_lock lock(guard_);
   auto& known = own_[report.group];
   report = continued(known.report, std::move(report));
-  if (report == known.report) return report;
+  if (report == known.report && members == known.members) return report;
   by_revision_.erase(known.revision);
-  known = {++revision_, report};
+  known = {++revision_, report, std::move(members)};
   by_revision_.emplace(revision_, report.group);
   return report;
 }
 
-codec::report_batch report_table::changes_since(const codec::report_cursor& at) const {
+codec::report_batch report_table::changes_for(const codec::report_request& request) const {
+  const auto& at = request.after;
   const std::scoped_lock lock(guard_);
   codec::report_batch batch{{run_, at.run == run_ ? at.revision : 0}, {}};
   for (auto next = by_revision_.upper_bound(batch.next.revision);
        next != by_revision_.end() && batch.reports.size() < codec::reports_per_batch_max; ++next) {
-    auto& report = batch.reports.emplace_back(own_.at(next->second).report);
-    keep_newest(report.checkpoints, codec::checkpoints_per_report_max);
     batch.next.revision = next->first;
+    const auto& own = own_.at(next->second);
+    if (std::ranges::count(own.members, request.node) == 0) continue;
+    auto& report = batch.reports.emplace_back(own.report);
+    keep_newest(report.checkpoints, codec::checkpoints_per_report_max);
   }
   return batch;
+}
+
+void report_table::forget(raft::group_id group) {
+  const std::scoped_lock lock(guard_);
+  if (const auto own = own_.extract(group)) by_revision_.erase(own.mapped().revision);
+  for (auto& [node, entry] : peers_) entry.reports.erase(group);
 }
 
 std::optional<codec::report_cursor> report_table::begin_request(raft::node_id peer) {

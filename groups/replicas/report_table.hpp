@@ -2,7 +2,7 @@
 // for what changed since its last request, so idle groups cost nothing. Thread-safe. Independent of
 // what reports mean and of how they travel.
 //
-// Bound: one report per group and node, with the last `checkpoints_kept` checkpoints.
+// Bound: one report per local replica and node, with the last `checkpoints_kept` checkpoints.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,11 @@ class report_table {
 
   // ---- this node's replicas ---------------------------------------------------------------------
   /// `report` has the checkpoints since the last call. Returns it with all that are kept.
-  codec::replica_report publish(codec::replica_report report);
-  [[nodiscard]] codec::report_batch changes_since(const codec::report_cursor& at) const;
+  /// Only `members` are sent it.
+  codec::replica_report publish(codec::replica_report report, std::vector<raft::node_id> members);
+  [[nodiscard]] codec::report_batch changes_for(const codec::report_request& request) const;
+  /// The replica was deleted. Drops the peers' reports too.
+  void forget(raft::group_id group);
 
   // ---- the peers' replicas ----------------------------------------------------------------------
   /// What to ask the peer for; none while the last request has no response.
@@ -58,6 +61,7 @@ class report_table {
   struct own_entry {
     std::uint64_t revision = 0;
     codec::replica_report report;
+    std::vector<raft::node_id> members;
   };
 
   const std::uint64_t run_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {
@@ -36,6 +37,23 @@ codec::replica_report report_of(raft::group_id group, const actors::replica_fact
           .checkpoints = facts.checkpoints.chosen()};
 }
 
+/// See replica_set::app_version.
+std::uint32_t app_version_of(const cluster_directory& cluster, raft::group_id shard,
+                             const raft::configuration& peers) {
+  std::uint32_t version = 0;
+  cluster.read([&](const placement::directory& state) {
+    const auto* group = placement::lookup(state.groups, shard);
+    const auto* app = group == nullptr ? nullptr : placement::lookup(state.apps, group->app);
+    if (app == nullptr) return;
+    const bool is_supported = std::ranges::all_of(peers.members(), [&](raft::node_id id) {
+      const auto* node = placement::lookup(state.nodes, id);
+      return node != nullptr && node->supports(app->name, app->active_version);
+    });
+    if (is_supported) version = app->active_version;
+  });
+  return version;
+}
+
 }  // namespace
 
 watched_replica::watched_replica(group_entry_ptr entry, raft::node_id self,
@@ -46,7 +64,9 @@ watched_replica::watched_replica(group_entry_ptr entry, raft::node_id self,
       stuck_after_(stuck_after),
       hook_stuck_after_(stuck_after) {}
 
-watched_replica::outcome watched_replica::look(report_table& reports, clock::time_point now) {
+watched_replica::outcome watched_replica::look(report_table& reports,
+                                               const cluster_directory* cluster,
+                                               clock::time_point now) {
   monitor_.clear_changed();
   monitor_.expire_deferred(now);
   const bool is_busy = check_progress(now);
@@ -55,7 +75,7 @@ watched_replica::outcome watched_replica::look(report_table& reports, clock::tim
     facts = f;
     f.checkpoints = {};
   });
-  const auto own = reports.publish(report_of(entry_->id(), facts));
+  const auto own = reports.publish(report_of(entry_->id(), facts), facts.members.members());
   if (facts.is_loading || !facts.members.contains(self_)) {
     log_change();
     return {.looks_again = is_busy};
@@ -65,6 +85,9 @@ watched_replica::outcome watched_replica::look(report_table& reports, clock::tim
   replica_set all{facts.members, {{self_, &own}}, std::move(peers.unreported)};
   for (const auto& [node, report] : peers.reported) {
     if (facts.members.contains(node)) all.replicas.push_back({node, &report});
+  }
+  if (cluster != nullptr && entry_->is_shard()) {
+    all.app_version = app_version_of(*cluster, entry_->id(), facts.members);
   }
   check_data(all, facts, now);
   check_replies(all, now);

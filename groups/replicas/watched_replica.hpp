@@ -13,6 +13,8 @@
 
 namespace troupe::groups {
 
+class cluster_directory;
+
 inline constexpr std::chrono::milliseconds watch_interval{250};
 
 class watched_replica {
@@ -25,7 +27,8 @@ class watched_replica {
     bool looks_again = false;   ///< at the next interval, even if nothing changes
   };
   /// Publishes the replica's report, and records in its monitor what follows from all reports.
-  outcome look(report_table& reports, clock::time_point now);
+  /// `cluster` is null if the node has no directory.
+  outcome look(report_table& reports, const cluster_directory* cluster, clock::time_point now);
 
   [[nodiscard]] const group_entry& entry() const { return *entry_; }
 

@@ -39,7 +39,8 @@ TEST_CASE("a batch of reports has fixed bytes, and its checkpoints must ascend")
   const auto bytes = codec::encode_report_batch(batch);
   CHECK(samples::to_hex(bytes) == "92920102919d03040305060708090a0b0c0d91930e0f10");
   CHECK(*codec::decode_report_batch(bytes) == batch);
-  CHECK(*codec::decode_report_cursor("\x92\x01\x02") == batch.next);
+  CHECK(*codec::decode_report_request("\x92\x92\x01\x02\x03") ==
+        codec::report_request{batch.next, raft::node_id{3}});
   batch.reports[0].checkpoints.push_back({log_index{14}});
   CHECK_FALSE(codec::decode_report_batch(codec::encode_report_batch(batch)));
 }

@@ -10,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto bytes = fuzz::view_of(data, size);
   fuzz::demand_form(bytes, codec::decode_control, codec::encode_control);
   fuzz::demand_form(bytes, codec::decode_group_control, codec::encode_group_control);
-  fuzz::demand_form(bytes, codec::decode_report_cursor, codec::encode_report_cursor);
+  fuzz::demand_form(bytes, codec::decode_report_request, codec::encode_report_request);
   fuzz::demand_form(bytes, codec::decode_report_batch, codec::encode_report_batch);
   return 0;
 }

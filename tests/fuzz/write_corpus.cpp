@@ -212,7 +212,7 @@ void write_replica_reports(const seeds& to) {
   const codec::control skip{codec::control_kind::skip, 7, raft::term{2}};
   to.add("control", codec::encode_control(skip));
   to.add("group_control", codec::encode_group_control({raft::group_id{9}, skip}));
-  to.add("cursor", codec::encode_report_cursor({1, 2}));
+  to.add("request", codec::encode_report_request({{1, 2}, raft::node_id{3}}));
   to.add("reports",
          codec::encode_report_batch({{1, 2}, {{.checkpoints = {{raft::log_index{14}, 15, 16}}}}}));
 }

@@ -134,6 +134,22 @@ TEST_CASE("the version to activate is the highest that every member reports, up 
   CHECK(groups::advise(r.seen_by(1), 1).version_to_activate == 0);
 }
 
+TEST_CASE("a shard activates its app's version, unless a member reports that it cannot run it") {
+  reports r({wrote({{1, 1}}), wrote({{1, 1}})});  // the third member is down
+  r.all[0].version_highest = r.all[1].version_highest = 4;
+  const auto activated = [&r](std::uint32_t app_version, std::uint32_t pinned = 0) {
+    auto set = r.seen_by(1);
+    set.app_version = app_version;
+    return groups::advise(set, pinned).version_to_activate;
+  };
+  CHECK(activated(0) == 0);
+  CHECK(activated(1) == 0);
+  CHECK(activated(3) == 3);
+  CHECK(activated(3, 2) == 2);
+  r.all[1].version_highest = 1;
+  CHECK(activated(3) == 0);
+}
+
 TEST_CASE("replies differ when their sums grow differently, wherever the sums began") {
   reports r({wrote({{1, 1}, {2, 2}, {3, 3}}), wrote({{1, 1}, {2, 2}, {3, 3}})});
   for (auto& at : r.all[1].checkpoints) at.replies = 40;
@@ -143,19 +159,36 @@ TEST_CASE("replies differ when their sums grow differently, wherever the sums be
 }
 
 TEST_CASE("a peer receives only the reports that changed, and all of them after a restart") {
+  const node_id peer{2};
   groups::report_table table(1);
   for (std::uint64_t g = 1; g <= codec::reports_per_batch_max + 1; ++g) {
-    table.publish({.group = raft::group_id{g}});
+    table.publish({.group = raft::group_id{g}}, {peer});
   }
-  const auto first = table.changes_since({});
-  const auto second = table.changes_since(first.next);
+  const auto first = table.changes_for({{}, peer});
+  const auto second = table.changes_for({first.next, peer});
   CHECK(first.reports.size() == codec::reports_per_batch_max);
   CHECK(second.reports.size() == 1);
-  table.publish({.group = raft::group_id{1}});
-  CHECK(table.changes_since(second.next).reports.empty());
-  table.publish({.group = raft::group_id{1}, .applied = log_index{5}});
-  CHECK(table.changes_since(second.next).reports.size() == 1);
-  CHECK(table.changes_since({2, second.next.revision}).reports.size() == first.reports.size());
+  table.publish({.group = raft::group_id{1}}, {peer});
+  CHECK(table.changes_for({second.next, peer}).reports.empty());
+  table.publish({.group = raft::group_id{1}, .applied = log_index{5}}, {peer});
+  CHECK(table.changes_for({second.next, peer}).reports.size() == 1);
+  CHECK(table.changes_for({{2, second.next.revision}, peer}).reports.size() ==
+        first.reports.size());
+}
+
+TEST_CASE("a peer receives a group's report once it is a member, until the replica is deleted") {
+  const node_id peer{2};
+  const raft::group_id group{7};
+  groups::report_table table(1);
+  table.publish({.group = group}, {node_id{1}});
+  const auto outside = table.changes_for({{}, peer});
+  CHECK(outside.reports.empty());
+  table.publish({.group = group}, {node_id{1}, peer});
+  CHECK(table.changes_for({outside.next, peer}).reports.size() == 1);
+  table.received(peer, {{7, 1}, {{.group = group}}});
+  table.forget(group);
+  CHECK(table.changes_for({{}, peer}).reports.empty());
+  CHECK(table.of_peers(group).reported.empty());
 }
 
 TEST_CASE("the reports of a peer that does not respond do not count") {

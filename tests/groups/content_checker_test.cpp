@@ -41,6 +41,9 @@ struct checker_rig {
         codec::known_nodes{});
     for (std::uint64_t n : {2, 3}) links->put(raft::node_id{n}, spawn_link(t, link));
     entry->agreed(level);
+    entry->monitor()->record([](actors::replica_facts& f) {
+      f.members = raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+    });
     directory->put(entry);
     const auto snapshotter = t.keep(t.system->spawn(
         [](actors::snapshotter_actor::pointer) -> actors::snapshotter_actor::behavior_type {
