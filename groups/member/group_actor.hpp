@@ -7,6 +7,7 @@
 //                               change_request, snapshot_request, status_request, rescue_request,
 //                               control_request
 //            from the keeper    found_groups; due when its founding has changed
+//            from the directory due when its record has changed
 //            from its roles     applied, reconfigured, due
 //            from the log       log_stable, fetched
 //            about snapshots    exported, snapshot_sent, installed, log_compacted
@@ -15,7 +16,8 @@
 //            fetch to replicators; outbound to peer links; expect_applied, committed,
 //            serve_queries, leadership to the FSM caller; arm to the election timer; export_job,
 //            install_job, compact_job to the snapshotter; group_settled to the registry;
-//            leader_changed, and what it cannot take now, to the forwarder
+//            leader_changed, and what it cannot take now, to the forwarder; report_converged to the
+//            directory
 //   blocks   no
 //   bound    callers: node_facts.requests_max (admission, before the mailbox); peers: their
 //            in-flight windows; proposals: the core's uncommitted_bytes_max, beyond it "overloaded"

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,7 +18,14 @@ class log_compaction {
  public:
   static constexpr std::size_t requests_max = 1'024;
 
-  void loaded(std::uint64_t log_bytes) { log_bytes_ = log_bytes; }
+  log_compaction() = default;
+  log_compaction(const log_compaction&) = delete;
+  log_compaction& operator=(const log_compaction&) = delete;
+  ~log_compaction();
+
+  /// From now on the log counts towards `total`.
+  void loaded(std::uint64_t log_bytes, std::shared_ptr<log_total> total);
+  void appended(const raft::entries& entries);
   /// Queues an operator's request. False if `requests_max` are already waiting.
   [[nodiscard]] bool enqueue(const snapshot_request& r);
 
@@ -27,15 +35,21 @@ class log_compaction {
   [[nodiscard]] std::optional<raft::log_index> start_if_long(const raft::core& core,
                                                              raft::log_index applied,
                                                              const node_facts& limits);
+  /// True if the caller must wake the node's replicas, because the logs exceed the node's limit
+  /// and the long ones may be idle. For one caller per second.
+  [[nodiscard]] bool start_sweep(const node_facts& limits, clock::time_point now);
   /// Responds to the requests that this compaction served.
   void finished(std::uint64_t log_bytes);
 
  private:
+  void resize(std::uint64_t log_bytes);
+
   bool is_running_ = false;
   /// They need the next compaction: a running one may have started before the latest entry.
   std::vector<snapshot_request> waiting_;
   std::vector<snapshot_request> served_;  ///< by the running compaction
   std::uint64_t log_bytes_ = 0;           ///< approximate size on disk
+  std::shared_ptr<log_total> total_;
 };
 
 }  // namespace troupe::groups

@@ -89,7 +89,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   // An earlier release may have stored its flags with a vote.
   if (loaded.state->last.is_none()) loaded.state->snapshot.peers = start_.initial;
   if (base.is_none()) logged_initial_ = loaded.state->snapshot.peers;
-  compaction_.loaded(loaded.log_bytes);
+  compaction_.loaded(loaded.log_bytes, node_.logs);
   last_term_ = raft::term_runs(*loaded.state).last_term();
   core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
   report_replica();
@@ -178,6 +178,12 @@ void member::propose_collected(clock::time_point now) {
                                               "' rejects writes: the disk of node " +
                                               to_string(node_.facts->self) + " is full");
     }
+    return;
+  }
+  if (core_->soft().role == raft::role::leader && !core_->peers().is_voter(node_.facts->self) &&
+      is_placed()) {
+    // It steps down before it could learn the outcome of further entries.
+    for (auto& r : std::exchange(proposals_, {})) decline(std::move(r), raft::refusal{});
     return;
   }
   std::vector<propose_request> together;
@@ -306,11 +312,16 @@ void member::read_collected() {
 }
 
 void member::raise_level(clock::time_point now) {
-  if (core_->soft().role != raft::role::leader) return;
+  if (core_->soft().role != raft::role::leader || level_.level() == codec::newest_group_level)
+    return;
   const auto term = core_->soft().term;
   const auto& facts = *node_.facts;
-  const auto wanted =
-      level_.wanted(term, now, [&] { return facts.nodes->common_level(facts.level_max); });
+  // Once any group has a level, no node below it is admitted: nodes that are down need not be
+  // asked.
+  const auto known = spec_.is_shard() ? codec::group_level::third : facts.nodes->agreed();
+  const auto wanted = level_.wanted(term, now, [&] {
+    return std::max(facts.nodes->common_level(facts.level_max), std::min(known, facts.level_max));
+  });
   if (!wanted) return;
   const codec::agreement on{*wanted, draw_lineage(facts, spec_.id, term)};
   const std::vector<raft::bytes> entry{raft::bytes(codec::encode_agreement(on))};
@@ -325,8 +336,10 @@ void member::agreed(const codec::agreement& on) {
   level_.agreed(on.level);
   if (entry_) entry_->agreed(level_.level());
   if (spec_.gate) spec_.gate->agreed(on);
-  if (node_.facts->nodes->agreed(on.level, {spec_.id, on.lineage}))
-    send(node_.registry, nodes_changed{});
+  // Not every node has a shard, so its lineage cannot identify the cluster.
+  const auto lineage = spec_.is_shard() ? codec::lineage{} : codec::lineage{spec_.id, on.lineage};
+  if (node_.facts->nodes->agreed(on.level, lineage)) send(node_.registry, nodes_changed{});
+  reconciler_.look_soon();
   report_replica();
 }
 
@@ -340,10 +353,13 @@ void member::clear_copy() {
 // ---- effects -----------------------------------------------------------------------------------
 
 void member::peer_lost(raft::node_id peer, clock::time_point now) {
-  core_->unreachable(peer);
   level_.look_soon();
+  // A node that this group is not on must not end its quiescence.
+  const auto leader = core_->soft().leader;
+  if (!leader.is_none() && leader != peer && !core_->peers().contains(peer)) return;
+  core_->unreachable(peer);
   // Also said when a link comes up. A group that has no leader need not wait for its timeout then.
-  if (core_->soft().leader.is_none()) candidacy_->stand_soon(core_->peers(), now);
+  if (leader.is_none()) candidacy_->stand_soon(core_->peers(), now);
 }
 
 /// A leader whose process has ended closes its connections: there is no need to wait for its
@@ -368,6 +384,7 @@ void member::flush(clock::time_point now) {
   read_collected();
   gate_.resume(*core_, spec_.name, now, [this](change_request&& r) { change(std::move(r)); });
   promote_learner(now);
+  reconcile(now);
   reads_.check_catch_up(*core_);
   heal_another();
   tell_of_trouble(now);
@@ -396,6 +413,7 @@ bool member::carry_out(clock::time_point now) {
     if (out.write) write(std::move(*out.write), now);
     fetch(out.fetches);
     want_snapshots(out.snapshots);
+    note_generations(out.committed);
     if (!out.committed.empty()) send(*fsm_caller_, actors::committed{std::move(out.committed)});
     serve_reads(out.reads);
     for (const auto id : out.reads_failed) retry_queries(reads_.failed(id));
@@ -470,6 +488,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   if (const auto line = story_->changed(soft, votes, last_leader_.is_gone(), now)) tell(*line);
   if (leads) {
     level_.look_soon();
+    reconciler_.look_soon();
   } else {
     lag_.forget();
     for (auto& [peer, replicator] : std::exchange(replicators_, {})) {
@@ -512,6 +531,9 @@ void member::rearm() {
   if (const auto until = membership_.joining_until(*core_, *node_.facts)) {
     deadline = std::min(deadline, *until);
   }
+  if (node_.cluster && core_->soft().role == raft::role::leader) {
+    deadline = std::min(deadline, reconciler_.next_look());
+  }
   if (deadline >= armed_) return;
   armed_ = deadline;
   send(*timer_, actors::arm{deadline});
@@ -522,6 +544,7 @@ void member::rearm() {
 void member::write(raft::write&& w, clock::time_point now) {
   if (!w.entries.empty()) last_term_ = w.entries.back()->term;
   meet_new_members(w.entries);
+  compaction_.appended(w.entries);
   actors::append_job job;
   job.group = spec_.id;
   job.mark = writes_.add(w.sequence, now);

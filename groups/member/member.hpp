@@ -2,7 +2,8 @@
 // flush. member.cpp interprets outputs, member_administration.cpp serves operators,
 // member_standing.cpp tells whether the node takes part at all, member_rescue.cpp goes on without a
 // quorum, member_processor.cpp handles a faulty processor, member_founding.cpp
-// connects it to the founder; group_actor.cpp routes messages.
+// connects it to the founder, member_placement.cpp to the directory; group_actor.cpp routes
+// messages.
 #pragma once
 
 #include <functional>
@@ -24,6 +25,7 @@
 #include "groups/member/pending_writes.hpp"
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
+#include "groups/member/reconciler.hpp"
 #include "groups/member/snapshot_export.hpp"
 #include "groups/member/traced_entries.hpp"
 #include "groups/messages.hpp"
@@ -81,6 +83,7 @@ class member {
   void woken() {
     armed_ = clock::time_point::max();
     compact_if_long();  // a follower that was waited for may be away for good
+    reconciler_.look_soon();
   }
 
   [[nodiscard]] bool has_output() const { return core_->has_output(); }
@@ -121,7 +124,8 @@ class member {
   void read_book(const raft::bytes& context);
   void promote_learner(clock::time_point now);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
-                                       const std::vector<raft::node_id>& to_vote) const;
+                                       const std::vector<raft::node_id>& to_vote,
+                                       placement::generation generation = {}) const;
   /// Tells the node once the core no longer takes its log for a copy.
   void clear_copy();
   [[nodiscard]] bool is_foreign_election(const raft::message& m) const;
@@ -129,6 +133,16 @@ class member {
   [[nodiscard]] std::optional<group_problem> founding_problem() const;
   [[nodiscard]] std::string founding_waits_for() const;
   [[nodiscard]] rescue_view what_is_left() const;
+
+  /// A leader has taken a step towards a desired placement.
+  [[nodiscard]] bool is_placed() const { return reconciler_.recorded() != placement::generation{}; }
+  [[nodiscard]] std::optional<placement::group_record> desired_placement() const;
+  void note_generations(const raft::entries& committed);
+  void note_generation(const raft::bytes& context);
+  void reconcile(clock::time_point now);
+  void propose_step(raft::configuration_change change, placement::generation generation);
+  void report_converged(const placement::report_converged& report);
+  [[nodiscard]] error objection_of_placement(const codec::membership_request& wanted) const;
 
   void tend_processor(clock::time_point now);
   void activate_version(std::uint32_t version);
@@ -179,6 +193,9 @@ class member {
   level_agreement level_;
   std::vector<raft::node_id> to_vote_;  ///< learners, as soon as they have caught up
   clock::time_point look_at_learners_at_{};
+  reconciler reconciler_;
+  /// The generation last reported to the directory; the pointer expires with the response.
+  std::pair<placement::generation, std::weak_ptr<void>> reporting_;
   membership_watch membership_;
   last_leader last_leader_;
 

@@ -6,6 +6,7 @@
 #include "actors/fsm_caller.hpp"
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
+#include "codec/configuration_context.hpp"
 #include "groups/cluster/next_book.hpp"
 #include "groups/member/member.hpp"
 #include "groups/member/staged_change.hpp"
@@ -86,6 +87,9 @@ error member::objection_to(const codec::wanted_change& c) const {
 
 void member::change(change_request&& r) {
   if (!membership_.is_member()) return r.done->answer(raft::unexpected(not_a_member()));
+  if (auto why = objection_of_placement(r.wanted); why.code != error_code::ok) {
+    return r.done->fail(why.code, std::move(why.message));
+  }
   const auto step = staged(r.wanted, core_->peers(), to_vote_);
   raft::configuration_change wanted{
       .transition = step.first.transition, .changes = {}, .context = {}};
@@ -117,15 +121,17 @@ void member::change(change_request&& r) {
   send(*fsm_caller_, std::move(expected));
 }
 
-raft::bytes member::context_of(codec::address_book book,
-                               const std::vector<raft::node_id>& to_vote) const {
+/// It carries at least the generation that the group has recorded.
+raft::bytes member::context_of(codec::address_book book, const std::vector<raft::node_id>& to_vote,
+                               placement::generation generation) const {
   const auto& facts = *node_.facts;
   mark_to_vote(book, to_vote);
   // Programs that know only the first level would take a birth for the time of an addition.
   if (level_.level() >= codec::group_level::second) {
     tell_births(book, *facts.nodes, facts.self, facts.birth);
   }
-  return raft::bytes(codec::encode_book(book));
+  generation = std::max(generation, reconciler_.recorded());
+  return raft::bytes(codec::encode_context({std::move(book), generation.term, generation.index}));
 }
 
 /// Learners that were added to vote do so without being asked again.
@@ -133,6 +139,7 @@ void member::promote_learner(clock::time_point now) {
   const bool leads = core_->soft().role == raft::role::leader;
   if (to_vote_.empty() || !leads || now < look_at_learners_at_) return;
   look_at_learners_at_ = now + node_.facts->heartbeat_ticks * node_.facts->tick;
+  if (desired_placement()) return;
   const auto ready =
       raft::next_to_vote(core_->status(), to_vote_, node_.facts->core.promotion_lag_max);
   if (!gate_.may_promote(*core_, ready)) return;
@@ -173,7 +180,9 @@ void member::refuse_while_loading(change_request&& r) {
 /// Whom the group had when it was last here.
 void member::follow_book(const persistence::group_state& data) {
   const auto told = data.own_view()->get(actors::address_book_key);
-  reconfigured({data.point().peers, raft::bytes(told.value_or(std::string{}))});
+  const raft::bytes context(told.value_or(std::string{}));
+  note_generation(context);
+  reconfigured({data.point().peers, context});
 }
 
 /// New members are reachable as soon as their entry is in the log: they take part from then on.
@@ -184,16 +193,17 @@ void member::meet_new_members(const raft::entries& appended) {
 }
 
 void member::read_book(const raft::bytes& context) {
-  auto book = codec::decode_book(context.view());
-  if (!book) return;  // leaving a joint phase brings no news of addresses
+  auto carried = codec::decode_context(context.view());
+  if (!carried) return;  // leaving a joint phase brings no news of addresses
+  auto& book = carried->book;
   const auto& facts = *node_.facts;
   // Where this node is it knows best: it may have been added with an address that it has left.
-  for (auto& record : *book) {
+  for (auto& record : book) {
     if (record.id != facts.self || record.address.empty()) continue;
     record.address = facts.address_of(facts.self);
   }
-  facts.nodes->learn_of(as_read_by(*book, facts.self, facts.birth));
-  to_vote_ = marked_to_vote(*book);
+  facts.nodes->learn_of(as_read_by(book, facts.self, facts.birth));
+  to_vote_ = marked_to_vote(book);
 }
 
 void member::reconfigured(const actors::reconfigured& now) {
@@ -260,6 +270,8 @@ std::vector<actors::queue_fill> queues_of(const raft::core_status& core, const g
 group_status member::status(clock::time_point now) {
   group_status s;
   s.name = spec_.name;
+  s.id = spec_.id;
+  s.app = spec_.app;
   s.available = serving() || !node_.facts->nodes->founding_of(spec_.id).start;
   s.core.self = node_.facts->self;
   if (auto problem = founding_problem()) s.problems.push_back(std::move(*problem));

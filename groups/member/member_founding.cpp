@@ -24,6 +24,7 @@ bool member::is_foreign_election(const raft::message& m) const {
 }
 
 void member::report_replica() {
+  if (spec_.is_shard()) return;  // the directory founds it
   const auto keeper = node_.keeper->get();
   if (!keeper || !core_ || core_->peers().voters.empty() || core_->status().last.is_none()) return;
   const auto& facts = *node_.facts;
@@ -42,6 +43,10 @@ void member::report_replica() {
 
 void member::found(const found_groups& groups) {
   if (level_.level() < codec::group_level::third) return;
+  // The members may have changed since the cluster keeper saw them.
+  const auto state = codec::decode_founding_state(groups.entry.view());
+  if (state && state->deciders && state->deciders->members != initial_members_of(core_->peers()))
+    return;
   // The cluster keeper repeats a proposal that is rejected or lost.
   const std::vector<raft::bytes> entry{groups.entry};
   std::ignore = core_->propose(entry, core_->soft().term, raft::entry_type::founding);

@@ -75,6 +75,7 @@ void member::send_snapshot(raft::message&& announcement) {
   o.member = host_->self;
   o.transfer = name_of_transfer();
   o.bytes_per_second = node_.facts->snapshot_bytes_per_second;
+  o.pace = node_.snapshot_pace;
   if (const auto last = senders_.find(to); last != senders_.end())
     release(caf::actor_cast<caf::actor>(last->second));
   auto sender = actors::spawn_snapshot_sender(*host_->system, std::move(o));
@@ -152,6 +153,10 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
   applied_ = is_out_of_service(monitor_->state()) ? std::min(batch.index, monitor_->facts().applied)
                                                   : batch.index;
   compact_if_long();
+  if (!compaction_.start_sweep(*node_.facts, now)) return;
+  for (const auto& entry : node_.groups->all()) {
+    if (const auto other = entry->actor()) send(*other, actors::due{});
+  }
 }
 
 void member::compact_if_long() {

@@ -1,13 +1,31 @@
 // What a replica does when its node is not, or no longer, a member of the group.
 
+#include <algorithm>
+
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
 
 namespace troupe::groups {
+namespace {
+
+/// A learner may still be catching up. An outgoing voter is not told when the joint phase ends, and
+/// a voter without a leader may have been removed.
+group_entry::service service_of(const raft::core& core, const group_spec& spec,
+                                raft::node_id self) {
+  const bool counts =
+      core.soft().leader == self || std::ranges::count(core.peers().voters, self) > 0;
+  if (!counts || spec.is_stand_in) return group_entry::service::none;
+  return core.soft().leader.is_none() ? group_entry::service::local_reads
+                                      : group_entry::service::all;
+}
+
+}  // namespace
 
 void member::update_membership(clock::time_point now) {
+  if (entry_) entry_->set_serves(service_of(*core_, spec_, node_.facts->self));
+  const bool may_move = spec_.is_shard() && is_placed();
   const auto before = membership_.status();
-  membership_.update(*core_, *node_.facts, now);
+  membership_.update(*core_, *node_.facts, !may_move, now);
   if (membership_.status() == before) return;
   const auto& group = spec_.name;
   if (const auto entry = node_.groups->find(spec_.id)) {
@@ -20,6 +38,7 @@ void member::update_membership(clock::time_point now) {
     case standing::waits:
       return actors::log_info("group {}: this node is waiting to be added", group);
     case standing::removed:
+      if (may_move) return actors::log_info("group {}: this replica has moved", group);
       return actors::log_warning("group {}: this node was removed from the group", group);
     case standing::lost_its_data:
       return node_.fatal("a majority of the other voters reject this node: node " +

@@ -9,7 +9,7 @@ std::optional<clock::time_point> membership_watch::joining_until(const raft::cor
 }
 
 void membership_watch::update(const raft::core& core, const node_facts& facts,
-                              clock::time_point now) {
+                              bool heeds_rejections, clock::time_point now) {
   if (!core.soft().leader.is_none()) {
     leaderless_since_.reset();
     status_ = standing::belongs;
@@ -18,7 +18,8 @@ void membership_watch::update(const raft::core& core, const node_facts& facts,
   if (!leaderless_since_) leaderless_since_ = now;
   if (const auto until = joining_until(core, facts); until && now < *until) return;
   const auto known = core.status();
-  const auto rejections = facts.nodes->rejecting_peers();
+  auto rejections = facts.nodes->rejecting_peers();
+  if (!heeds_rejections) rejections.clear();
   if (!known.peers_committed &&
       !is_said_by_most(known.peers, known.self, rejections, rejection_reason::not_member)) {
     // A member may still be needed until its removal is committed. The leader need not notify it

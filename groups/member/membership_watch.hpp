@@ -13,8 +13,10 @@ namespace troupe::groups {
 
 class membership_watch {
  public:
-  /// Call after every input.
-  void update(const raft::core& core, const node_facts& facts, clock::time_point now);
+  /// Call after every input. A shard that placement moves ignores the rejections of other nodes:
+  /// they are about the cluster, and its voters are too few to speak for that.
+  void update(const raft::core& core, const node_facts& facts, bool heeds_rejections,
+              clock::time_point now);
 
   [[nodiscard]] standing status() const { return status_; }
   [[nodiscard]] bool is_member() const { return status_ == standing::belongs; }

@@ -5,8 +5,10 @@
 #include <memory>
 
 #include "actors/messages.hpp"
+#include "actors/snapshots/byte_pace.hpp"
 #include "actors/write_watch.hpp"
 #include "groups/messages.hpp"
+#include "groups/tables/log_total.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
@@ -20,6 +22,8 @@ struct services : node_parts {
   std::shared_ptr<const actors::write_watch> writing = std::make_shared<actors::write_watch>();
   actors::log_reader_actor log_reader;
   actors::snapshotter_actor snapshotter;
+  std::shared_ptr<actors::byte_pace> snapshot_pace = std::make_shared<actors::byte_pace>();
+  std::shared_ptr<log_total> logs = std::make_shared<log_total>();
   forwarder_actor forwarder;
   registry_actor registry;
 };

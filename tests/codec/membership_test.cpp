@@ -1,6 +1,8 @@
+#include "codec/membership.hpp"
+
 #include <catch2/catch.hpp>
 
-#include "codec/membership.hpp"
+#include "codec/configuration_context.hpp"
 #include "samples.hpp"
 
 namespace membership_test {
@@ -16,6 +18,20 @@ TEST_CASE("an address book survives, and its bytes are what they have always bee
   const auto decoded = codec::decode_book(record);
   REQUIRE(decoded.has_value());
   CHECK(*decoded == book);
+}
+
+TEST_CASE("a configuration's context is its address book until it has a generation") {
+  codec::configuration_context context{{{node_id{4}, "h:1", 77}}};
+  CHECK(codec::encode_context(context) == codec::encode_book(context.book));
+  CHECK(*codec::decode_context(codec::encode_context(context)) == context);
+  context.generation_term = raft::term{2};
+  context.generation_index = raft::log_index{9};
+  // On disk: do not change.
+  CHECK(samples::to_hex(codec::encode_context(context)) == "930209c408919304a3683a314d");
+  CHECK(*codec::decode_context(codec::encode_context(context)) == context);
+  CHECK_FALSE(codec::decode_context(samples::from_hex("93 02 00 c4 01 90")));
+  CHECK_FALSE(codec::decode_context(samples::from_hex("93 02 09 c4 01 01")));
+  CHECK_FALSE(codec::decode_context(""));
 }
 
 TEST_CASE("a membership request survives") {

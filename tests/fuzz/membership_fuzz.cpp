@@ -1,4 +1,5 @@
 // Address books, rosters, foundings, peer reports, and what an operator asks to change.
+#include "codec/configuration_context.hpp"
 #include "codec/founding.hpp"
 #include "codec/membership.hpp"
 #include "tests/fuzz/demands.hpp"
@@ -12,6 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   switch (form) {
     case fuzz::membership_form::book:
       fuzz::demand_form(rest, codec::decode_book, codec::encode_book);
+      fuzz::demand_form(rest, codec::decode_context, codec::encode_context);
       break;
     case fuzz::membership_form::change:
       fuzz::demand_form(rest, codec::decode_change, codec::encode_change);

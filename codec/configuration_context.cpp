@@ -1,0 +1,50 @@
+#include "codec/configuration_context.hpp"
+
+#include <utility>
+
+#include "codec/packing.hpp"
+#include "codec/tape.hpp"
+
+namespace troupe::codec {
+namespace {
+
+constexpr std::uint32_t context_fields = 3;
+
+configuration_context take_context(cursor& c) {
+  configuration_context context;
+  c.array("context", context_fields, context_fields);
+  context.generation_term = raft::term{c.number("context.generation_term")};
+  context.generation_index = raft::log_index{c.number("context.generation_index")};
+  auto book = decode_book(c.binary("context.book"));
+  if (!c.ok()) return context;
+  if (context.generation_index.is_none()) {
+    c.refuse("context.generation_index", "must not be 0");
+  } else if (!book) {
+    c.refuse("context.book", book.error().what);
+  } else {
+    context.book = *std::move(book);
+  }
+  return context;
+}
+
+}  // namespace
+
+std::string encode_context(const configuration_context& context) {
+  auto book = encode_book(context.book);
+  if (context.generation_index.is_none()) return book;
+  std::string out;
+  string_sink sink{out};
+  string_packer p(sink);
+  p.pack_array(context_fields);
+  pack(p, context.generation_term);
+  pack(p, context.generation_index);
+  pack_binary(p, book);
+  return out;
+}
+
+raft::expected<configuration_context, decode_error> decode_context(std::string_view record) {
+  if (auto book = decode_book(record)) return configuration_context{*std::move(book)};
+  return decode_whole(record, "context", 1 + context_fields, take_context);
+}
+
+}  // namespace troupe::codec

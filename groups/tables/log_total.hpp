@@ -1,0 +1,18 @@
+// log_total: the size of the logs of a node's running replicas. Thread-safe. Independent of when a
+// log is compacted; see groups/member/log_compaction.hpp.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+
+namespace troupe::groups {
+
+struct log_total {
+  std::atomic<std::uint64_t> bytes{0};
+  std::atomic<std::uint64_t> replicas{0};
+  /// Idle replicas are not asked to compact again before this time.
+  std::atomic<std::chrono::steady_clock::time_point> next_sweep{};
+};
+
+}  // namespace troupe::groups
