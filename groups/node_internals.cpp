@@ -19,6 +19,7 @@
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/placement/app_table.hpp"
 #include "groups/placement/replica_keeper.hpp"
+#include "groups/placement/node_reports.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
@@ -111,6 +112,7 @@ std::optional<start_failure> node::internals::start() {
   system_ = std::make_unique<caf::actor_system>(config_);
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
+  groups::serve_reports(*others, *this, *system_, options.data_directory);
   start_io();
   if (auto failed = listen()) return failed;
   start_registry();
