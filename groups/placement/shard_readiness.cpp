@@ -4,6 +4,7 @@
 
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/placement/app_table.hpp"
+#include "placement/planner/app_plan.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -19,18 +20,16 @@ bool is_settled_voter(const placement::group_record& group, raft::node_id node) 
 
 /// False while the app waits for a rolling upgrade or for an operator: an upgrade in turn waits for
 /// this node to be ready.
-bool can_be_created(const node_facts& facts, const placement::directory& state,
-                    const app_spec& app) {
-  if (state.mode == placement::placement_mode::paused) return false;
-  const auto lacks_app = [&](const auto& each) {
+bool can_be_created(const placement::directory& state, raft::node_id self, const std::string& app) {
+  const auto is_declaring = [&](const auto& each) {
     const auto& [id, node] = each;
-    if (id == facts.self || !node.has_registered()) return false;
-    const auto* count = placement::lookup(node.description.shard_counts, app.name);
-    const auto* versions = placement::lookup(node.description.supported, app.name);
-    return count == nullptr || *count != app.shard_count || versions == nullptr ||
-           versions->last < app.versions.first || versions->first > app.versions.last;
+    return id == self ? !node.description.shard_counts.contains(app) : !node.has_registered();
   };
-  return std::ranges::none_of(state.nodes, lacks_app);
+  const auto prevents = [&](const placement::app_problem& problem) {
+    return problem.app == app && problem.kind != placement::app_problem_kind::shard_count_differs;
+  };
+  return std::ranges::any_of(state.nodes, is_declaring) ||
+         std::ranges::none_of(placement::plan_apps(state).problems, prevents);
 }
 
 /// Whether the directory has a quorum or is about to: all nodes are connected and support it, or
@@ -48,7 +47,8 @@ void list_missing_apps(const node_parts& node, const placement::directory& state
                        bool is_directory_expected, std::vector<std::string>& missing) {
   for (const auto& app : node.apps->all()) {
     const auto* created = placement::lookup(state.apps, app->name);
-    if (created == nullptr && is_directory_expected && can_be_created(*node.facts, state, *app)) {
+    if (created == nullptr && is_directory_expected &&
+        can_be_created(state, node.facts->self, app->name)) {
       missing.push_back(app->name + ": waits to be created");
     } else if (created != nullptr && created->shard_count != app->shard_count) {
       missing.push_back(app->name + ": was created with " + std::to_string(created->shard_count) +
