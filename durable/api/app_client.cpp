@@ -3,8 +3,8 @@
 
 #include "actors/callback.hpp"
 #include "durable/api/define_actor.hpp"
-#include "durable/api/lane_pool.hpp"
 #include "durable/api/retries.hpp"
+#include "durable/api/shard_map.hpp"
 #include "durable/trace_link.hpp"
 
 namespace troupe::durable {
@@ -14,21 +14,22 @@ namespace {
 /// One command, from its first attempt to its result.
 class pending_call : public std::enable_shared_from_this<pending_call> {
  public:
-  pending_call(group shard, retries attempts, std::shared_ptr<lane_pool> lanes,
-               call_command command, reading_callback done)
-      : shard_(std::move(shard)),
+  pending_call(group app, retries attempts, std::shared_ptr<shard_map> shards, call_command command,
+               reading_callback done)
+      : app_(std::move(app)),
         retries_(std::move(attempts)),
-        lanes_(std::move(lanes)),
+        shards_(std::move(shards)),
+        to_(shards_->find(app_, command.actor)),
         command_(std::move(command)),
         done_(std::move(done)) {
-    if (has_lane()) id() = lanes_->begin(retries_.now());
+    if (has_lane()) id() = to_.lanes->begin(retries_.now());
   }
 
   void attempt() {
     propose_options options;
     options.timeout = retries_.begin_attempt();
-    shard_.propose(raft::bytes(encode(command_)), options,
-                   [self = shared_from_this()](const result& r) { self->attempted(r); });
+    to_.shard.propose(raft::bytes(encode(command_)), options,
+                      [self = shared_from_this()](const result& r) { self->attempted(r); });
   }
 
  private:
@@ -38,13 +39,31 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   call_id& id() { return std::get<call_command>(command_).id; }
 
   void attempted(const result& r) {
-    if (!r) return failed(r.error());
+    if (!r) return to_.may_be_wrong(r.error().code) ? check_shard(r.error()) : failed(r.error());
     auto reply = decode_reply<call_reply>(r->data.view());
     if (!reply) return give_up("the response is invalid: " + reply.error().message);
-    lanes_->observe(*reply, retries_.now());
+    to_.lanes->observe(*reply, retries_.now());
     if (reply->is_stale) return renew(*reply);
     if (reply->failure.code != error_code::ok) return finish(raft::unexpected(reply->failure));
     finish(encoded_reading{std::move(reply->value), {to_string(reply->cursor)}});
+  }
+
+  void check_shard(const error& why) {
+    shards_->check_count(
+        app_, to_, why, retries_.begin_attempt(), [self = shared_from_this()](const error& still) {
+          still.code == error_code::ok ? self->change_shard() : self->failed(still);
+        });
+  }
+
+  /// The attempts so far went to a group that does not own the actor, so none of them has run.
+  void change_shard() {
+    if (retries_.left().count() == 0) {
+      return failed({error_code::no_leader, "the actor's shard was not found in time", {}});
+    }
+    to_ = shards_->find(app_, std::get<call_command>(command_).actor);
+    if (has_lane()) id() = to_.lanes->begin(retries_.now());
+    has_lost_attempt_ = false;
+    attempt();
   }
 
   void renew(const call_reply& stale) {
@@ -74,20 +93,23 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   }
 
   void finish(outcome<encoded_reading> r) {
-    if (has_lane()) lanes_->end(std::move(id()));
+    if (has_lane()) to_.lanes->end(std::move(id()));
     actors::call_back(std::exchange(done_, {}), std::move(r));
   }
 
-  group shard_;
+  group app_;
   retries retries_;
-  std::shared_ptr<lane_pool> lanes_;
+  std::shared_ptr<shard_map> shards_;
+  shard_target to_;
   shard_command command_;
   reading_callback done_;
   bool has_lost_attempt_ = false;
 };
 
 struct pending_query {
-  group shard;
+  group app;
+  std::shared_ptr<shard_map> shards;
+  actor_address actor;
   retries attempts;
   raft::bytes request;
   std::function<void(outcome<call_reply>)> done;
@@ -96,7 +118,7 @@ struct pending_query {
 void attempt_query(const std::shared_ptr<pending_query>& query) {
   query_options options;
   options.timeout = query->attempts.begin_attempt();
-  query->shard.query(query->request, options, [query](const result& r) {
+  query->shards->query(query->app, query->actor, query->request, options, [query](const result& r) {
     if (!r) {
       if (is_transient(r.error().code) &&
           query->attempts.schedule([query] { attempt_query(query); })) {
@@ -122,10 +144,10 @@ encoded_message encode_message(const type_info& type, const void* message) {
   }
 }
 
-app_client::app_client(group shard, std::shared_ptr<scheduler> timing,
-                       std::shared_ptr<lane_pool> lanes)
-    : shard_(std::move(shard)), timing_(std::move(timing)), lanes_(std::move(lanes)) {
-  if (!lanes_) lanes_ = std::make_shared<lane_pool>([from = timing_] { return from->random(); });
+app_client::app_client(group app, std::shared_ptr<scheduler> timing,
+                       std::shared_ptr<shard_map> shards)
+    : app_(std::move(app)), timing_(std::move(timing)), shards_(std::move(shards)) {
+  if (!shards_) shards_ = std::make_shared<shard_map>([from = timing_] { return from->random(); });
 }
 
 void app_client::call(const actor_address& to, encoded_message command, const call_options& options,
@@ -133,7 +155,7 @@ void app_client::call(const actor_address& to, encoded_message command, const ca
   if (command.failure.code != error_code::ok) {
     return actors::call_back(done, raft::unexpected(command.failure));
   }
-  std::make_shared<pending_call>(shard_, retries(timing_, options.timeout), lanes_,
+  std::make_shared<pending_call>(app_, retries(timing_, options.timeout), shards_,
                                  call_command{.actor = to,
                                               .name = std::move(command.name),
                                               .message = std::move(command.bytes),
@@ -157,8 +179,9 @@ void app_client::run_query(const actor_address& to, encoded_message query,
   if (query.failure.code != error_code::ok) return done(raft::unexpected(query.failure));
   const shard_query request =
       actor_query{.actor = to, .name = std::move(query.name), .message = std::move(query.bytes)};
-  attempt_query(std::make_shared<pending_query>(pending_query{
-      shard_, retries(timing_, timeout), raft::bytes(encode(request)), std::move(done)}));
+  attempt_query(std::make_shared<pending_query>(
+      pending_query{app_, shards_, to, retries(timing_, timeout), raft::bytes(encode(request)),
+                    std::move(done)}));
 }
 
 }  // namespace troupe::durable

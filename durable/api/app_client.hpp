@@ -23,7 +23,7 @@ class node;
 
 namespace troupe::durable {
 
-class lane_pool;
+class shard_map;
 
 struct encoded_message {
   std::string name;
@@ -40,8 +40,9 @@ using reading_callback = std::function<void(outcome<encoded_reading>)>;
 /// Requests in flight do not need this object.
 class app_client {
  public:
-  /// `shard` is the group with the app's name. Without `lanes` the client has its own.
-  app_client(group shard, std::shared_ptr<scheduler> timing, std::shared_ptr<lane_pool> lanes = {});
+  /// `app` is the group with the app's name, which exists only if the app has one shard. Without
+  /// `shards` the client has its own map.
+  app_client(group app, std::shared_ptr<scheduler> timing, std::shared_ptr<shard_map> shards = {});
 
   void call(const actor_address& to, encoded_message command, const call_options& options,
             reading_callback done) const;
@@ -64,9 +65,9 @@ class app_client {
   void run_query(const actor_address& to, encoded_message query, std::chrono::milliseconds timeout,
                  std::function<void(outcome<call_reply>)> done) const;
 
-  group shard_;
+  group app_;
   std::shared_ptr<scheduler> timing_;
-  std::shared_ptr<lane_pool> lanes_;
+  std::shared_ptr<shard_map> shards_;
 };
 
 /// With real time. Defined in durable/host/connect.cpp.

@@ -4,6 +4,7 @@
 #include "actors/callback.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/api/retries.hpp"
+#include "durable/api/shard_map.hpp"
 
 namespace troupe::durable {
 
@@ -35,10 +36,10 @@ class app_client::poller : public std::enable_shared_from_this<poller> {
     query_options options;
     options.timeout = wait + poll_transit;
     const auto earliest_end = client_.timing_->now() + wait / 2;
-    client_.shard_.query(raft::bytes(encode(shard_query(query_))), options,
-                         [self = shared_from_this(), earliest_end](const result& r) {
-                           self->polled(r, earliest_end);
-                         });
+    client_.shards_->query(client_.app_, query_.actor, raft::bytes(encode(shard_query(query_))),
+                           options, [self = shared_from_this(), earliest_end](const result& r) {
+                             self->polled(r, earliest_end);
+                           });
   }
 
  protected:

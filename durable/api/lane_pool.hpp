@@ -1,4 +1,4 @@
-// lane_pool: call_lanes behind a mutex, so that all refs of one client and app share their lanes.
+// lane_pool: call_lanes behind a mutex, so that all refs of one client and shard share their lanes.
 // Independent of how calls are sent.
 #pragma once
 

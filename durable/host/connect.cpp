@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "durable/api/app_client.hpp"
-#include "durable/api/lane_pool.hpp"
+#include "durable/api/shard_map.hpp"
 #include "groups/requests/pauses.hpp"
 #include "troupe/client.hpp"
 #include "troupe/node.hpp"
@@ -38,38 +38,38 @@ class system_scheduler final : public scheduler {
   const group_backend* owner_;
 };
 
-/// Programs create a ref for a single call, so lanes must outlive refs. Any lane is valid for any
-/// shard: a client at the address of a destroyed one may inherit its lanes, but a forked process
-/// must not. When the table is full it is cleared, which costs each client one more round trip.
-std::shared_ptr<lane_pool> shared_lanes(const group& shard) {
-  constexpr std::size_t pools_max = 4096;
-  struct pool_table {
+/// Programs create a ref for a single call, so lanes and shard counts must outlive refs. Any lane
+/// is valid for any shard, and a wrong count corrects itself: a client at the address of a
+/// destroyed one may inherit its map, but a forked process must not. When the table is full it is
+/// cleared, which costs each client a few more round trips.
+std::shared_ptr<shard_map> shared_shard_map(const group& app) {
+  constexpr std::size_t maps_max = 4096;
+  struct map_table {
     std::mutex guard;
-    std::map<std::tuple<pid_t, const group_backend*, std::string>, std::shared_ptr<lane_pool>>
-        pools;
+    std::map<std::tuple<pid_t, const group_backend*, std::string>, std::shared_ptr<shard_map>> maps;
   };
-  static auto* const table = new pool_table;  // never destroyed: calls may outlive main()
-  const auto key = std::make_tuple(::getpid(), shard.backend(), shard.name());
+  static auto* const table = new map_table;  // never destroyed: calls may outlive main()
+  const auto key = std::make_tuple(::getpid(), app.backend(), app.name());
   const std::lock_guard lock(table->guard);
-  if (table->pools.size() >= pools_max) table->pools.clear();
-  auto& pool = table->pools[key];
-  if (!pool) pool = std::make_shared<lane_pool>(system_random);
-  return pool;
+  if (table->maps.size() >= maps_max) table->maps.clear();
+  auto& map = table->maps[key];
+  if (!map) map = std::make_shared<shard_map>(system_random);
+  return map;
 }
 
-std::shared_ptr<app_client> connect_to_shard(const group& shard) {
-  return std::make_shared<app_client>(shard, std::make_shared<system_scheduler>(shard.backend()),
-                                      shared_lanes(shard));
+std::shared_ptr<app_client> connect_to_app(const group& app) {
+  return std::make_shared<app_client>(app, std::make_shared<system_scheduler>(app.backend()),
+                                      shared_shard_map(app));
 }
 
 }  // namespace
 
 std::shared_ptr<app_client> connect(client& through, const std::string& app) {
-  return connect_to_shard(through.group(app));
+  return connect_to_app(through.group(app));
 }
 
 std::shared_ptr<app_client> connect(node& through, const std::string& app) {
-  return connect_to_shard(through.group(app));
+  return connect_to_app(through.group(app));
 }
 
 }  // namespace troupe::durable
