@@ -1,5 +1,6 @@
 // A server with the app `bank`, whose shard count is the environment variable BANK_SHARDS (default
-// 4). Over HTTP: POST /actors/v1/bank/account/KEY/{deposit,transfer,balance,audit}.
+// 4; 0 leaves the app out).
+// Over HTTP: POST /actors/v1/bank/account/KEY/{deposit,transfer,balance,audit}.
 //
 // `sharded_bank load ADDRESSES ACCOUNTS CALLERS` is a native client. Each caller moves money
 // between the accounts a0, a1, ... until standard input ends. It prints "running" after the first
@@ -111,6 +112,7 @@ int main(int argc, char** argv) {
   }
   const char* const shards = std::getenv("BANK_SHARDS");
   const auto count = static_cast<std::uint32_t>(shards == nullptr ? 4 : std::stoul(shards));
+  if (count == 0) return troupe::server{troupe::without_nacos}.run(argc, argv);
   return troupe::server{troupe::without_nacos}
       .add(troupe::app("bank").actors<account>().shards(count))
       .run(argc, argv);
