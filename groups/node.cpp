@@ -4,6 +4,8 @@
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
+#include "groups/directory/directory_gate.hpp"
+#include "groups/directory/directory_keeper.hpp"
 #include "groups/gated_processor.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/placement/replica_keeper.hpp"
@@ -79,6 +81,26 @@ groups::removal_parts removal_parts_of(const node::internals& node) {
   return {node.facts->self, node.others, node.stored, node.monitors};
 }
 
+error start_directory(node::internals& node) {
+  node.upkeep = std::make_shared<groups::directory_keeper>(node, node.backend, node.others,
+                                                           [stored = std::weak_ptr(node.stored)] {
+                                                             const auto alive = stored.lock();
+                                                             return !alive || alive->is_adding();
+                                                           });
+  if (node.facts->level_max < codec::group_level::third) return {};
+  node.upkeep->start();
+  return node.add(
+      {.name = std::string(codec::directory_group_name),
+       .id = placement::directory_group,
+       .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
+       .gate = groups::make_directory_gate()});
+}
+
+std::vector<groups::group_entry_ptr> without_directory(std::vector<groups::group_entry_ptr> all) {
+  std::erase_if(all, [](const auto& entry) { return entry->id() == placement::directory_group; });
+  return all;
+}
+
 void collect(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
              status_collector::completed done) {
   const auto collector = std::make_shared<status_collector>(std::move(done));
@@ -140,11 +162,18 @@ raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options opt
                                                           parts->options.data_directory);
   parts->stored->after_erasing = [&inside = *parts](auto id) { return inside.forget_group(id); };
   groups::serve_removals(removal_parts_of(*parts));
-  return std::unique_ptr<node>(new node(std::move(parts)));
+  std::unique_ptr<node> opened(new node(std::move(parts)));
+  if (auto why = start_directory(*opened->internals_); why.code != error_code::ok) {
+    return raft::unexpected(start_failure{"data-dir", std::move(why.message)});
+  }
+  return opened;
 }
 
 error node::add(std::shared_ptr<processor> p, bool needed) {
   const auto name = p->group();
+  if (name == codec::directory_group_name) {
+    return {error_code::invalid_argument, "group name '" + name + "' is reserved", {}};
+  }
   if (!needed) internals_->dispensable.emplace_back(name + ':');
   if (auto* const gated = dynamic_cast<groups::gated_processor*>(p.get())) {
     if (auto added = gated->add_with_gate(*this)) return *std::move(added);
@@ -183,7 +212,7 @@ troupe::group node::group(const std::string& name) {
 }
 
 void node::status(std::function<void(node_status)> done) {
-  report_status(*internals_, internals_->groups->all(), std::move(done));
+  report_status(*internals_, without_directory(internals_->groups->all()), std::move(done));
 }
 
 void node::status_of(const std::string& group, std::function<void(node_status)> done) {
@@ -201,9 +230,7 @@ void node::transfer(const std::string& group, const std::string& peer,
 
 void node::change_members(const std::string& group, codec::membership_request wanted,
                           std::function<void(error)> done) {
-  internals_->backend->change(
-      group, std::move(wanted), std::chrono::seconds(5), true,
-      [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
+  internals_->upkeep->change_members(group, std::move(wanted), std::move(done));
 }
 
 void node::snapshot(const std::string& group, std::function<void(error)> done) {
@@ -271,6 +298,7 @@ void node::finish_requests(std::chrono::milliseconds patience) {
 }
 
 void node::stop() {
+  if (internals_->upkeep) internals_->upkeep->stop();
   internals_->stored->stop();
   internals_->stop();
 }

@@ -100,7 +100,7 @@ void node::internals::let_another_lead_for(raft::node_id peer) {
   const auto is_done = std::make_shared<std::atomic<bool>>(false);
   for (const auto& entry : groups->all()) {
     const auto member = entry->actor();
-    if (!member) continue;
+    if (!member || !nodes_->may_add_nodes(entry->id())) continue;
     auto ask = [self = shared_from_this(), peer, is_done](const group_status& s,
                                                           const std::string&) {
       const auto to = successor(s.core);

@@ -23,6 +23,7 @@ namespace troupe {
 
 namespace groups {
 struct app_spec;
+class directory_keeper;
 class replica_keeper;
 }  // namespace groups
 
@@ -55,6 +56,7 @@ class node::internals : public groups::registry_options,
   std::shared_ptr<groups::neighbours> others;
   std::shared_ptr<groups::stored_groups> stored;
   std::shared_ptr<groups::replica_keeper> replicas;  ///< null without a directory
+  std::shared_ptr<groups::directory_keeper> upkeep;
   std::shared_ptr<groups::inbound_service> inbound;
   std::unique_ptr<actors::peer_listener> listener;
   const std::size_t threads;

@@ -54,7 +54,8 @@ void node::internals::start_replica_keeper() {
       if (node_.groups->find(shard.name())) return false;
       const auto app = node_.apps->find(shard.app);
       node_.monitors->declare(id, {app->versions.first, app->versions.last});
-      node_.nodes_->set_founding(id, {start_of_shard(shard.initial), true});
+      node_.nodes_->set_founding(
+          id, {.start = start_of_shard(shard.initial), .is_founded = true, .is_shard = true});
       auto spec = app->make_replica(shard.shard, id);
       spec.name = shard.name();
       spec.id = id;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "codec/group_name.hpp"
+
 namespace troupe::persistence {
 
 codec::founding_state foundings_in(const state_view& own) {
@@ -15,6 +17,7 @@ void record_foundings(state_batch& own, std::string_view entry) {
   const auto proposed = codec::decode_founding_state(entry);
   if (!proposed) return;
   auto stored = foundings_in(own);
+  if (stored.groups.contains(codec::group_id_of(codec::directory_group_name))) return;
   for (const auto& [id, record] : proposed->groups) {
     const auto [known, is_new] = stored.groups.try_emplace(id, record);
     if (!is_new && record.removals > known->second.removals) known->second = record;

@@ -14,7 +14,9 @@ inline constexpr std::string_view foundings_key = "foundings";
 
 /// `own` are the group's own records.
 codec::founding_state foundings_in(const state_view& own);
-/// Applies a `founding` entry: for each group, the first entry since its last removal counts.
+/// Applies a `founding` entry: for each group, the first entry since its last removal counts. Once
+/// a group has founded the directory, only the directory founds groups, so it ignores later
+/// entries.
 void record_foundings(state_batch& own, std::string_view entry);
 
 }  // namespace troupe::persistence

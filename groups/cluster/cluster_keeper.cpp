@@ -11,6 +11,7 @@
 #include "groups/cluster/founding_file.hpp"
 #include "groups/cluster/founding_messages.hpp"
 #include "groups/cluster/legacy_probe.hpp"
+#include "groups/placement/app_table.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -50,10 +51,12 @@ class keeper {
       : node_(std::move(node)),
         path_(std::move(path)),
         stored_(stored),
-        founder_(facts().self, facts().birth, std::move(stored)),
+        founder_(facts().self, facts().birth, std::move(stored), placement::directory_group),
         version_base_(static_cast<std::uint64_t>(started_.time_since_epoch().count()) ^
                       facts().birth) {
-    for (const auto group : node_.log->groups_with_history()) founder_.holds(group, {}, 0);
+    for (const auto group : node_.log->groups_with_history()) {
+      if (!node_.log->replica(group)) founder_.holds(group, {}, 0);  // shards have no founding
+    }
     publish();
   }
 
@@ -136,6 +139,7 @@ class keeper {
   [[nodiscard]] std::chrono::milliseconds timeout() const {
     return facts().tick * facts().election_timeout_ticks;
   }
+  [[nodiscard]] bool has_apps() const { return node_.apps && !node_.apps->all().empty(); }
 
   // ---- peers ------------------------------------------------------------------------------------
 
@@ -276,7 +280,12 @@ class keeper {
 
   void register_groups() {
     first_added_ = register_at_ = clock::time_point::max();
-    for (const auto& entry : node_.groups->all()) founder_.registered(entry->id());
+    auto all = node_.groups->all();
+    std::erase_if(all, [](const auto& entry) { return entry->is_shard(); });
+    // A program that has added nothing yet founds no cluster.
+    const bool is_idle = all.size() == 1 && all.front()->id() == placement::directory_group;
+    if (is_idle && !has_apps()) return;
+    for (const auto& entry : all) founder_.registered(entry->id());
     anchor_.poll_soon();
   }
 
@@ -306,6 +315,7 @@ class keeper {
     anchor_.follow(founder_.anchor());
     if (!store()) return;
     publish();
+    entry.deciders = founder_.state().deciders;  // the leader checks that they are still current
     anchor_.propose(*node_.groups, std::move(entry), now, timeout());
   }
 
@@ -345,16 +355,21 @@ class keeper {
       }
     }
     table().set_founding_waits_for(awaited_nodes(founder_.obstacles(), table().addresses()));
+    table().set_oldest_group(founder_.oldest());
     const bool waits = waits_to_be_added();
     unfounded_.clear();
     for (const auto& [id, record] : founder_.state().groups) {
       founding_status status{std::nullopt, record.founded.has_value(),
                              founder_.without_processor(id)};
-      if (record.founded || (waits && record.is_registered)) status.start = founder_.start_of(id);
+      // Until it is founded, the directory leaves no trace on disk or on older nodes.
+      const bool is_wanted = record.is_registered && id != placement::directory_group;
+      if (record.founded || (waits && is_wanted)) status.start = founder_.start_of(id);
       const auto entry = node_.groups->find(id);
       const bool has_changed = table().set_founding(id, std::move(status));
       if (!entry) continue;
-      if (!record.founded && unfounded_.size() < legacy_probes_max) unfounded_.push_back(entry);
+      if (!record.founded && is_wanted && unfounded_.size() < legacy_probes_max) {
+        unfounded_.push_back(entry);
+      }
       const auto member = has_changed ? entry->actor() : std::nullopt;
       if (member) actors::send(*member, actors::due{});
     }
@@ -386,7 +401,7 @@ class keeper {
 
   void log_obstacles(clock::time_point now) {
     const auto& deciders = founder_.state().deciders;
-    if (!deciders || deciders->order != 0 || unfounded_.empty()) return;
+    if (!deciders || deciders->order != 0 || (unfounded_.empty() && !has_apps())) return;
     if (now < started_ + timeout()) return;
     auto why = why_no_new_cluster(founder_.obstacles(), table().addresses());
     if (why.empty() || why == logged_) return;

@@ -78,8 +78,9 @@ codec::initial_members initial_members_of(const raft::configuration& peers) {
   return members;
 }
 
-founder::founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored)
-    : self_(self), storage_(storage), state_(std::move(stored)) {
+founder::founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored,
+                 raft::group_id directory)
+    : self_(self), storage_(storage), directory_(directory), state_(std::move(stored)) {
   state_.deciders.reset();
   for (auto& [id, record] : state_.groups) record.is_registered = false;
 }
@@ -201,9 +202,16 @@ void founder::learn(raft::group_id group, const codec::group_record& other) {
 // ---- deciding -----------------------------------------------------------------------------------
 
 raft::group_id founder::anchor() const {
+  const auto directory = state_.groups.find(directory_);
+  const bool has_directory = directory != state_.groups.end() && directory->second.is_registered &&
+                             directory->second.founded;
+  return has_directory ? directory_ : oldest();
+}
+
+raft::group_id founder::oldest() const {
   std::optional<std::pair<std::uint32_t, raft::group_id>> oldest;
   for (const auto& [id, record] : state_.groups) {
-    if (!record.is_registered || !record.founded) continue;
+    if (!record.is_registered || !record.founded || id == directory_) continue;
     const std::pair age{record.founded->order, id};
     if (!oldest || age < *oldest) oldest = age;
   }
@@ -352,8 +360,9 @@ codec::founding_state founder::step(const founding_inputs& inputs) {
   if (all_reported && !std::exchange(state_.is_complete, true)) ++version_;
   if (deciders->uses_entries && !(inputs.anchor && inputs.anchor->leads)) return entry;
 
+  const bool has_level_2 = deciders->uses_entries || (deciders->anchor.is_none() && all_reported);
   for (const auto& [id, record] : state_.groups) {
-    if (record.founded || !record.is_registered) continue;
+    if (record.founded || !record.is_registered || (id == directory_ && !has_level_2)) continue;
     auto latest = record.confirmed;
     bool is_wanted_by_all = true;
     for (const auto node : *present) {

@@ -5,13 +5,17 @@
 // peer knows is never founded again. A new group gets the members of the *electorate*:
 //
 //   - while no group exists, the nodes of --members;
-//   - afterwards, the members of the *anchor*: the oldest group whose processor is registered;
+//   - afterwards, the members of the *anchor*: the directory once it is founded, and until then the
+//     oldest group whose processor is registered;
 //   - if no such group is left, the nodes in the peer table.
 //
 // Every member must report the same electorate and have the group's processor. Then each confirms
 // durably, and the group is founded once all have. At level 2 the anchor's leader commits an entry
 // instead, for which a majority is enough. Both are Paxos with the electorate as the ballot: a
 // value that an earlier electorate may have chosen is always carried over.
+//
+// The directory needs level 2. It is founded by an entry, or without an anchor by all nodes; a node
+// registers it only if it supports that level.
 #pragma once
 
 #include <cstdint>
@@ -81,7 +85,9 @@ enum class obstacle : std::uint8_t {
 
 class founder {
  public:
-  founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored);
+  /// `directory` is the id of the directory's group.
+  founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored,
+          raft::group_id directory = {});
 
   // ---- events on this node ----------------------------------------------------------------------
 
@@ -118,6 +124,8 @@ class founder {
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// None while no registered group is founded.
   [[nodiscard]] raft::group_id anchor() const;
+  /// The oldest registered group other than the directory, if any is founded.
+  [[nodiscard]] raft::group_id oldest() const;
   [[nodiscard]] replica_start start_of(raft::group_id group) const;
   /// The groups in which `peer` holds a replica from another founding.
   [[nodiscard]] std::set<raft::group_id> conflicts_with(raft::node_id peer) const;
@@ -149,6 +157,7 @@ class founder {
 
   raft::node_id self_;
   std::uint64_t storage_;
+  raft::group_id directory_;
   codec::founding_state state_;
   std::uint64_t version_ = 1;
   std::map<raft::node_id, peer_state> peers_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "placement/directory/records.hpp"
+
 namespace troupe::groups {
 
 using raft::node_id;
@@ -75,9 +77,9 @@ codec::address_book peer_table::book_of(const std::vector<node_id>& members) con
 }
 
 bool peer_table::has_group(node_id n) const {
-  return std::any_of(members_.begin(), members_.end(), [n](const auto& group) {
-    return std::find(group.second.begin(), group.second.end(), n) != group.second.end();
-  });
+  const auto* directory = placement::lookup(configurations_, placement::directory_group);
+  if (directory != nullptr && directory->contains(n)) return true;
+  return source_ != node_source::directory && group_counts_.contains(n);
 }
 
 /// The group's word counts over our own: whom we met first may have been the successor of a lost
@@ -118,23 +120,79 @@ void peer_table::learn_of(const codec::address_book& book) {
   if (is_news) notify(on_stored_);
 }
 
+void peer_table::learn_of(const codec::address_book& book, raft::group_id group) {
+  if (may_add_nodes(group)) learn_of(book);
+}
+
 void peer_table::follow(raft::group_id group, const codec::address_book& book) {
+  std::vector<node_id> members;
+  for (const auto& record : book) members.push_back(record.id);
   bool is_news = false;
   {
-    std::lock_guard lock(guard_);
-    std::vector<node_id> now;
-    for (const auto& record : book) {
-      now.push_back(record.id);
-      is_news = learn(record) || is_news;
-    }
-    const auto before = std::exchange(members_[group], std::move(now));
-    for (const auto id : before) {
-      if (has_group(id)) continue;
-      nodes_[id].removed = true;
-      is_news = true;
-    }
+    const std::lock_guard lock(guard_);
+    for (const auto& record : book) is_news = learn(record) || is_news;
+    const auto before = set_configuration(group, raft::make_configuration(std::move(members)));
+    is_news = drop_unless_in_a_group(before) || is_news;
   }
   if (is_news) notify(on_stored_);
+}
+
+void peer_table::follow(raft::group_id group, const raft::configuration& peers) {
+  const bool may_add = may_add_nodes(group);
+  bool is_news = false;
+  {
+    const std::lock_guard lock(guard_);
+    const auto before = set_configuration(group, peers);
+    if (may_add) {
+      for (const auto id : peers.members()) is_news = learn({id, {}, 0}) || is_news;
+    }
+    // A group on every node may have added a former member before the directory was loaded.
+    if (may_add || !is_shard(group)) is_news = drop_unless_in_a_group(before) || is_news;
+  }
+  if (is_news) notify(on_stored_);
+}
+
+std::vector<node_id> peer_table::set_configuration(raft::group_id group,
+                                                   raft::configuration peers) {
+  auto& known = configurations_[group];
+  auto before = known.members();
+  if (known == peers) return before;
+  if (group != placement::directory_group) {
+    for (const auto id : peers.members()) ++group_counts_[id];
+    for (const auto id : before) {
+      if (--group_counts_[id] == 0) group_counts_.erase(id);
+    }
+  }
+  known = std::move(peers);
+  ++groups_version_;
+  return before;
+}
+
+bool peer_table::drop_unless_in_a_group(const std::vector<node_id>& former_members) {
+  bool is_news = false;
+  for (const auto id : former_members) {
+    if (has_group(id)) continue;
+    nodes_[id].removed = true;
+    is_news = true;
+  }
+  return is_news;
+}
+
+void peer_table::set_source(node_source source) {
+  const std::lock_guard lock(guard_);
+  source_ = source;
+}
+
+/// The configuration of a shard may be long out of date.
+bool peer_table::may_add_nodes(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  return group == placement::directory_group || source_ == node_source::all_groups ||
+         (source_ == node_source::unknown && !is_shard(group));
+}
+
+bool peer_table::is_shard(raft::group_id group) const {
+  const auto* founding = placement::lookup(foundings_, group);
+  return founding != nullptr && founding->is_shard;
 }
 
 std::optional<rejection_reason> peer_table::meet(node_id n, std::uint64_t birth,

@@ -48,7 +48,15 @@ struct founding_status {
   bool is_founded = false;
   /// The nodes that may lack its processor; while there are any, readiness ignores the group.
   std::vector<raft::node_id> without_processor{};
+  bool is_shard = false;
   friend bool operator==(const founding_status&, const founding_status&) = default;
+};
+
+/// Which groups decide who belongs to the cluster.
+enum class node_source : std::uint8_t {
+  unknown,     ///< the directory is not loaded, or does not exist: all groups but shards
+  all_groups,  ///< placement is disabled
+  directory,   ///< placement is enabled
 };
 
 class peer_table {
@@ -80,6 +88,11 @@ class peer_table {
   void learn_of(const codec::address_book& book);
   /// The members of a group as its newest committed configuration has them.
   void follow(raft::group_id group, const codec::address_book& book);
+  /// The same two for a replica, as far as node_source allows its group to change the nodes.
+  void learn_of(const codec::address_book& book, raft::group_id group);
+  void follow(raft::group_id group, const raft::configuration& peers);
+  void set_source(node_source source);
+  [[nodiscard]] bool may_add_nodes(raft::group_id group) const;
   /// Records the node's storage ID and, unless empty, its address, if check_membership() passes.
   std::optional<rejection_reason> meet(raft::node_id n, std::uint64_t birth,
                                        const std::string& address);
@@ -91,7 +104,7 @@ class peer_table {
   /// The highest level of any group here.
   [[nodiscard]] codec::group_level agreed() const;
   [[nodiscard]] codec::lineage cluster_id() const;
-  /// The group was removed; its name may be founded again.
+  /// The group was removed, and its name may be founded again; or a shard has left this node.
   void forget(raft::group_id group);
 
   // ---- links ------------------------------------------------------------------------------------
@@ -139,6 +152,15 @@ class peer_table {
   /// True if that is a change.
   bool set_founding(raft::group_id group, founding_status status);
   [[nodiscard]] founding_status founding_of(raft::group_id group) const;
+  /// As last applied here; empty if no replica has had one since the node started.
+  [[nodiscard]] raft::configuration configuration_of(raft::group_id group) const;
+  /// The members of those configurations, except the directory's. Sorted.
+  [[nodiscard]] std::vector<raft::node_id> nodes_of_groups() const;
+  /// See founder::oldest().
+  void set_oldest_group(raft::group_id group);
+  [[nodiscard]] raft::group_id oldest_group() const;
+  /// Increases whenever a founding or a configuration changes.
+  [[nodiscard]] std::uint64_t groups_version() const;
   /// A client has tried to write to a group that is not founded.
   void requested(raft::group_id group, clock::time_point now = clock::now());
   [[nodiscard]] std::optional<clock::time_point> requested_since(raft::group_id group) const;
@@ -170,6 +192,11 @@ class peer_table {
   bool learn(const codec::member_record& record);
   bool learn_birth(const codec::address_book& in, const codec::member_record& told);
   [[nodiscard]] bool has_group(raft::node_id n) const;
+  [[nodiscard]] bool is_shard(raft::group_id group) const;
+  /// True if that is a change. The caller holds the lock.
+  bool drop_unless_in_a_group(const std::vector<raft::node_id>& former_members);
+  /// Returns the group's former members. The caller holds the lock.
+  std::vector<raft::node_id> set_configuration(raft::group_id group, raft::configuration peers);
   void notify(const std::function<void()>& listener) const;
   std::string rival_of(const introduction& peer, clock::time_point now);
   void move(raft::node_id n, const std::string& address);
@@ -177,7 +204,11 @@ class peer_table {
   raft::node_id self_;
   mutable std::mutex guard_;
   codec::known_nodes nodes_;
-  std::map<raft::group_id, std::vector<raft::node_id>> members_;
+  node_source source_ = node_source::unknown;
+  std::map<raft::group_id, raft::configuration> configurations_;
+  std::map<raft::node_id, std::size_t> group_counts_;  ///< without the directory; never 0
+  raft::group_id oldest_group_;
+  std::uint64_t groups_version_ = 0;
   cluster_identity cluster_;
   std::map<raft::node_id, link> links_;
   std::map<rejection_key, rejection> rejections_;

@@ -31,6 +31,9 @@ void peer_table::forget(raft::group_id group) {
     cluster_.lineages.erase(group);
     foundings_.erase(group);
     copied_.groups.erase(group);
+    set_configuration(group, {});
+    configurations_.erase(group);
+    ++groups_version_;
   }
   notify(on_stored_);
 }
@@ -40,6 +43,7 @@ bool peer_table::set_founding(raft::group_id group, founding_status status) {
   auto& known = foundings_[group];
   if (known == status) return false;
   known = std::move(status);
+  ++groups_version_;
   return true;
 }
 
@@ -47,6 +51,35 @@ founding_status peer_table::founding_of(raft::group_id group) const {
   const std::lock_guard lock(guard_);
   const auto found = foundings_.find(group);
   return found == foundings_.end() ? founding_status{} : found->second;
+}
+
+raft::configuration peer_table::configuration_of(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  const auto found = configurations_.find(group);
+  return found == configurations_.end() ? raft::configuration{} : found->second;
+}
+
+std::vector<raft::node_id> peer_table::nodes_of_groups() const {
+  const std::lock_guard lock(guard_);
+  std::vector<raft::node_id> nodes;
+  nodes.reserve(group_counts_.size());
+  for (const auto& [id, count] : group_counts_) nodes.push_back(id);
+  return nodes;
+}
+
+void peer_table::set_oldest_group(raft::group_id group) {
+  const std::lock_guard lock(guard_);
+  if (std::exchange(oldest_group_, group) != group) ++groups_version_;
+}
+
+raft::group_id peer_table::oldest_group() const {
+  const std::lock_guard lock(guard_);
+  return oldest_group_;
+}
+
+std::uint64_t peer_table::groups_version() const {
+  const std::lock_guard lock(guard_);
+  return groups_version_;
 }
 
 void peer_table::requested(raft::group_id group, clock::time_point now) {

@@ -202,14 +202,14 @@ void member::read_book(const raft::bytes& context) {
     if (record.id != facts.self || record.address.empty()) continue;
     record.address = facts.address_of(facts.self);
   }
-  facts.nodes->learn_of(as_read_by(book, facts.self, facts.birth));
+  facts.nodes->learn_of(as_read_by(book, facts.self, facts.birth), spec_.id);
   to_vote_ = marked_to_vote(book);
 }
 
 void member::reconfigured(const actors::reconfigured& now) {
   read_book(now.book);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
-  node_.facts->nodes->follow(spec_.id, node_.facts->nodes->book_of(now.peers.members()));
+  node_.facts->nodes->follow(spec_.id, now.peers);
   report_replica();
   if (spec_.gate) spec_.gate->configured(now.peers.voters);
 }

@@ -52,7 +52,6 @@ class child_list {
   std::map<caf::actor_addr, caf::actor> children_;
 };
 
-class directory_follower;
 class report_table;
 
 /// What a node gives to its registry, and to the next one when that has ended.
@@ -60,8 +59,7 @@ struct registry_options : node_parts {
   std::shared_ptr<child_list> children = std::make_shared<child_list>();
   std::shared_ptr<actors::writer_fence> fence = std::make_shared<actors::writer_fence>();
   std::shared_ptr<query_pool> queries;
-  std::shared_ptr<report_table> reports;         ///< null: processors are not watched
-  std::shared_ptr<directory_follower> follower;  ///< null: no directory keeper runs
+  std::shared_ptr<report_table> reports;  ///< null: processors are not watched
   std::string roster_path;
   std::string lineage_path;
   std::string foundings_path;  ///< empty: no cluster keeper runs; the caller fills the peer table

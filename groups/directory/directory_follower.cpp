@@ -1,0 +1,194 @@
+#include "groups/directory/directory_follower.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "groups/cluster/next_book.hpp"
+#include "groups/directory/following_rules.hpp"
+#include "groups/requests/pauses.hpp"
+#include "raft/rescue.hpp"
+
+namespace troupe::groups {
+namespace {
+
+// On the wire: do not change. See docs/internals/wire-format.md.
+constexpr const char* follower_part = "#directory";
+constexpr std::string_view has_followed = "d";
+constexpr std::string_view is_following = "b";
+
+constexpr std::chrono::seconds following_max{5};
+
+void respond_with(const completion& done, std::string_view text) {
+  done(response{raft::bytes(std::string(text)), {}, {}});
+}
+
+/// Calls `then` if this node leads the group, and otherwise gives `done` an empty response.
+void as_leader_of(const group_entry_ptr& entry, completion done,
+                  std::function<void(const group_status&, const completion&)> then) {
+  const auto replica = entry ? entry->actor() : std::nullopt;
+  if (!replica) return respond_with(done, {});
+  const auto promised = std::make_shared<actors::promise>(
+      std::move(done), error{error_code::no_leader, "the replica was restarted", {}});
+  auto receive = [promised, then = std::move(then)](const group_status& status,
+                                                    const std::string&) {
+    if (status.core.soft.role != raft::role::leader) return promised->answer(response{});
+    then(status, [promised](result r) { promised->answer(std::move(r)); });
+  };
+  actors::send(*replica,
+               status_request{std::make_shared<std::function<void(group_status, std::string)>>(
+                   std::move(receive))});
+}
+
+raft::configuration members_in(const codec::address_book& book) {
+  placement::node_list members;
+  for (const auto& record : book) members.push_back(record.id);
+  return followed_members(raft::make_configuration(marked_to_vote(book)), members);
+}
+
+}  // namespace
+
+directory_follower::directory_follower(const node_parts& node,
+                                       std::shared_ptr<local_backend> backend,
+                                       std::shared_ptr<neighbours> others)
+    : facts_(node.facts),
+      groups_(node.groups),
+      cluster_(node.cluster),
+      backend_(std::move(backend)),
+      others_(std::move(others)) {}
+
+void directory_follower::serve() {
+  others_->serve(
+      follower_part, [weak = weak_from_this()](const raft::bytes& request, completion done) {
+        const auto self = weak.lock();
+        if (!self) return respond_with(done, {});
+        if (request.view().empty()) return self->send_wanted(std::move(done));
+        const auto book = codec::decode_book(request.view());
+        if (book) return self->take_step(*book, std::move(done));
+        done(raft::unexpected(error{error_code::invalid_argument, book.error().what, {}}));
+      });
+}
+
+/// As a rule, the group that founded the directory. A program with only apps uses a shard.
+group_entry_ptr directory_follower::reference() const {
+  if (auto oldest = groups_->find(facts_->nodes->oldest_group())) return oldest;
+  group_entry_ptr first;
+  cluster_->read([&](const placement::directory& state) {
+    for (const auto& [name, app] : state.apps) {
+      if (!first) first = groups_->find(codec::shard_group_name(name, 0, app.shard_count));
+    }
+  });
+  return first;
+}
+
+bool directory_follower::is_behind() const {
+  const auto& nodes = *facts_->nodes;
+  if (!nodes.founding_of(placement::directory_group).is_founded || !can_follow()) return false;
+  const auto group = reference();
+  const auto peers = group ? nodes.configuration_of(group->id()) : raft::configuration{};
+  return !peers.voters.empty() && followed_members(peers, nodes.nodes_of_groups()) !=
+                                      nodes.configuration_of(placement::directory_group);
+}
+
+bool directory_follower::can_follow() const {
+  if (is_stopped_ || cluster_->mode() != placement::placement_mode::disabled) return false;
+  const auto& nodes = *facts_->nodes;
+  if (!nodes.founding_of(placement::directory_group).is_founded) {
+    // It is about to be founded, perhaps with the members from before a change.
+    const auto oldest = groups_->find(nodes.oldest_group());
+    return oldest && oldest->level() >= codec::group_level::third &&
+           nodes.founding_waits_for().empty();
+  }
+  const auto peers = nodes.configuration_of(placement::directory_group);
+  auto away = peers.members();
+  std::erase_if(away, [&](auto id) { return id == facts_->self || nodes.is_connected(id); });
+  // A node that the directory has yet to add knows no voters.
+  return reference() && (peers.voters.empty() || raft::has_quorum_without(peers, away));
+}
+
+void directory_follower::follow(std::function<void()> done) {
+  follow_until(clock::now() + following_max, std::move(done));
+}
+
+void directory_follower::follow_until(clock::time_point deadline, std::function<void()> done) {
+  if (clock::now() >= deadline || !can_follow()) return done();
+  const auto self = shared_from_this();
+  const responded after_step = [self, deadline, done = std::move(done)](std::string_view progress) {
+    if (progress == has_followed || self->is_stopped_) return done();
+    pauses::of_process().after(self->facts_->tick, self->backend_.get(),
+                               [self, deadline, done] { self->follow_until(deadline, done); });
+  };
+  ask_all({}, [self, after_step](std::string_view wanted) {
+    if (wanted.empty()) return after_step({});
+    self->ask_all(std::string(wanted), after_step);
+  });
+}
+
+/// `done` gets the first response that is not empty, or else an empty one.
+void directory_follower::ask_all(const std::string& request, responded done) const {
+  auto peers = others_->others();
+  std::erase_if(peers, [](const auto& peer) { return !peer.is_connected; });
+  struct tally {
+    responded done;
+    std::atomic<std::size_t> awaited{0};
+    std::atomic<bool> is_over{false};
+  };
+  const auto shared = std::make_shared<tally>();
+  shared->done = std::move(done);
+  shared->awaited = peers.size() + 1;
+  const auto receive = [shared](const result& r) {
+    const auto text = r ? r->data.view() : std::string_view{};
+    if (!text.empty() && !shared->is_over.exchange(true)) shared->done(text);
+    if (--shared->awaited == 0 && !shared->is_over.exchange(true)) shared->done({});
+  };
+  const raft::bytes payload{std::string(request)};
+  for (const auto& peer : peers) {
+    others_->ask(peer.node, follower_part, payload, facts_->tick * facts_->election_timeout_ticks,
+                 receive);
+  }
+  others_->answer(follower_part, payload, receive);
+}
+
+void directory_follower::send_wanted(completion done) const {
+  as_leader_of(reference(), std::move(done),
+               [nodes = facts_->nodes](const group_status& status, const completion& reply) {
+                 const auto& peers = status.core.peers;
+                 const bool is_changing =
+                     !status.core.peers_applied || (peers.is_joint() && peers.auto_leave);
+                 if (is_changing) return respond_with(reply, {});
+                 const auto wanted = followed_members(peers, nodes->nodes_of_groups());
+                 auto book = nodes->book_of(wanted.members());
+                 mark_to_vote(book, wanted.voters);
+                 respond_with(reply, codec::encode_book(book));
+               });
+}
+
+void directory_follower::take_step(const codec::address_book& book, completion done) const {
+  auto step = [self = shared_from_this(), book](const group_status& status,
+                                                const completion& reply) {
+    if (self->cluster_->mode() != placement::placement_mode::disabled) {
+      return respond_with(reply, has_followed);
+    }
+    const auto& facts = *self->facts_;
+    placement::node_list connected{facts.self};
+    for (const auto& peer : self->others_->others()) {
+      if (peer.is_connected) connected = placement::with(std::move(connected), peer.node);
+    }
+    auto next =
+        next_following_step(members_in(book), status.core, connected, facts.core.promotion_lag_max);
+    if (next.change.changes.empty()) {
+      return respond_with(reply, next.is_done ? has_followed : is_following);
+    }
+    for (auto& each : next.change.changes) {
+      if (status.core.peers.contains(each.id)) continue;
+      // This node may not be in the group that has added the new one.
+      facts.nodes->learn_of({*std::ranges::find(book, each.id, &codec::member_record::id)});
+      each.address = facts.address_of(each.id);
+    }
+    self->backend_->change(status.name, std::move(next.change),
+                           facts.tick * facts.election_timeout_ticks, false,
+                           [reply](const result&) { respond_with(reply, is_following); });
+  };
+  as_leader_of(groups_->find(placement::directory_group), std::move(done), std::move(step));
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,55 @@
+// directory_follower: while placement is disabled, gives the directory the members of the ordinary
+// groups (following_rules.hpp). Independent of the directory's records.
+//
+// Only leaders are sure to know a current configuration. So any node asks the reference group's
+// leader for the wanted members, and passes them to the directory's leader, which takes one step
+// (part `#directory`). Thread-safe and non-blocking; each call has one request per node in flight.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/requests/local_backend.hpp"
+#include "groups/requests/neighbours.hpp"
+
+namespace troupe::groups {
+
+class directory_follower : public std::enable_shared_from_this<directory_follower> {
+ public:
+  directory_follower(const node_parts& node, std::shared_ptr<local_backend> backend,
+                     std::shared_ptr<neighbours> others);
+
+  /// Starts responding to other nodes.
+  void serve();
+  /// Calls of follow() end after their current step.
+  void stop() { is_stopped_ = true; }
+
+  /// Judged by this node's replicas, which may be out of date.
+  [[nodiscard]] bool is_behind() const;
+  /// Calls `done`, on any thread, once the directory has followed as far as it can: at once if it
+  /// has no quorum, and after five seconds at the latest.
+  void follow(std::function<void()> done);
+
+ private:
+  using responded = std::function<void(std::string_view response)>;
+
+  [[nodiscard]] bool can_follow() const;
+  [[nodiscard]] group_entry_ptr reference() const;
+  void follow_until(clock::time_point deadline, std::function<void()> done);
+  void ask_all(const std::string& request, responded done) const;
+  void send_wanted(completion done) const;
+  void take_step(const codec::address_book& book, completion done) const;
+
+  std::shared_ptr<const node_facts> facts_;
+  std::shared_ptr<const local_groups> groups_;
+  std::shared_ptr<const cluster_directory> cluster_;
+  std::shared_ptr<local_backend> backend_;
+  std::shared_ptr<neighbours> others_;
+  std::atomic<bool> is_stopped_{false};
+};
+
+}  // namespace troupe::groups

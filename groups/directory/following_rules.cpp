@@ -1,0 +1,58 @@
+#include "groups/directory/following_rules.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "placement/reconcile.hpp"
+
+namespace troupe::groups {
+namespace {
+
+raft::configuration with_voters(placement::node_list voters, placement::node_list members) {
+  std::erase_if(members, [&](raft::node_id id) { return placement::has(voters, id); });
+  return raft::make_configuration(std::move(voters), std::move(members));
+}
+
+}  // namespace
+
+raft::configuration followed_members(const raft::configuration& reference,
+                                     const placement::node_list& nodes_of_groups) {
+  auto members = reference.members();
+  members.insert(members.end(), nodes_of_groups.begin(), nodes_of_groups.end());
+  return with_voters(reference.is_joint() ? reference.outgoing : reference.voters,
+                     std::move(members));
+}
+
+following_step next_following_step(const raft::configuration& wanted,
+                                   const raft::core_status& leader,
+                                   const placement::node_list& connected, std::uint64_t lag_max) {
+  // A node that is down cannot catch up, and must not hold up the removal of others.
+  auto voters = wanted.voters;
+  std::erase_if(voters, [&](raft::node_id id) {
+    return !leader.peers.is_voter(id) && !placement::has(connected, id);
+  });
+  if (voters.empty()) return {.is_done = true};
+  placement::group_record goal;
+  goal.desired = with_voters(std::move(voters), wanted.members());
+  goal.is_converged = true;
+
+  placement::leader_view view;
+  view.peers = leader.peers;
+  view.is_committed = leader.peers_applied;
+  view.responding = connected;
+  for (const auto& each : leader.progress) {
+    if (!each.match.is_none() && each.match.value() + lag_max >= leader.commit.value()) {
+      view.caught_up.push_back(each.id);
+    }
+  }
+  const auto step = placement::reconcile(goal, view);
+  following_step next{step.kind == placement::step_kind::done ||
+                      step.kind == placement::step_kind::wait_for_majority};
+  next.change.transition = step.change.transition;
+  for (const auto& each : step.change.changes) {
+    next.change.changes.push_back({each.kind, each.id, {}});
+  }
+  return next;
+}
+
+}  // namespace troupe::groups

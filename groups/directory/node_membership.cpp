@@ -1,0 +1,172 @@
+#include "groups/directory/node_membership.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/node_internals.hpp"
+
+namespace troupe::groups {
+namespace {
+
+constexpr std::chrono::seconds join_timeout{5};
+
+/// One call's work on one node.
+class node_change : public std::enable_shared_from_this<node_change> {
+ public:
+  using step = void (node_change::*)();
+
+  node_change(const node::internals& via, raft::node_id id, std::string address,
+              std::function<void(error)> done)
+      : facts_(via.facts),
+        groups_(via.groups),
+        cluster_(via.cluster),
+        backend_(via.backend),
+        id_(id),
+        address_(std::move(address)),
+        done_(std::move(done)) {}
+
+  /// Takes `next` with a current view of the directory.
+  void read_then(step next) {
+    if (id_.is_none()) return fail(error_code::invalid_argument, "is not a valid node");
+    if (!nodes().founding_of(placement::directory_group).is_founded) return fail_as_disabled();
+    cluster_->catch_up([self = shared_from_this(), next](const error& why) {
+      if (why.code != error_code::ok) return self->done_(why);
+      if (self->cluster_->mode() == placement::placement_mode::disabled) {
+        return self->fail_as_disabled();
+      }
+      self->cluster_->read([&](const placement::directory& state) { self->note(state); });
+      ((*self).*next)();
+    });
+  }
+
+  /// The record comes first, or the directory's leader would remove the learner as unwanted.
+  void add() {
+    if (!split_address(address_)) {
+      return fail(error_code::invalid_argument, "needs an address of the form host:port");
+    }
+    if (!record_) {
+      if (is_in_a_plain_group()) return fail(error_code::change_pending, "is still being removed");
+      return propose(placement::register_node{id_, {}}, &node_change::join_directory);
+    }
+    if (!nodes().configuration_of(placement::directory_group).contains(id_)) {
+      return join_directory();
+    }
+    if (nodes().address_of(id_) == address_) return done_({});
+    fail(error_code::invalid_argument,
+         "is known at " + nodes().address_of(id_) + ", not at " + address_);
+  }
+
+  void remove() {
+    if (record_) return remove_record();
+    if (is_in_a_plain_group()) return report_leaving();
+    done_({});
+  }
+
+  void replace() {
+    if (address_.empty()) address_ = nodes().address_of(id_);
+    if (!record_ || !record_->has_registered() || !split_address(address_)) return add();
+    const bool is_running =
+        id_ == facts_->self || (nodes().is_connected(id_) &&
+                                nodes().remembered()[id_].birth == record_->description.storage_id);
+    if (is_running) return add();
+    remove_record();
+  }
+
+ private:
+  [[nodiscard]] const peer_table& nodes() const { return *facts_->nodes; }
+
+  void note(const placement::directory& state) {
+    if (const auto* found = placement::lookup(state.nodes, id_)) record_ = *found;
+    for (const auto& [id, group] : state.groups) {
+      const bool needs_node =
+          group.is_shard() ? group.counts_on(id_) : placement::has(group.possible_voters, id_);
+      if (needs_node && groups_left_++ == 0) first_left_ = group.name;
+    }
+  }
+
+  /// Including the directory.
+  [[nodiscard]] bool is_in_a_plain_group() const {
+    return std::ranges::any_of(groups_->all(), [this](const auto& entry) {
+      return !entry->is_shard() && nodes().configuration_of(entry->id()).contains(id_);
+    });
+  }
+
+  void join_directory() {
+    codec::membership_request wanted;
+    wanted.changes.push_back({raft::change_kind::add_learner, id_, address_});
+    backend_->change(std::string(codec::directory_group_name), std::move(wanted), join_timeout,
+                     true, [done = done_](const result& r) { done(r ? error{} : r.error()); });
+  }
+
+  void remove_record() {
+    if (groups_left_ == 0)
+      return propose(placement::remove_node{id_}, &node_change::report_leaving);
+    if (record_ && record_->is_draining) return report_draining();
+    propose(placement::set_draining{id_, true}, &node_change::report_draining);
+  }
+
+  void report_leaving() {
+    // The others disconnect a node that has left, so it cannot see the end. It has no vote by now.
+    if (id_ == facts_->self) return done_({});
+    fail(error_code::change_pending, "is leaving its last groups");
+  }
+
+  void report_draining() {
+    fail(error_code::change_pending,
+         "is draining; groups left: " + std::to_string(groups_left_) + ", such as " + first_left_);
+  }
+
+  void propose(const placement::command& command, step next) {
+    cluster_->propose(command, std::nullopt, [self = shared_from_this(), next](directory_result r) {
+      if (r.why.code == error_code::ok) return ((*self).*next)();
+      // The planner, or another caller, has acted since the directory was read.
+      const bool is_outdated =
+          r.rejection && (r.rejection->code == placement::rejection_code::node_in_use ||
+                          r.rejection->code == placement::rejection_code::unknown_node);
+      if (is_outdated) r.why.code = error_code::change_pending;
+      self->done_(std::move(r.why));
+    });
+  }
+
+  void fail(error_code code, const std::string& why) const {
+    done_({code, "node " + to_string(id_) + " " + why, {}});
+  }
+  void fail_as_disabled() const {
+    done_({error_code::refused, "placement is disabled: change the members of each group", {}});
+  }
+
+  std::shared_ptr<const node_facts> facts_;
+  std::shared_ptr<const local_groups> groups_;
+  std::shared_ptr<cluster_directory> cluster_;
+  std::shared_ptr<local_backend> backend_;
+  raft::node_id id_;
+  std::string address_;
+  std::function<void(error)> done_;
+
+  std::optional<placement::node_record> record_;
+  std::size_t groups_left_ = 0;  ///< that cannot do without the node yet
+  std::string first_left_;
+};
+
+}  // namespace
+
+void add_node(node& via, raft::node_id id, std::string address, std::function<void(error)> done) {
+  std::make_shared<node_change>(via.inside(), id, std::move(address), std::move(done))
+      ->read_then(&node_change::add);
+}
+
+void remove_node(node& via, raft::node_id id, std::function<void(error)> done) {
+  std::make_shared<node_change>(via.inside(), id, std::string{}, std::move(done))
+      ->read_then(&node_change::remove);
+}
+
+void replace_node(node& via, raft::node_id id, std::string address,
+                  std::function<void(error)> done) {
+  std::make_shared<node_change>(via.inside(), id, std::move(address), std::move(done))
+      ->read_then(&node_change::replace);
+}
+
+}  // namespace troupe::groups

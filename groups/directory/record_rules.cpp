@@ -1,0 +1,94 @@
+#include "groups/directory/record_rules.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::groups {
+namespace {
+
+using correction_list = std::vector<placement::command>;
+
+bool are_recorded(const placement::directory& state, const placement::node_list& nodes) {
+  return !nodes.empty() &&
+         std::ranges::all_of(nodes, [&](raft::node_id id) { return state.nodes.contains(id); });
+}
+
+placement::adopt_group adoption(raft::group_id id, const std::string& name,
+                                placement::node_list voters) {
+  return {id, name, raft::make_configuration(std::move(voters)), std::nullopt};
+}
+
+void correct_plain_groups(const placement::directory& state, const actual_groups& actual,
+                          correction_list& commands) {
+  for (const auto& [id, name] : actual.plain) {
+    if (state.group_ids.contains(name) || state.groups.size() >= placement::groups_max) continue;
+    auto voters = actual.configuration_of(id).voters;
+    if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
+  }
+  for (const auto& [id, group] : state.groups) {
+    if (group.is_shard() || actual.plain.contains(id) || actual.is_founded(id)) continue;
+    commands.emplace_back(placement::remove_group{id});
+  }
+}
+
+void correct_voters(const placement::directory& state, const actual_groups& actual,
+                    const raft::configuration& members, correction_list& commands) {
+  const auto are_members = [&](const placement::node_list& nodes) {
+    return !nodes.empty() &&
+           std::ranges::all_of(nodes, [&](raft::node_id id) { return members.contains(id); });
+  };
+  for (const auto& [id, group] : state.groups) {
+    auto voters = actual.configuration_of(id).voters;
+    // A group that does not run here must not keep a former node in the records.
+    if (!are_members(voters)) {
+      voters = are_members(group.desired.voters) ? group.desired.voters : members.voters;
+    }
+    if (voters != group.desired.voters && are_recorded(state, voters)) {
+      commands.emplace_back(adoption(id, group.name, std::move(voters)));
+    }
+  }
+}
+
+}  // namespace
+
+std::optional<placement::register_node> registration(const placement::directory& state,
+                                                     raft::node_id self,
+                                                     placement::node_description own,
+                                                     bool is_adding) {
+  const auto* record = placement::lookup(state.nodes, self);
+  // Under placement only an operator adds nodes. One without a record is being removed.
+  if (record == nullptr && state.mode != placement::placement_mode::disabled) return std::nullopt;
+  if (record != nullptr && is_adding) {
+    const auto& known = record->description;
+    for (const auto& [name, versions] : known.supported) {
+      const auto* shard_count = placement::lookup(known.shard_counts, name);
+      const bool is_awaited = own.supported.emplace(name, versions).second;
+      if (is_awaited && shard_count != nullptr) own.shard_counts.emplace(name, *shard_count);
+    }
+  }
+  if (record != nullptr && record->description == own) return std::nullopt;
+  return placement::register_node{self, std::move(own)};
+}
+
+correction_list corrections(const placement::directory& state, const actual_groups& actual,
+                            std::size_t commands_max) {
+  correction_list commands;
+  correct_plain_groups(state, actual, commands);
+  const auto members = actual.configuration_of(placement::directory_group);
+  if (state.mode == placement::placement_mode::disabled && !members.voters.empty()) {
+    for (const auto id : actual.unreachable) {
+      // It cannot register itself, and no group that it votes in could be recorded.
+      if (members.contains(id) && !state.nodes.contains(id)) {
+        commands.emplace_back(placement::register_node{id, {}});
+      }
+    }
+    correct_voters(state, actual, members, commands);
+    for (const auto& [id, node] : state.nodes) {
+      if (!members.contains(id)) commands.emplace_back(placement::remove_node{id});
+    }
+  }
+  if (commands.size() > commands_max) commands.resize(commands_max);
+  return commands;
+}
+
+}  // namespace troupe::groups
