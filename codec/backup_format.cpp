@@ -1,6 +1,7 @@
 #include "codec/backup_format.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
@@ -80,6 +81,23 @@ std::string at_byte(std::uint64_t at) {
   return " at byte " + std::to_string(at);
 }
 
+bool has_valid_names(const backup_head& head) {
+  constexpr std::uint32_t shard_count_max = 256;
+  std::set<std::string> shards;
+  for (const auto& app : head.apps) {
+    if (!is_valid_group_name(app.name) || app.shard_count < 2 ||
+        app.shard_count > shard_count_max || shards.size() > backup_groups_max) {
+      return false;
+    }
+    for (std::uint32_t i = 0; i < app.shard_count; ++i) {
+      shards.insert(shard_group_name(app.name, i, app.shard_count));
+    }
+  }
+  return std::ranges::all_of(head.groups, [&](const auto& group) {
+    return is_valid_group_name(group) || shards.contains(group);
+  });
+}
+
 }  // namespace
 
 void content_sum::add(const backup_record& r) {
@@ -120,8 +138,14 @@ std::string backup_writer::begin(const backup_head& head) {
   for (const auto& group : head.groups) {
     add_text(body, group);
   }
+  if (!head.apps.empty()) add_number(body, static_cast<std::uint32_t>(head.apps.size()));
+  for (const auto& app : head.apps) {
+    add_text(body, app.name);
+    add_number(body, app.shard_count);
+    add_number(body, app.version);
+  }
   std::string out(backup_magic);
-  add_number(out, backup_version);
+  add_number(out, head.apps.empty() ? std::uint32_t{1} : backup_version);
   return out.append(frame(kind_begin, body));
 }
 
@@ -224,9 +248,15 @@ backup_reader::understood<backup_head> backup_reader::begin() {
   for (std::uint32_t i = 0; fields.ok() && i < std::min(groups, backup_groups_max); ++i) {
     head_.groups.emplace_back(fields.text());
   }
+  const auto apps = version == 1 ? 0 : fields.number<std::uint32_t>();
+  for (std::uint32_t i = 0; fields.ok() && i < std::min(apps, backup_groups_max); ++i) {
+    head_.apps.push_back({std::string(fields.text()), fields.number<std::uint32_t>(),
+                          fields.number<std::uint32_t>()});
+  }
   const bool fits = first->kind == kind_begin && fields.ok() && fields.is_over() &&
                     groups <= backup_groups_max && head_.cluster.size() <= backup_text_bytes_max &&
-                    std::all_of(head_.groups.begin(), head_.groups.end(), is_valid_group_name);
+                    head_.apps.size() == apps && (version == 1 || apps > 0) &&
+                    has_valid_names(head_);
   if (!fits) {
     return fail("has an invalid header");
   }

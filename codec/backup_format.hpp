@@ -15,10 +15,18 @@
 
 namespace troupe::codec {
 
-/// The version that this program writes; it also reads all earlier ones.
-constexpr std::uint32_t backup_version = 1;
+/// The newest version. Only backups with apps of several shards have it; all others have version 1.
+constexpr std::uint32_t backup_version = 2;
 /// A record frame ends after this many bytes; only a larger record makes a larger frame.
 constexpr std::size_t backup_frame_bytes = 1U << 20U;
+
+/// An app with several shards. Each is a group of the backup, named by shard_group_name().
+struct backup_app {
+  std::string name;
+  std::uint32_t shard_count = 0;
+  std::uint32_t version = 0;  ///< the highest that is active in a shard
+  friend bool operator==(const backup_app&, const backup_app&) = default;
+};
 
 struct backup_head {
   std::uint64_t made_ms = 0;  ///< since 1970
@@ -26,8 +34,14 @@ struct backup_head {
   std::string program;                      ///< version of the program that made it
   std::vector<std::string> groups;          ///< in file order
   std::vector<std::string> unregistered{};  ///< those of `groups` that had no processor
+  std::vector<backup_app> apps{};
   friend bool operator==(const backup_head&, const backup_head&) = default;
 };
+
+/// The app of a shard's group `APP:SHARD`; any other name is returned as it is.
+inline std::string_view app_of_shard(std::string_view group) {
+  return group.substr(0, group.find(':'));
+}
 
 /// The group's state after the entry at this index was applied.
 struct backup_group {

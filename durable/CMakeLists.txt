@@ -1,5 +1,6 @@
 troupe_unit(durable_shard protocol call_lanes trace_link shard/*)
 troupe_unit(durable_host host/*)
+troupe_unit(durable_backup COLD backup/*)
 troupe_merge_units(durable_host durable_0 durable_api_0)
 file(GLOB testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 troupe_folder(durable WITHOUT ${testing_sources}

@@ -23,14 +23,14 @@ error no_such_copy() {
   return {error_code::invalid_argument, "the copy does not exist or has expired", {}};
 }
 
+}  // namespace
+
 std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t second) {
   std::string part(1, static_cast<char>(kind));
   append_big_endian(part, first);
   append_big_endian(part, second);
   return part;
 }
-
-}  // namespace
 
 /// One export that a client is fetching.
 class backup_exports::exported_state {

@@ -24,6 +24,9 @@ enum class part_kind : char {
   end = 'e',      ///< record count and hash, 8 bytes each; the last
 };
 
+/// The first or the last part.
+std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t second);
+
 class backup_exports {
  public:
   static constexpr std::size_t copies_max = 16;

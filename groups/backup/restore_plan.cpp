@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "codec/bounded_json.hpp"
 #include "codec/unnamed_group.hpp"
@@ -18,7 +19,60 @@ const group_status* find_group(const node_status& in, const std::string& name) {
   return at == in.groups.end() ? nullptr : &*at;
 }
 
+std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
+                             std::size_t shards_chosen, const codec::backup_app& saved) {
+  const auto count = std::to_string(saved.shard_count);
+  if (saved.shard_count != app.shard_count) {
+    return "has the shard count " + count + " in the backup, but " +
+           std::to_string(app.shard_count) + " in this cluster: start a cluster with " + count;
+  }
+  if (shards_chosen != app.shard_count) {
+    return "can only be restored with all of its " + count + " shards: use --group " + app.name;
+  }
+  for (const auto& [id, node] : cluster.nodes) {
+    if (saved.version == 0 || !node.description.supported.contains(app.name) ||
+        node.supports(app.name, saved.version)) {
+      continue;
+    }
+    return "has version " + std::to_string(saved.version) + " in the backup, which node " +
+           to_string(id) + " does not support: start the nodes with a program that does";
+  }
+  return {};
+}
+
 }  // namespace
+
+error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
+                 const std::vector<codec::backup_app>& apps) {
+  std::map<std::string, std::set<std::string>> shards;
+  for (const auto& group : saved) shards[std::string(codec::app_of_shard(group))].insert(group);
+  for (const auto& [name, chosen] : shards) {
+    const auto* const app = placement::lookup(cluster.apps, name);
+    if (app == nullptr) continue;
+    const auto found = std::ranges::find(apps, name, &codec::backup_app::name);
+    const auto why = objection_to_app(cluster, *app, chosen.size(),
+                                      found == apps.end() ? codec::backup_app{name, 1} : *found);
+    if (!why.empty()) return {error_code::refused, "app " + name + " " + why, {}};
+  }
+  return {};
+}
+
+raft::expected<restore_shares, error> share_out(const placement::directory& cluster,
+                                                const std::vector<std::string>& groups,
+                                                raft::node_id self) {
+  restore_shares shares;
+  for (const auto& name : groups) {
+    const auto* const id = placement::lookup(cluster.group_ids, name);
+    if (id == nullptr) {
+      return raft::unexpected(
+          error{error_code::unknown_group, "the directory has no group " + name, {}});
+    }
+    const auto& voters = cluster.groups.at(*id).desired.voters;
+    shares[placement::has(voters, self) ? self : voters[id->value() % voters.size()]].push_back(
+        name);
+  }
+  return shares;
+}
 
 bool is_saved_as(const std::string& group, const std::string& saved) {
   return group == saved || (saved.starts_with(codec::unnamed_prefix) &&
@@ -59,7 +113,11 @@ std::string encode_plan(const restore_plan& plan) {
     }
     groups.push_back({{"name", g.name}, {"at", g.at.value()}, {"voters", std::move(voters)}});
   }
-  return nlohmann::json{{"backup", plan.backup}, {"groups", std::move(groups)}}.dump();
+  nlohmann::json all{{"backup", plan.backup}, {"groups", std::move(groups)}};
+  if (!plan.attempt.empty()) {
+    all.update({{"attempt", plan.attempt}, {"resumes_placement", plan.resumes_placement}});
+  }
+  return all.dump();
 }
 
 raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
@@ -67,6 +125,8 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
   restore_plan plan;
   try {
     plan.backup = read.at("backup").get<std::string>();
+    plan.attempt = read.value("attempt", "");
+    plan.resumes_placement = !plan.attempt.empty() && read.at("resumes_placement").get<bool>();
     for (const auto& each : read.at("groups")) {
       restored_group g{each.at("name").get<std::string>(),
                        raft::log_index{each.at("at").get<std::uint64_t>()},

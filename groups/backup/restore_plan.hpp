@@ -10,12 +10,15 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "codec/backup_format.hpp"
 #include "codec/membership.hpp"
 #include "groups/cluster_view.hpp"
+#include "placement/directory/records.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 
@@ -31,6 +34,10 @@ struct restored_group {
 struct restore_plan {
   std::string backup;  ///< identifies the backup
   std::vector<restored_group> groups;
+  /// Not empty: placement is enabled, and this tells the restore from others of the same backup.
+  /// The groups then have only names until they are restored.
+  std::string attempt{};
+  bool resumes_placement = false;  ///< it was running before the restore
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
 
@@ -46,6 +53,18 @@ struct placed_groups {
 raft::expected<placed_groups, error> place_groups(const std::vector<std::string>& saved,
                                                   const std::vector<std::string>& optional,
                                                   const node_status& now);
+
+/// Checks that the groups include all or none of the shards of each of the cluster's apps, and that
+/// the shard counts and versions fit. `apps` are those of the backup's head. Error: refused.
+error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
+                 const std::vector<codec::backup_app>& apps);
+
+/// The groups that each node restores: one of their voters, if possible `self`. Depends only on the
+/// desired placement, so it is the same after a restart. Error: unknown_group.
+using restore_shares = std::map<raft::node_id, std::vector<std::string>>;
+raft::expected<restore_shares, error> share_out(const placement::directory& cluster,
+                                                const std::vector<std::string>& groups,
+                                                raft::node_id self);
 
 /// On disk; see docs/internals/log-format.md.
 std::string encode_plan(const restore_plan& plan);

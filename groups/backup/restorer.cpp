@@ -5,11 +5,13 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <future>
+#include <random>
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "groups/backup/awaited.hpp"
 #include "groups/backup/index_margin.hpp"
+#include "groups/backup/placed_restore.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -27,7 +29,6 @@ using std::chrono::milliseconds;
 constexpr milliseconds poll_interval{100};
 /// A change that restores voters is in the log, so it is repeated only if it may have been lost.
 constexpr milliseconds between_changes{1'000};
-constexpr std::chrono::seconds response_timeout{10};
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";
@@ -50,23 +51,6 @@ raft::expected<restore_plan, std::string> read_plan(const std::string& path) {
   return body ? decode_plan(*body) : raft::unexpected<std::string>("is corrupt");
 }
 
-/// A result whose callback may outlive the waiting caller.
-template <class T>
-class awaited {
- public:
-  [[nodiscard]] std::function<void(T)> taker() const {
-    return [promise = promise_](T value) { promise->set_value(std::move(value)); };
-  }
-  T wait(T otherwise) {
-    auto future = promise_->get_future();
-    return future.wait_for(response_timeout) == std::future_status::ready ? future.get()
-                                                                          : std::move(otherwise);
-  }
-
- private:
-  std::shared_ptr<std::promise<T>> promise_ = std::make_shared<std::promise<T>>();
-};
-
 error not_stored(const status& why) {
   return {error_code::storage_failed, why.message(), {}};
 }
@@ -78,11 +62,6 @@ codec::backup_reader::source bytes_of(const std::shared_ptr<persistence::open_fi
     piece.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
     return piece;
   };
-}
-
-codec::backup_reader reader_of(const std::string& path) {
-  return codec::backup_reader(bytes_of(
-      std::make_shared<persistence::open_file>(::open(path.c_str(), O_RDONLY | O_CLOEXEC))));
 }
 
 struct kept_record {
@@ -201,14 +180,23 @@ class mixed_snapshot {
 
 }  // namespace
 
+codec::backup_reader read_backup_file(const std::string& path) {
+  return codec::backup_reader(bytes_of(
+      std::make_shared<persistence::open_file>(::open(path.c_str(), O_RDONLY | O_CLOEXEC))));
+}
+
 std::string_view name_of(restore_state s) {
   constexpr std::string_view names[] = {"none",      "receiving", "checking",
                                         "restoring", "done",      "failed"};
   return names[static_cast<std::size_t>(s)];
 }
 
-restorer::restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states)
-    : view_(std::move(view)), states_(std::move(states)), directory_(states_->lasting_directory()) {
+restorer::restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
+                   std::string directory, std::shared_ptr<placed_restore> placed)
+    : view_(std::move(view)),
+      states_(std::move(states)),
+      directory_(directory.empty() ? states_->lasting_directory() : std::move(directory)),
+      placed_(std::move(placed)) {
   std::error_code ignored;
   std::filesystem::remove_all(incoming(), ignored);
   if (std::filesystem::exists(accepted(), ignored)) {
@@ -294,6 +282,28 @@ error restorer::objection_to(const std::vector<std::string>& groups, bool replac
   return {};
 }
 
+placement::placement_mode restorer::mode() const {
+  return placed_ ? placed_->directory()->mode : placement::placement_mode::disabled;
+}
+
+raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wanted) {
+  const auto cluster = placed_ ? placed_->directory() : std::make_shared<placement::directory>();
+  if (auto why = check_apps(*cluster, wanted.groups, wanted.apps); why.code != error_code::ok) {
+    return raft::unexpected(std::move(why));
+  }
+  const bool is_placed = cluster->mode != placement::placement_mode::disabled;
+  auto known = status_now();
+  for (const auto& [id, group] : cluster->groups) {
+    if (is_placed && group.is_shard()) known.groups.emplace_back().name = group.name;
+  }
+  auto placed = place_groups(wanted.groups, wanted.optional, known);
+  if (!placed) return placed;
+  auto why = is_placed ? placed_->objection_to(placed->groups, wanted.replace)
+                       : objection_to(placed->groups, wanted.replace);
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  return placed;
+}
+
 status restorer::make_ready() {
   std::error_code failed;
   std::filesystem::remove_all(incoming(), failed);
@@ -309,11 +319,8 @@ status restorer::make_ready() {
 }
 
 raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wanted) {
-  const auto is_busy = [](const restore_progress& p) {
-    return p.state == restore_state::checking || p.state == restore_state::restoring;
-  };
   const error busy{error_code::change_pending, "another backup is being restored", {}};
-  if (const auto now = progress(); is_busy(now)) {
+  if (const auto now = progress(); now.is_busy()) {
     if (now.backup == wanted.backup) {
       return now;
     }
@@ -323,13 +330,10 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
-  auto placed = place_groups(wanted.groups, wanted.optional, status_now());
+  auto placed = admit(wanted);
   if (!placed) return raft::unexpected(placed.error());
-  if (auto why = objection_to(placed->groups, wanted.replace); why.code != error_code::ok) {
-    return raft::unexpected(std::move(why));
-  }
   const std::lock_guard turn(receiving_);
-  if (is_busy(progress())) {
+  if (progress().is_busy()) {
     return raft::unexpected(busy);
   }
   if (const auto ready = make_ready(); !ready.ok()) {
@@ -376,13 +380,18 @@ error restorer::commit() {
 }
 
 raft::expected<restore_plan, std::string> restorer::make_plan() {
-  auto reader = reader_of(file_in(incoming()));
+  auto reader = read_backup_file(file_in(incoming()));
   const auto head = reader.begin();
   if (!head) {
     return raft::unexpected(head.error());
   }
   const auto now = status_now();
   restore_plan plan{progress().backup, {}};
+  if (const auto placing = mode(); placing != placement::placement_mode::disabled) {
+    std::random_device random;
+    plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
+    plan.resumes_placement = placing == placement::placement_mode::running;
+  }
   for (;;) {
     const auto saved = reader.next_group();
     if (!saved) {
@@ -397,6 +406,10 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
       continue;
     }
     const auto& name = *target;
+    if (!plan.attempt.empty()) {
+      plan.groups.push_back({name, {}, {}});
+      continue;
+    }
     const auto found = std::find_if(now.groups.begin(), now.groups.end(),
                                     [&](const auto& g) { return g.name == name && g.available; });
     if (found == now.groups.end() || found->core.peers.is_joint() ||
@@ -443,6 +456,7 @@ void restorer::carry_out() {
     progress_.groups = plan->groups.size();
   }
   actors::log_info("restoring a backup of {} groups", plan->groups.size());
+  if (!plan->attempt.empty() && placed_) return carry_out_placed(*plan);
   do {
     const auto now = status_now();
     if (is_carried_out(*plan, now)) {
@@ -450,6 +464,25 @@ void restorer::carry_out() {
     }
     carry_out(*plan, next_steps(*plan, now), now);
   } while (pause(poll_interval));
+}
+
+void restorer::carry_out_placed(restore_plan plan) {
+  for (milliseconds wait{}; pause(wait);) {
+    auto restored = placed_->advance(plan, file_in(accepted()));
+    auto why = restored ? std::string() : restored.error().message;
+    if (!restored && why != progress().why) {
+      actors::log_warning("restoring a backup: {}; retrying", why);
+    }
+    report(restore_state::restoring, std::move(why));
+    wait = restored ? poll_interval : between_changes;
+    if (!restored) continue;
+    if (restored->size() == plan.groups.size()) {
+      plan.groups = *std::move(restored);
+      return finish(plan);
+    }
+    const std::lock_guard lock(guard_);
+    progress_.restored = restored->size();
+  }
 }
 
 void restorer::finish(const restore_plan& plan) {
@@ -500,7 +533,7 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
       }
       view_->change_members(group.name, std::move(change), answer.taker());
     }
-    const auto why = answer.wait({error_code::read_timed_out, "no response", {}});
+    const auto why = answer.wait(no_response());
     if (why.code != error_code::ok) {
       actors::log_debug("restoring a backup: group {}: {}", group.name, why.message);
     }
@@ -511,7 +544,7 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
 }
 
 std::string restorer::take_states(const restore_plan& plan, const std::vector<due_step>& due) {
-  auto reader = reader_of(file_in(accepted()));
+  auto reader = read_backup_file(file_in(accepted()));
   if (const auto head = reader.begin(); !head) {
     return head.error();
   }

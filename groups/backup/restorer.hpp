@@ -25,6 +25,8 @@
 
 namespace troupe::groups {
 
+class placed_restore;
+
 enum class restore_state : std::uint8_t {
   none,       ///< none since this node started
   receiving,  ///< the backup is being uploaded
@@ -42,6 +44,10 @@ struct restore_progress {
   std::size_t restored = 0;             ///< of those, restored on all nodes
   std::string why;                      ///< of a failure
   std::vector<std::string> left_out{};  ///< optional groups that the cluster does not have
+
+  [[nodiscard]] bool is_busy() const {
+    return state == restore_state::checking || state == restore_state::restoring;
+  }
 };
 
 struct wanted_restore {
@@ -50,12 +56,18 @@ struct wanted_restore {
   bool replace = false;             ///< existing data may be discarded
   /// Those of `groups` that are left out, instead of rejected, if the cluster does not have them.
   std::vector<std::string> optional{};
+  std::vector<codec::backup_app> apps{};  ///< as in the backup's head
 };
+
+/// Errors show when the file is read.
+codec::backup_reader read_backup_file(const std::string& path);
 
 class restorer {
  public:
-  /// Resumes a restore that an earlier run left unfinished.
-  restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states);
+  /// Resumes a restore that an earlier run left unfinished in `directory`, by default the lasting
+  /// one of `states`. Without `placed`, it restores only groups in which this node votes.
+  restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
+           std::string directory = {}, std::shared_ptr<placed_restore> placed = nullptr);
   ~restorer();
   restorer(const restorer&) = delete;
   restorer& operator=(const restorer&) = delete;
@@ -72,13 +84,16 @@ class restorer {
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
+  /// Error refused: this node's replica of one of the groups has data, and not `replace`.
+  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace);
   /// Stops using the node; an unfinished restore resumes at its next start.
   void stop();
 
  private:
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
-  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace);
+  [[nodiscard]] placement::placement_mode mode() const;
+  [[nodiscard]] raft::expected<placed_groups, error> admit(const wanted_restore& wanted);
   [[nodiscard]] persistence::status make_ready();
   void start_worker(std::function<void()> work);
   void report(restore_state state, std::string why = {});
@@ -86,6 +101,7 @@ class restorer {
   [[nodiscard]] std::string accept();
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
   void carry_out();
+  void carry_out_placed(restore_plan plan);
   void finish(const restore_plan& plan);
   void carry_out(const restore_plan& plan, const std::vector<due_step>& due,
                  const node_status& now);
@@ -100,6 +116,7 @@ class restorer {
   std::shared_ptr<cluster_view> view_;
   std::shared_ptr<state_copies> states_;
   std::string directory_;
+  std::shared_ptr<placed_restore> placed_;
 
   std::mutex receiving_;      ///< guards the uploaded file; taken before guard_
   mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()

@@ -24,6 +24,10 @@ raft::group_id stored_group_id(const node::internals& parts, const std::string& 
   const auto id = codec::stored_id_of(group);
   if (const auto entry = parts.groups->find(group)) return entry->id();
   if (parts.groups->find(id)) return id;
+  // A shard's id is not the hash of its name.
+  for (const auto& stored : parts.stored->unregistered()) {
+    if (stored.stored.name == group) return stored.id;
+  }
   const auto is_stored = parts.stored->check(id);
   return is_stored && *is_stored ? id : raft::group_id{};
 }

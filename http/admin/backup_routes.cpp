@@ -4,10 +4,14 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "groups/backup/backup_exports.hpp"
+#include "groups/backup/cluster_rescue.hpp"
+#include "groups/backup/lazy_work.hpp"
+#include "groups/backup/placed_restore.hpp"
 #include "groups/backup/restorer.hpp"
 #include "groups/node.hpp"
 #include "http/admin/control_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
+#include "http/admin/view_routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
@@ -77,9 +81,19 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
   if (!optional.is_array() || !std::all_of(optional.begin(), optional.end(), is_text)) {
     return std::nullopt;
   }
-  return wanted_restore{read["backup"].get<std::string>(),
+  wanted_restore wanted{read["backup"].get<std::string>(),
                         read["groups"].get<std::vector<std::string>>(), replace == true,
                         optional.get<std::vector<std::string>>()};
+  try {
+    for (const auto& app : read.value("apps", nlohmann::json::array())) {
+      wanted.apps.push_back({app.at("name").get<std::string>(),
+                             app.at("shards").get<std::uint32_t>(),
+                             app.at("version").get<std::uint32_t>()});
+    }
+  } catch (const nlohmann::json::exception&) {
+    return std::nullopt;
+  }
+  return wanted;
 }
 
 void begin_restore(const exchange_ptr& call, groups::restorer& restorer) {
@@ -99,7 +113,9 @@ response last_restore(const groups::restorer& restorer) {
   const auto plan = restorer.last_plan().value_or(restore_plan{});
   auto groups = json::array();
   for (const auto& g : plan.groups) groups.push_back({{"group", g.name}, {"index", g.at.value()}});
-  return json_answer({{"backup", plan.backup}, {"verified", std::move(groups)}});
+  return json_answer({{"backup", plan.backup},
+                      {"verified", std::move(groups)},
+                      {"placed", !plan.attempt.empty()}});
 }
 
 void answer(const exchange_ptr& call, const error& e) {
@@ -122,11 +138,15 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   if (!running) {
     return {};
   }
-  add_rescue_routes(routes, running);
+  const auto work = std::make_shared<groups::lazy_work>(2);
+  const auto rescuer = std::make_shared<groups::cluster_rescue>(running);
+  add_rescue_routes(routes, running, rescuer, work);
+  const auto stop_views = add_view_routes(routes, running, work);
   add_control_routes(routes, running);
   const auto states = copies_of(running);
   const auto copies = std::make_shared<backup_exports>(states);
-  const auto restorer = std::make_shared<groups::restorer>(view, states);
+  const auto placed = std::make_shared<groups::placed_restore>(running, states);
+  const auto restorer = std::make_shared<groups::restorer>(view, states, "", placed);
   routes.add("DELETE", "/admin/v1/groups/{group}",
              [running](const exchange_ptr& call, const std::string& group) {
                running->remove_group(group, [call](const error& e) {
@@ -171,7 +191,13 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });
-  return [restorer] { restorer->stop(); };
+  return [work, rescuer, stop_views, placed, restorer] {
+    work->stop();
+    rescuer->stop();
+    stop_views();
+    placed->stop();
+    restorer->stop();
+  };
 }
 
 }  // namespace troupe::http

@@ -1,7 +1,10 @@
 #include "http/admin/rescue_routes.hpp"
 
+#include "groups/backup/cluster_rescue.hpp"
+#include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
+#include "placement/wording.hpp"
 
 namespace troupe::http {
 namespace {
@@ -44,23 +47,71 @@ std::string rescue_plan_in(std::string_view body) {
   return fits ? read["plan"].get<std::string>() : std::string{};
 }
 
+response survey_answer(groups::cluster_rescue& rescuer) {
+  const auto survey = rescuer.survey();
+  if (!survey) return answer_of(survey.error());
+  const auto nodes_by_name = [](const auto& all) {
+    auto shown = nlohmann::json::object();
+    for (const auto& [name, group] : all) shown[name] = groups::json_of(group.nodes);
+    return shown;
+  };
+  auto without_survivors = nlohmann::json::object();
+  for (const auto& [name, nodes] : survey->remains.without_survivors) {
+    without_survivors[name] = groups::json_of(nodes);
+  }
+  return json_answer({{"placement", name_of(survey->mode)},
+                      {"reached", groups::json_of(survey->reached)},
+                      {"given_up", groups::json_of(survey->given_up)},
+                      {"groups", nodes_by_name(survey->remains.known)},
+                      {"unknown", nodes_by_name(survey->remains.unknown)},
+                      {"without_survivors", without_survivors}});
+}
+
+response take_rescue_step(groups::cluster_rescue& rescuer, const std::string& step,
+                          std::string_view body) {
+  groups::rescue_choices chosen;
+  try {
+    const auto read = parse_json(body);
+    chosen = {groups::nodes_in(read.at("lost")), read.value("adopt", std::vector<std::string>{}),
+              read.value("recreate", std::vector<std::string>{})};
+  } catch (const nlohmann::json::exception&) {
+    return invalid_argument(R"(body: must be {"lost":[2,3],"adopt":["…"],"recreate":["…"]})");
+  }
+  if (step == "remove") {
+    const auto left = rescuer.remove(chosen.lost);
+    return left ? json_answer({{"in_use", groups::json_of(*left)}}) : answer_of(left.error());
+  }
+  if (step != "pause" && step != "reset") {
+    return invalid_argument("step: must be pause, reset or remove");
+  }
+  const auto why = step == "pause" ? rescuer.give_up(chosen.lost) : rescuer.reset_placement(chosen);
+  return why.code == error_code::ok ? json_answer({{"committed", true}}) : answer_of(why);
+}
+
 }  // namespace
 
-void add_rescue_routes(router& routes, const std::shared_ptr<node>& running) {
+void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
+                       const std::shared_ptr<groups::cluster_rescue>& rescuer,
+                       const std::shared_ptr<groups::lazy_work>& work) {
   constexpr const char* path = "/admin/v1/groups/{group}/rescue";
-  const auto ask = [running](const exchange_ptr& call, const std::string& group, std::string plan) {
-    rescue(*running, group, std::move(plan),
+  routes.add("GET", path, [running](const exchange_ptr& call, const std::string& group) {
+    rescue(*running, group, {},
            [call](const rescue_result& view) { call->respond(rescue_answer(view)); });
-  };
-  routes.add("GET", path,
-             [ask](const exchange_ptr& call, const std::string& group) { ask(call, group, {}); });
-  routes.add("POST", path, [ask](const exchange_ptr& call, const std::string& group) {
-    auto plan = rescue_plan_in(call->request().body);
-    if (plan.empty()) {
-      return call->respond(invalid_argument("body: must be {\"plan\":\"…\"}, as GET shows it"));
-    }
-    ask(call, group, std::move(plan));
   });
+  routes.add("POST", path, blocking_route(work, [rescuer](const blocking_request& r) {
+               const auto plan = rescue_plan_in(r.body);
+               if (plan.empty()) {
+                 return invalid_argument("body: must be {\"plan\":\"…\"}, as GET shows it");
+               }
+               return rescue_answer(rescuer->rescue_group(r.captured, plan));
+             }));
+  routes.add("GET", "/admin/v1/rescue", blocking_route(work, [rescuer](const blocking_request&) {
+               return survey_answer(*rescuer);
+             }));
+  routes.add("POST", "/admin/v1/rescue/{step}",
+             blocking_route(work, [rescuer](const blocking_request& r) {
+               return take_rescue_step(*rescuer, r.captured, r.body);
+             }));
 }
 
 }  // namespace troupe::http

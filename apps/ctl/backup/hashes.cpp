@@ -21,6 +21,7 @@ struct replica_hash {
   std::string endpoint;
   std::string found{};  ///< empty until the replica has responded
   std::uint64_t index = 0;
+  bool is_absent = false;  ///< placement has put the group on other nodes
 };
 
 struct compared_group {
@@ -78,6 +79,7 @@ class hash_comparison {
         if (replica.found != group.wanted || group.verified_at > 0) ask(group.name, replica);
         differs = differs || (!replica.found.empty() && replica.found != group.wanted);
       }
+      std::erase_if(group.replicas, std::mem_fn(&replica_hash::is_absent));
     }
     if (differs) ask_restoring_node();
   }
@@ -110,6 +112,11 @@ class hash_comparison {
   void ask(const std::string& group, replica_hash& replica) {
     if (failed_.contains(replica.endpoint)) return;
     const auto content = content_at(session_, replica.endpoint, group, restore_.backup_bytes);
+    if (!content && content.error().code == "unknown_group") {
+      ask_restoring_node();
+      replica.is_absent = is_placed_;
+      if (is_placed_) return;
+    }
     if (!content) {
       failed_.emplace(replica.endpoint, content.error());
       return;
@@ -125,6 +132,7 @@ class hash_comparison {
     const auto last = ask_for_json(session_, restore_.endpoint, "/admin/v1/restore");
     if (!last.contains("verified") || last.at("backup") != restore_.backup) return;
     knows_indexes_ = true;
+    is_placed_ = last.value("placed", false);
     std::map<raft::group_id, const nlohmann::json*> verified;
     for (const auto& each : last.at("verified")) {
       verified.emplace(codec::stored_id_of(cell(each.at("group"))), &each);
@@ -170,6 +178,7 @@ class hash_comparison {
   const completed_restore& restore_;
   std::vector<compared_group> groups_;
   bool knows_indexes_ = false;
+  bool is_placed_ = false;
   std::map<std::string, failure> failed_;  ///< by endpoint
 };
 

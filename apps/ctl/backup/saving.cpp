@@ -8,6 +8,7 @@
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
 #include "codec/big_endian.hpp"
+#include "codec/group_name.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -37,8 +38,13 @@ class backup_run {
     auto done = file_.open();
     if (done) done = file_.write(writer_.begin(wanted_.plan.head));
     if (done && !wanted_.earlier.empty()) check_earlier();
+    for (const auto& view : wanted_.plan.views) {
+      for (std::uint32_t shard = 0; done && shard < view->app.shard_count; ++shard) {
+        done = save_shard(*view, shard);
+      }
+    }
     for (const auto& group : wanted_.plan.head.groups) {
-      if (done) done = save(group);
+      if (done && wanted_.plan.groups.contains(group)) done = save(group);
     }
     if (done) done = file_.write(writer_.end());
     if (done) done = file_.keep();
@@ -178,6 +184,31 @@ class backup_run {
     return transfer(group, *endpoint, group);
   }
 
+  outcome save_shard(const app_view& view, std::uint32_t shard) {
+    const auto group = codec::shard_group_name(view.app.name, shard, view.app.shard_count);
+    return save_parts(group, [&](std::uint64_t number) -> bytes_result {
+      for (const auto& each : wanted_.plan.views) each->keep();
+      auto part =
+          session_.client.send({"GET", view.part_target(shard) + std::to_string(number), {}, {}});
+      if (part) return std::move(part->body);
+      return backup_fails(part.error().exit_code, group + ": " + part.error().message);
+    });
+  }
+
+  outcome save_parts(const std::string& group,
+                     const std::function<bytes_result(std::uint64_t number)>& fetch_part) {
+    saved_.push_back({{group, {}, {}}});
+    show_progress();
+    bool is_over = false;
+    outcome done;
+    for (std::uint64_t number = 0; done && !is_over; ++number) {
+      const auto part = fetch_part(number);
+      done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
+      show_progress();
+    }
+    return done;
+  }
+
   outcome transfer(const std::string& group, const std::string& endpoint,
                    const std::string& name_there) {
     const auto copy = begin_copy(endpoint, name_there);
@@ -185,15 +216,9 @@ class backup_run {
       return raft::unexpected<failure>(copy.error());
     }
     const auto target = "/admin/v1/copies/" + http::percent_encode(*copy);
-    saved_.push_back({{group, {}, {}}});
-    show_progress();
-    bool is_over = false;
-    outcome done;
-    for (std::uint64_t number = 0; done && !is_over; ++number) {
-      const auto part = fetch(endpoint, target + "?part=" + std::to_string(number));
-      done = part ? write(group, *part, is_over) : outcome(raft::unexpected<failure>(part.error()));
-      show_progress();
-    }
+    auto done = save_parts(group, [&](std::uint64_t number) {
+      return fetch(endpoint, target + "?part=" + std::to_string(number));
+    });
     // If this fails, the export expires on the node.
     static_cast<void>(session_.client.ask(endpoint, {"DELETE", target, {}, {}}));
     return done;
@@ -269,6 +294,14 @@ class backup_run {
       summary += "; unregistered groups included: " + names_text(unregistered);
       more["unregistered"] = unregistered;
     }
+    for (const auto& view : wanted_.plan.views) {
+      summary += "; deliveries of " + view->app.name + " were held for " +
+                 std::to_string(view->held_ms) + " ms";
+      more["apps"].push_back({{"app", view->app.name},
+                              {"shards", view->app.shard_count},
+                              {"version", view->app.version},
+                              {"held_ms", view->held_ms}});
+    }
     std::vector<std::string> incomplete;
     for (const auto& [name, planned] : wanted_.plan.groups) {
       if (planned.warning.empty()) continue;
@@ -292,10 +325,40 @@ class backup_run {
   progress_line line_;
 };
 
+/// Replaces the shards that the endpoints list with a view of each of the `apps`.
+outcome plan_apps(session& s, const shard_counts& apps, backup_plan& plan) {
+  std::erase_if(plan.groups, [&](const auto& group) {
+    const std::string app(codec::app_of_shard(group.first));
+    if (app != group.first && !apps.contains(app)) {
+      print_warning(group.first + " is skipped: the directory does not know it");
+    }
+    return app != group.first;
+  });
+  for (const auto& [app, count] : apps) {
+    if (count == 1 && !plan.groups.contains(app)) {
+      return backup_fails(exit_unreachable, "no endpoint has a replica of app " + app +
+                                                "; list all nodes in --endpoints");
+    }
+  }
+  for (const auto& [app, count] : apps) {
+    if (count == 1) continue;
+    auto view = app_view::pin(s, app);
+    if (!view) return raft::unexpected(view.error());
+    plan.head.apps.push_back((*view)->app);
+    for (std::uint32_t shard = 0; shard < count; ++shard) {
+      plan.head.groups.push_back(codec::shard_group_name(app, shard, count));
+      if (!(*view)->is_registered) plan.head.unregistered.push_back(plan.head.groups.back());
+    }
+    plan.views.push_back(*std::move(view));
+  }
+  return {};
+}
+
 }  // namespace
 
 raft::expected<backup_plan, failure> plan_backup(session& s,
                                                  const std::vector<std::string>& groups) {
+  if (auto whole = check_whole_apps(groups); !whole) return raft::unexpected(whole.error());
   const auto node = send_for_json(s, {"GET", "/admin/v1/node", {}, {}});
   if (!node) {
     return raft::unexpected<failure>(node.error());
@@ -305,11 +368,17 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     return backup_fails(exit_unreachable,
                         "no endpoint returned its group list; see troupectl status");
   }
+  auto apps = ask_shard_counts(s);
+  if (!apps) return raft::unexpected(apps.error());
+  std::erase_if(*apps, [&](const auto& app) {
+    return !groups.empty() && std::ranges::find(groups, app.first) == groups.end();
+  });
   backup_plan plan{{}, plan_groups(listings)};
   const auto is_named = [](const std::string& group, const std::string& name) {
     return codec::stored_id_of(group) == codec::stored_id_of(name);
   };
   for (const auto& name : groups) {
+    if (apps->contains(name)) continue;
     const auto found = std::find_if(plan.groups.begin(), plan.groups.end(),
                                     [&](const auto& g) { return is_named(g.first, name); });
     if (found == plan.groups.end()) {
@@ -324,6 +393,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
       return is_named(g.first, name);
     });
   });
+  if (auto planned = plan_apps(s, *apps, plan); !planned) return raft::unexpected(planned.error());
   auto& head = plan.head;
   head.made_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                             milliseconds{1});

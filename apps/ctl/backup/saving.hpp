@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/ctl/backup/app_view.hpp"
 #include "apps/ctl/backup/replicas.hpp"
 #include "apps/ctl/backup_report.hpp"
 
@@ -14,6 +15,8 @@ namespace troupe::apps {
 struct backup_plan {
   codec::backup_head head;
   std::map<std::string, planned_group> groups;  ///< those in the head, and empty ones
+  /// Of the apps with several shards. Their shards come first in the head, and are not in `groups`.
+  std::vector<std::shared_ptr<app_view>> views{};
 };
 
 struct wanted_backup {

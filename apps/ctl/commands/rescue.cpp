@@ -4,23 +4,27 @@
 // docs/how-to/recover.md.
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <set>
+#include <span>
 #include <thread>
 
 #include "apps/ctl/group_change.hpp"
+#include "apps/ctl/rescue_placement.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::apps {
 namespace {
 
 using nlohmann::json;
-using node_numbers = std::set<std::uint64_t>;
 
 constexpr std::chrono::milliseconds rescue_pause{100};
 
 struct rescue_arguments {
   bool is_confirmed = false;
+  placement_choices choices;
 };
 
 /// One surviving node's replica of one group.
@@ -39,19 +43,26 @@ struct survivor {
 };
 using survivors = std::vector<survivor>;
 
-std::string nodes_text(const node_numbers& nodes) {
-  std::string text;
-  for (const auto node : nodes) text += (text.empty() ? "" : ", ") + std::to_string(node);
-  return text;
-}
+struct rescue_plan {
+  survivors groups;  ///< the best of each group that has no quorum; the directory comes first
+  placement_remains placement;
+
+  [[nodiscard]] node_numbers lost() const {
+    auto nodes = placement.lost;
+    for (const auto& each : groups) nodes.insert(each.lost.begin(), each.lost.end());
+    return nodes;
+  }
+  friend bool operator==(const rescue_plan&, const rescue_plan&) = default;
+};
 
 raft::unexpected<failure> not_yet(std::string why) {
   return raft::unexpected<failure>({exit_unreachable, std::move(why), true});
 }
 
 /// The most up-to-date log. A group is rescued only if all survivors responded, because one that
-/// did not may have a longer log.
-raft::expected<survivor, failure> best_survivor(const survivors& all) {
+/// did not may have a longer log. The nodes `without_replica` are known to hold none.
+raft::expected<survivor, failure> best_survivor(const survivors& all,
+                                                const node_numbers& without_replica) {
   const auto& best = *std::max_element(
       all.begin(), all.end(), [](const auto& a, const auto& b) { return a.log_end < b.log_end; });
   for (const auto& each : all) {
@@ -81,7 +92,7 @@ raft::expected<survivor, failure> best_survivor(const survivors& all) {
                      " cannot reach it: check the network and --members");
     }
     for (const auto other : each.reached) {
-      if (responded.contains(other)) continue;
+      if (responded.contains(other) || without_replica.contains(other)) continue;
       return not_yet(who + " reaches node " + std::to_string(other) +
                      ": add it to --endpoints, or stop it if it has no data");
     }
@@ -91,31 +102,29 @@ raft::expected<survivor, failure> best_survivor(const survivors& all) {
 
 class rescue_run {
  public:
-  explicit rescue_run(session& s) : session_(s) {}
+  rescue_run(session& s, const rescue_arguments& given) : session_(s), given_(given) {}
 
-  outcome run(const rescue_arguments& given) {
+  outcome run() {
     const auto plan = with_retries([&] { return survey(); });
     if (!plan) return raft::unexpected<failure>(plan.error());
-    if (plan->empty()) return print_result({}, "nothing to do: every group has a quorum");
+    const auto& placement = plan->placement;
+    if (plan->groups.empty() && !placement.needs_reset()) {
+      warn_of_remains(placement);
+      return placement.abandoned.empty()
+                 ? print_result(*plan, "nothing to do: every group has a quorum")
+                 : without_survivors(placement);
+    }
     warn(*plan);
-    if (!given.is_confirmed) {
+    if (!given_.is_confirmed) {
       if (auto confirmed = confirm(*plan); !confirmed) return confirmed;
     }
-    for (const auto& each : *plan) {
-      const auto done = ask(each.endpoint, {"POST",
-                                            group_target(each.group) + "/rescue",
-                                            json{{"plan", each.plan}}.dump(),
-                                            {{"Content-Type", "application/json"}}});
-      if (!done) return unfinished(done.error());
-    }
-    for (const auto& each : *plan) {
-      const auto done = with_retries([&] { return accepts_writes(each); });
-      if (!done) return unfinished(done.error());
-    }
+    if (auto done = carry_out(*plan); !done) return unfinished(done.error());
+    if (!placement.abandoned.empty()) return without_survivors(placement);
     return print_result(
         *plan,
-        "rescued. Keep what is left of the lost nodes' data, which may have later writes. "
-        "Add nodes with empty data directories: troupectl member add");
+        std::string("rescued. Keep what is left of the lost nodes' data, which may have later "
+                    "writes. Add nodes with empty data directories: troupectl member add") +
+            (placement.is_enabled ? ". Then: troupectl placement resume" : ""));
   }
 
  private:
@@ -140,25 +149,90 @@ class rescue_run {
     return raft::unexpected<failure>(why);
   }
 
-  /// The best survivor of each group that has no quorum.
-  raft::expected<survivors, failure> survey() {
+  outcome carry_out(const rescue_plan& plan) {
+    auto rest = std::span(plan.groups);
+    if (!rest.empty() && rest.front().group == codec::directory_group_name) {
+      if (auto done = rescue_groups(rest.first(1)); !done) return done;
+      rest = rest.subspan(1);
+    }
+    if (!plan.placement.is_enabled) return rescue_groups(rest);
+    auto done = pause_for_rescue(session_, plan.lost());
+    if (done) done = rescue_groups(rest);
+    if (done) done = reset_after_rescue(session_, plan.placement, plan.lost());
+    return done;
+  }
+
+  [[nodiscard]] outcome rescue_groups(std::span<const survivor> plan) const {
+    for (const auto& each : plan) {
+      const auto done = ask(each.endpoint, {"POST",
+                                            group_target(each.group) + "/rescue",
+                                            json{{"plan", each.plan}}.dump(),
+                                            {{"Content-Type", "application/json"}}});
+      if (!done) return raft::unexpected<failure>(done.error());
+    }
+    for (const auto& each : plan) {
+      if (auto done = with_retries([&] { return accepts_writes(each); }); !done) return done;
+    }
+    return {};
+  }
+
+  raft::expected<rescue_plan, failure> survey() {
     const auto groups = groups_meant(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     auto endpoints = session_.client.endpoints();
     std::erase_if(endpoints, [&](const auto& endpoint) {
       return !session_.client.ask(endpoint, {"GET", "/health/live", {}, {}});
     });
-    survivors plan;
+    const auto placement = ask_for_remains(session_, endpoints, given_.choices);
+    if (!placement) return raft::unexpected<failure>(placement.error());
+    if (placement->is_enabled) return survey_placed(*placement, endpoints);
+    rescue_plan plan;
     for (const auto& group : *groups) {
       const auto best = survey(group, endpoints);
       if (!best) return raft::unexpected<failure>(best.error());
-      if (best->quorum != "present") plan.push_back(*best);
+      if (best->quorum != "present") plan.groups.push_back(*best);
+    }
+    // The nodes rescue the directory with any other group. The cluster may also have none.
+    if (plan.groups.empty()) {
+      const auto best = survey(std::string(codec::directory_group_name), endpoints);
+      if (best && best->quorum != "present") plan.groups.push_back(*best);
+    }
+    return plan;
+  }
+
+  [[nodiscard]] raft::expected<rescue_plan, failure> survey_placed(
+      const placement_remains& placement, const std::vector<std::string>& endpoints) const {
+    std::map<std::uint64_t, std::string> endpoint_of;
+    for (const auto& endpoint : endpoints) {
+      const auto node = ask(endpoint, {"GET", "/admin/v1/node", {}, {}});
+      if (!node) return raft::unexpected<failure>(node.error());
+      endpoint_of.emplace(node->at("id").get<std::uint64_t>(), endpoint);
+    }
+    rescue_plan plan{{}, placement};
+    const auto directory = survey(std::string(codec::directory_group_name), endpoints);
+    if (!directory) return raft::unexpected<failure>(directory.error());
+    if (directory->quorum != "present") plan.groups.push_back(*directory);
+    for (const auto node : placement.reached) {
+      if (endpoint_of.contains(node)) continue;
+      return not_yet("node " + std::to_string(node) + " is running: add it to --endpoints");
+    }
+    for (const auto& [group, nodes] : placement.groups) {
+      if (group == codec::directory_group_name || nodes.empty()) continue;
+      std::vector<std::string> holders;
+      auto others = placement.reached;
+      for (const auto node : nodes) {
+        if (others.erase(node) > 0) holders.push_back(endpoint_of.at(node));
+      }
+      const auto best = survey(group, holders, others);
+      if (!best) return raft::unexpected<failure>(best.error());
+      if (best->quorum != "present") plan.groups.push_back(*best);
     }
     return plan;
   }
 
   [[nodiscard]] raft::expected<survivor, failure> survey(
-      const std::string& group, const std::vector<std::string>& endpoints) const {
+      const std::string& group, const std::vector<std::string>& endpoints,
+      const node_numbers& without_replica = {}) const {
     survivors all;
     for (const auto& endpoint : endpoints) {
       const auto view = ask(endpoint, {"GET", group_target(group) + "/rescue", {}, {}});
@@ -176,18 +250,23 @@ class rescue_run {
       view->at("plan").get_to(each.plan);
       each.is_copy = view->value("copy", false);
     }
-    if (!all.empty()) return best_survivor(all);
+    if (!all.empty()) return best_survivor(all, without_replica);
     return raft::unexpected<failure>(
         {exit_refused, group + ": no endpoint is a member with data; see troupectl restore"});
   }
 
-  static void warn(const survivors& plan) {
+  static void warn(const rescue_plan& plan) {
     table lines({"GROUP", "KEEPS NODES", "REMOVES NODES", "LOG OF NODE", "LAST ENTRY"});
-    for (const auto& each : plan) {
+    for (const auto& each : plan.groups) {
       lines.add({each.group, nodes_text(each.reached), nodes_text(each.lost),
                  std::to_string(each.node), std::to_string(each.log_end.second)});
     }
     lines.print(std::cerr);
+    if (plan.placement.is_enabled) {
+      std::cerr << "\nPlacement will be paused, and these nodes removed from the cluster: "
+                << nodes_text(plan.lost()) << ".\n";
+      warn_of_remains(plan.placement);
+    }
     std::cerr
         << "\nWrites that only the removed nodes received will be lost, even acknowledged "
            "ones.\nThese nodes must never run with their data again: they would form a second "
@@ -195,7 +274,7 @@ class rescue_run {
   }
 
   /// The prompt may stay open for a long time, so check that the confirmed plan still holds.
-  outcome confirm(const survivors& plan) {
+  outcome confirm(const rescue_plan& plan) {
     std::cerr << "Type \"yes\" to remove them: " << std::flush;
     std::string answer;
     std::getline(std::cin, answer);
@@ -221,23 +300,30 @@ class rescue_run {
          why.message + ". Some groups may be rescued; run the command again"});
   }
 
-  [[nodiscard]] outcome print_result(const survivors& done, const std::string& text) const {
+  [[nodiscard]] outcome print_result(const rescue_plan& done, const std::string& text) const {
     auto groups = json::array();
-    for (const auto& each : done) {
+    for (const auto& each : done.groups) {
       groups.push_back({{"group", each.group},
                         {"members", each.reached},
                         {"lost", each.lost},
                         {"node", each.node},
                         {"last_index", each.log_end.second}});
     }
-    return report(session_, {{"groups", groups}}, text);
+    json all{{"groups", groups}};
+    if (done.placement.is_enabled) {
+      all.update({{"adopted", done.placement.adopted},
+                  {"unknown", done.placement.unknown},
+                  {"recreated", done.placement.recreated}});
+    }
+    return report(session_, all, text);
   }
 
   session& session_;
+  const rescue_arguments& given_;
 };
 
 outcome rescue_cluster(session& s, const rescue_arguments& given) {
-  return rescue_run(s).run(given);
+  return rescue_run(s, given).run();
 }
 
 }  // namespace
@@ -248,6 +334,10 @@ void add_rescue_command(CLI::App& app, command& selected) {
                   rescue_cluster);
   rescue->add_flag("--yes", given->is_confirmed,
                    "do not ask for confirmation, although writes may be lost");
+  rescue->add_flag("--adopt", given->choices.adopts,
+                   "add the groups that the directory does not know to it");
+  rescue->add_flag("--recreate-empty", given->choices.recreates,
+                   "replace each shard without survivors with an empty one; its data is lost");
 }
 
 }  // namespace troupe::apps

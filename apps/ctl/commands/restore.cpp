@@ -11,6 +11,7 @@
 #include <optional>
 #include <thread>
 
+#include "apps/ctl/backup/app_view.hpp"
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/terminal.hpp"
@@ -44,7 +45,7 @@ std::string left_out_warning(const std::string& group) {
   return "group " + group +
          " is not restored, because this cluster has no processor for it. Keep the file: once the "
          "nodes register it, restore it with --group " +
-         group;
+         std::string(codec::app_of_shard(group));
 }
 
 class restore_run {
@@ -59,6 +60,7 @@ class restore_run {
   restore_run& operator=(const restore_run&) = delete;
 
   outcome run() {
+    if (auto whole = check_whole_apps(given_.groups); !whole) return whole;
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
     struct stat found {};
     if (input_ < 0 || ::fstat(input_, &found) != 0) {
@@ -110,10 +112,14 @@ class restore_run {
     return password_ ? outcome() : no_password();
   }
 
+  /// The name of an app selects all of its shards.
+  static bool selects(const std::string& name, const std::string& group) {
+    return codec::stored_id_of(name) == codec::stored_id_of(codec::app_of_shard(group));
+  }
+
   [[nodiscard]] bool is_selected(const std::string& group) const {
-    return given_.groups.empty() ||
-           std::any_of(given_.groups.begin(), given_.groups.end(), [&](const auto& name) {
-             return codec::stored_id_of(name) == codec::stored_id_of(group);
+    return given_.groups.empty() || std::ranges::any_of(given_.groups, [&](const auto& name) {
+             return selects(name, group);
            });
   }
 
@@ -159,7 +165,10 @@ class restore_run {
         groups.push_back(group);
       }
     }
-    if (groups.empty() || groups.size() < given_.groups.size()) {
+    const auto is_saved = [&head](const std::string& name) {
+      return std::ranges::any_of(head.groups, [&](const auto& g) { return selects(name, g); });
+    };
+    if (groups.empty() || !std::ranges::all_of(given_.groups, is_saved)) {
       return backup_fails(exit_refused,
                           given_.file + " does not contain every group given with --group");
     }
@@ -167,12 +176,17 @@ class restore_run {
     backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), groups.dump()));
     // The cluster that was backed up ran without them, so this one may, too.
     if (given_.groups.empty()) optional_ = head.unregistered;
-    const auto wanted = json{
-        {"backup", backup_},
-        {"groups", std::move(groups)},
-        {"replace", given_.replace},
-        {"optional",
-         optional_}}.dump();
+    json body{{"backup", backup_},
+              {"groups", std::move(groups)},
+              {"replace", given_.replace},
+              {"optional", optional_}};
+    for (const auto& app : head.apps) {
+      if (!is_selected(app.name)) continue;
+      apps_.push_back(app.name);
+      body["apps"].push_back(
+          {{"name", app.name}, {"shards", app.shard_count}, {"version", app.version}});
+    }
+    const auto wanted = body.dump();
     auto [endpoints, is_in_progress, last] = candidates(backup_);
     // Waiting needs no token, and no token is valid on every node while their accounts differ.
     if (is_in_progress) {
@@ -265,6 +279,7 @@ class restore_run {
   /// From here on, the node continues on its own.
   outcome wait() {
     auto last_response = cluster_client::clock::now();
+    std::string last_obstacle;
     for (;;) {
       const auto shown = ask_for_json(session_, endpoint_, "/health/restore");
       const auto now = cluster_client::clock::now();
@@ -286,6 +301,10 @@ class restore_run {
         line_.show(shown.at("restored"), shown.at("groups"),
                    cell(shown.at("restored")) + " of " + cell(shown.at("groups")) +
                        " groups restored on all nodes, " + state);
+        // The node retries by itself, possibly for long.
+        const auto obstacle = shown.value("message", "");
+        if (!obstacle.empty() && obstacle != last_obstacle) print_warning("waiting: " + obstacle);
+        last_obstacle = obstacle;
       } else if (now - last_response > session_.client.timeout()) {
         return backup_fails(exit_outcome_unknown,
                             endpoint_ +
@@ -321,6 +340,10 @@ class restore_run {
     if (!left_out_.empty()) {
       summary += "; not restored: " + names_text(left_out_);
       more["not_restored"] = left_out_;
+    }
+    for (const auto& app : apps_) {
+      if (std::ranges::any_of(left_out_, [&](const auto& g) { return selects(app, g); })) continue;
+      summary += "; " + app + " is stopped until: troupectl app start " + app;
     }
     report_groups(session_, std::cout, saved_, sent_, summary, more);
     return check.verified;
@@ -358,6 +381,7 @@ class restore_run {
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
   std::string backup_;                 ///< identifies the backup and the chosen groups
+  std::vector<std::string> apps_;      ///< the selected ones with several shards
   std::vector<std::string> optional_;  ///< groups that the cluster need not have
   std::vector<std::string> left_out_;  ///< those of them that it does not have
   progress_line line_;
@@ -369,7 +393,7 @@ void add_restore_command(CLI::App& app, command& selected) {
   const auto given = std::make_shared<restore_arguments>();
   auto* restore = app.add_subcommand("restore", "restore a backup into a new cluster");
   restore->add_option("file", given->file, "backup file, or - for stdin")->required();
-  restore->add_option("--group", given->groups, "only this group; may be repeated")
+  restore->add_option("--group", given->groups, "only this group or app; may be repeated")
       ->allow_extra_args(false);
   restore->add_flag("--replace", given->replace,
                     "overwrite groups that already have data; that data is lost");

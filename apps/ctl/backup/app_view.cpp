@@ -1,0 +1,75 @@
+#include "apps/ctl/backup/app_view.hpp"
+
+#include "apps/ctl/backup/file.hpp"
+#include "codec/bounded_json.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::apps {
+
+raft::expected<shard_counts, failure> ask_shard_counts(session& s) {
+  const http_request request{"GET", "/admin/v1/shard-counts", {}, {}};
+  shard_counts counts;
+  failure last;
+  bool has_response = false;
+  // All endpoints, because one may be behind, or run a release without this route.
+  for (const auto& endpoint : s.client.endpoints()) {
+    const auto answer = s.client.ask(endpoint, request);
+    if (!answer || (answer->status != 200 && answer->status != 404)) {
+      last = answer ? failure_of(request, *answer) : answer.error();
+      continue;
+    }
+    has_response = true;
+    const auto body = read_json<nlohmann::json>(answer->body).value;
+    if (body.contains("apps")) counts.merge(body.at("apps").get<shard_counts>());
+  }
+  if (!has_response) return raft::unexpected(last);
+  return counts;
+}
+
+outcome check_whole_apps(const std::vector<std::string>& groups) {
+  for (const auto& name : groups) {
+    if (const auto app = codec::app_of_shard(name); app != name) {
+      return backup_fails(exit_refused, name + " is one shard, and an app's shards belong " +
+                                            "together: use --group " + std::string(app));
+    }
+  }
+  return {};
+}
+
+raft::expected<std::unique_ptr<app_view>, failure> app_view::pin(session& s,
+                                                                 const std::string& app) {
+  auto pinned =
+      send_for_json(s, {"POST", "/admin/v1/apps/" + http::percent_encode(app) + "/views", {}, {}});
+  if (pinned) return std::make_unique<app_view>(s, app, *pinned);
+  auto why = pinned.error();
+  if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
+  why.message = "app " + app + " was not saved: " + why.message;
+  return raft::unexpected(why);
+}
+
+app_view::app_view(session& s, std::string app_name, const nlohmann::json& pinned)
+    : app{std::move(app_name), static_cast<std::uint32_t>(pinned.at("nodes").size()),
+          pinned.at("version").get<std::uint32_t>()},
+      held_ms(pinned.at("held_ms").get<std::uint64_t>()),
+      is_registered(pinned.at("registered").get<bool>()),
+      session_(s),
+      target_("/admin/v1/views/" + http::percent_encode(pinned.at("view").get<std::string>())),
+      nodes_(pinned.at("nodes").get<std::vector<std::uint64_t>>()) {}
+
+app_view::~app_view() {
+  static_cast<void>(session_.client.send({"DELETE", target_, {}, {}}));
+}
+
+std::string app_view::part_target(std::uint32_t shard) const {
+  return target_ + "?node=" + std::to_string(nodes_.at(shard)) + "&shard=" + std::to_string(shard) +
+         "&part=";
+}
+
+void app_view::keep() {
+  constexpr std::chrono::seconds interval{15};
+  if (cluster_client::clock::now() < kept_ + interval) return;
+  kept_ = cluster_client::clock::now();
+  static_cast<void>(session_.client.send({"PUT", target_, {}, {}}));
+}
+
+}  // namespace troupe::apps

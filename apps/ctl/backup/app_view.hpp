@@ -1,0 +1,48 @@
+// app_view: the pinned states of all shards of an app, from which a backup reads. The nodes drop it
+// when this object is destroyed, or else after a minute. Independent of the backup file.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "apps/ctl/commands.hpp"
+#include "codec/backup_format.hpp"
+
+namespace troupe::apps {
+
+using shard_counts = std::map<std::string, std::uint32_t>;
+
+/// Of the apps in the directory; none in a cluster without one.
+raft::expected<shard_counts, failure> ask_shard_counts(session& s);
+
+/// Rejects the name of a single shard, which is consistent only with all others.
+outcome check_whole_apps(const std::vector<std::string>& groups);
+
+class app_view {
+ public:
+  static raft::expected<std::unique_ptr<app_view>, failure> pin(session& s, const std::string& app);
+  app_view(session& s, std::string app_name, const nlohmann::json& pinned);
+  ~app_view();
+  app_view(const app_view&) = delete;
+  app_view& operator=(const app_view&) = delete;
+
+  /// Append a part's number to it.
+  [[nodiscard]] std::string part_target(std::uint32_t shard) const;
+  /// Call it often: it sends a request only when one is due.
+  void keep();
+
+  const codec::backup_app app;
+  const std::uint64_t held_ms;
+  const bool is_registered;
+
+ private:
+  session& session_;
+  std::string target_;
+  std::vector<std::uint64_t> nodes_;
+  cluster_client::clock::time_point kept_ = cluster_client::clock::now();
+};
+
+}  // namespace troupe::apps

@@ -1,0 +1,296 @@
+#include "durable/backup/app_views.hpp"
+
+#include <algorithm>
+#include <map>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "codec/group_name.hpp"
+#include "durable/shard/channel_check.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/node_internals.hpp"
+#include "groups/replicas/problems.hpp"
+
+namespace troupe::durable {
+namespace {
+
+using groups::call_message;
+using groups::call_result;
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+constexpr int view_attempts_max = 4;
+/// For the messages of resync_command to arrive.
+constexpr milliseconds view_attempt_pause{500};
+constexpr milliseconds shard_request_timeout{3'000};
+/// A replica that has not applied the hold by then is passed over.
+constexpr milliseconds pin_catch_up_timeout{500};
+constexpr milliseconds pin_call_timeout{2'000};
+
+bool is_healthy_replica(const groups::group_entry& entry) {
+  return held_up(entry).empty() && !groups::is_out_of_service(entry.monitor()->state());
+}
+
+nlohmann::json describe_pinned(const pinned_shard& shard) {
+  auto channels = nlohmann::json::array();
+  for (const auto& c : shard.channels().channels) {
+    channels.push_back({c.peer, c.sent, c.acknowledged, c.received});
+  }
+  return {{"version", shard.version()}, {"channels", std::move(channels)}};
+}
+
+channels_reply channels_in(const nlohmann::json& shard, shard_place place) {
+  channels_reply all{place};
+  for (const auto& c : shard.at("channels")) {
+    all.channels.push_back({c.at(0).get<std::uint32_t>(), c.at(1).get<std::uint64_t>(),
+                            c.at(2).get<std::uint64_t>(), c.at(3).get<std::uint64_t>()});
+  }
+  return all;
+}
+
+}  // namespace
+
+/// Holds, pins, releases and checks once.
+class app_views::attempt {
+ public:
+  attempt(const app_views& views, const placement::directory& cluster,
+          const placement::app_record& app)
+      : views_(views) {
+    std::random_device random;
+    view.name = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
+    view.holders.resize(app.shard_count);
+    view.is_registered = std::ranges::any_of(cluster.nodes, [&](const auto& node) {
+      return node.second.description.supported.contains(app.name);
+    });
+    const auto reached = views.calls_.reached();
+    for (std::uint32_t i = 0; i < app.shard_count; ++i) {
+      auto& shard = shards_.emplace_back();
+      shard.name = codec::shard_group_name(app.name, i, app.shard_count);
+      const auto* const id = placement::lookup(cluster.group_ids, shard.name);
+      if (id == nullptr) continue;
+      shard.id = *id;
+      for (const auto node : cluster.groups.at(*id).possible_voters) {
+        if (!placement::has(reached, node)) continue;
+        const bool is_local = node == views.calls_.self();
+        shard.candidates.insert(is_local ? shard.candidates.begin() : shard.candidates.end(), node);
+      }
+    }
+  }
+
+  /// The channels that do not fit together.
+  raft::expected<std::vector<broken_channel>, error> run() {
+    auto why = view.is_registered ? pin_while_held() : pin_all();
+    if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+    std::vector<channels_reply> channels(shards_.size());
+    std::map<raft::node_id, std::vector<std::uint32_t>> held_by;
+    for (std::uint32_t i = 0; i < count(); ++i) held_by[view.holders[i]].push_back(i);
+    for (const auto& [holder, numbers] : held_by) {
+      const call_message request{{{"ask", "channels"}, {"view", view.name}, {"shards", numbers}}};
+      const auto reply = views_.calls_.start(holder, request).wait();
+      if (!reply) return raft::unexpected(reply.error());
+      for (const auto i : numbers) {
+        const auto& shard = reply->fields.at(std::to_string(i));
+        channels[i] = channels_in(shard, {i, count()});
+        view.version = std::max(view.version, shard.at("version").get<std::uint32_t>());
+      }
+    }
+    return broken_channels(channels);
+  }
+
+  /// A rescue breaks a channel until its next message, and an idle one would never get any.
+  void resync(const std::vector<broken_channel>& broken) const {
+    for (const auto& [from, to] : broken) {
+      views_.node_->group(shards_[from].name)
+          .propose(raft::bytes(encode(resync_command{to})), {}, [](const result&) {});
+    }
+  }
+
+  app_view view;
+
+ private:
+  struct wanted_shard {
+    std::string name;
+    raft::group_id id;
+    placement::node_list candidates;  ///< not tried yet, best first
+    raft::log_index held_at;
+  };
+
+  [[nodiscard]] std::uint32_t count() const { return static_cast<std::uint32_t>(shards_.size()); }
+
+  error pin_while_held() {
+    // A shard without a leader must not keep the others held.
+    auto why = ask_all(encode(status_query{}), false);
+    if (why.code != error_code::ok) return why;
+    const auto begun = steady_clock::now();
+    why = ask_all(encode(hold_command{}), true);
+    if (why.code == error_code::ok) why = pin_all();
+    // A hold that is not released lapses.
+    static_cast<void>(ask_all(encode(release_command{}), true));
+    view.held = std::chrono::ceil<milliseconds>(steady_clock::now() - begun);
+    return why;
+  }
+
+  /// Returns the first error, once all shards have replied.
+  error ask_all(const std::string& request, bool is_command) {
+    std::vector<groups::awaited<result>> replies(shards_.size());
+    for (std::uint32_t i = 0; i < count(); ++i) {
+      const auto group = views_.node_->group(shards_[i].name);
+      const raft::bytes bytes{std::string(request)};
+      if (is_command) {
+        group.propose(bytes, {shard_request_timeout, {}}, replies[i].taker());
+      } else {
+        group.query(bytes, {shard_request_timeout}, replies[i].taker());
+      }
+    }
+    error first;
+    for (std::uint32_t i = 0; i < count(); ++i) {
+      const auto reply = replies[i].wait(raft::unexpected(groups::no_response()));
+      if (reply) shards_[i].held_at = reply->index;
+      if (!reply && first.code == error_code::ok) first = missing(i, reply.error().message);
+    }
+    return first;
+  }
+
+  /// Asks the next candidate of each shard that is not pinned yet, until all are.
+  error pin_all() {
+    for (;;) {
+      std::map<raft::node_id, nlohmann::json> asked;
+      for (std::uint32_t i = 0; i < count(); ++i) {
+        auto& shard = shards_[i];
+        if (!view.holders[i].is_none()) continue;
+        if (shard.candidates.empty()) return missing(i, "no replica is healthy and up to date");
+        asked[shard.candidates.front()].push_back(
+            {{"shard", i}, {"id", shard.id.value()}, {"index", shard.held_at.value()}});
+        shard.candidates.erase(shard.candidates.begin());
+      }
+      if (asked.empty()) return {};
+      std::map<raft::node_id, groups::pending_call> calls;
+      for (const auto& [node, shards] : asked) {
+        const call_message request{{{"ask", "pin"}, {"view", view.name}, {"shards", shards}}};
+        calls.emplace(node, views_.calls_.start(node, request, pin_call_timeout));
+      }
+      for (auto& [node, call] : calls) {
+        const auto reply = call.wait();
+        if (!reply) continue;
+        for (const auto& i : reply->fields.at("pinned"))
+          view.holders.at(i.get<std::size_t>()) = node;
+      }
+    }
+  }
+
+  [[nodiscard]] error missing(std::uint32_t shard, const std::string& why) const {
+    return {error_code::no_leader, "shard " + shards_[shard].name + " cannot be saved: " + why, {}};
+  }
+
+  const app_views& views_;
+  std::vector<wanted_shard> shards_;
+};
+
+app_views::app_views(std::shared_ptr<node> running)
+    : node_(std::move(running)),
+      calls_(*node_, "#views", [this](const call_message& m) { return answer(m); }) {}
+
+void app_views::stop() {
+  calls_.stop();
+  local_.clear();
+}
+
+raft::expected<app_view, error> app_views::pin(const std::string& app) {
+  milliseconds held{};
+  for (int attempts = 1;; ++attempts) {
+    const auto& directory = node_->inside().cluster;
+    const auto cluster = directory ? directory->snapshot() : nullptr;
+    const auto* const record = cluster ? placement::lookup(cluster->apps, app) : nullptr;
+    if (record == nullptr) {
+      return raft::unexpected(error{error_code::unknown_group, "there is no app " + app, {}});
+    }
+    attempt next(*this, *cluster, *record);
+    const auto broken = next.run();
+    held = next.view.held = std::max(held, next.view.held);
+    if (broken && broken->empty()) return std::move(next.view);
+    drop(next.view.name);
+    if (!broken) return raft::unexpected(broken.error());
+    if (attempts == view_attempts_max) {
+      return raft::unexpected(
+          error{error_code::refused,
+                "app " + app + ": shards " + std::to_string(broken->front().from) + " and " +
+                    std::to_string(broken->front().to) +
+                    " disagree on their messages, so a restore would lose or repeat some. Check "
+                    "that the app runs and no other backup does, and try again",
+                {}});
+    }
+    next.resync(*broken);
+    std::this_thread::sleep_for(view_attempt_pause);
+  }
+}
+
+raft::expected<std::string, error> app_views::part(const std::string& view, raft::node_id holder,
+                                                   std::uint32_t shard,
+                                                   std::uint64_t number) const {
+  const call_message request{{{"ask", "part"}, {"view", view}, {"shard", shard}, {"part", number}}};
+  auto reply = calls_.start(holder, request).wait();
+  if (!reply) return raft::unexpected(reply.error());
+  return std::move(reply->bytes);
+}
+
+void app_views::tell_all(const char* ask, const std::string& view) const {
+  std::vector<groups::pending_call> calls;
+  for (const auto id : calls_.reached()) {
+    calls.push_back(calls_.start(id, {{{"ask", ask}, {"view", view}}}, pin_call_timeout));
+  }
+  for (auto& call : calls) static_cast<void>(call.wait());
+}
+
+// ---- on the nodes that hold the shards ---------------------------------------------------------
+
+call_result app_views::answer(const call_message& request) {
+  const auto& fields = request.fields;
+  const auto& ask = fields.at("ask");
+  const auto view = fields.at("view").get<std::string>();
+  const error expired{error_code::invalid_argument, "the view does not exist or has expired", {}};
+  if (ask == "pin") return pin_here(view, fields.at("shards"));
+  call_message reply;
+  if (ask == "part") {
+    const auto shard = local_.find(view, fields.at("shard").get<std::uint32_t>());
+    if (!shard) return raft::unexpected(expired);
+    auto part = shard->part(fields.at("part").get<std::uint64_t>());
+    if (!part) return raft::unexpected(part.error());
+    reply.bytes = *std::move(part);
+  } else if (ask == "channels") {
+    for (const auto i : fields.at("shards").get<std::vector<std::uint32_t>>()) {
+      const auto shard = local_.find(view, i);
+      if (!shard) return raft::unexpected(expired);
+      reply.fields[std::to_string(i)] = describe_pinned(*shard);
+    }
+  } else if (ask == "keep") {
+    local_.find(view, 0);
+  } else {
+    local_.drop(view);
+  }
+  return reply;
+}
+
+call_result app_views::pin_here(const std::string& view, const nlohmann::json& shards) {
+  const auto& parts = node_->inside();
+  const auto end = steady_clock::now() + pin_catch_up_timeout;
+  auto pinned = nlohmann::json::array();
+  for (const auto& shard : shards) {
+    const raft::group_id id{shard.at("id").get<std::uint64_t>()};
+    const raft::log_index held_at{shard.at("index").get<std::uint64_t>()};
+    if (const auto entry = parts.groups->find(id); entry && !is_healthy_replica(*entry)) continue;
+    auto state = parts.states->pin(id);
+    while (state && state->point.index < held_at && steady_clock::now() < end) {
+      std::this_thread::sleep_for(milliseconds{2});
+      state = parts.states->pin(id);
+    }
+    if (!state || state->point.index < held_at) continue;
+    const auto number = shard.at("shard").get<std::uint32_t>();
+    if (local_.add(view, number, std::make_shared<pinned_shard>(id, *std::move(state)))) {
+      pinned.push_back(number);
+    }
+  }
+  return call_message{{{"pinned", std::move(pinned)}}};
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,142 @@
+#include "durable/backup/shard_views.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "durable/shard/channel_check.hpp"
+#include "durable/shard/rows.hpp"
+#include "groups/backup/backup_exports.hpp"
+#include "persistence/database/cluster_records.hpp"
+
+namespace troupe::durable {
+namespace {
+
+using groups::part_kind;
+
+constexpr char data_space = static_cast<char>(persistence::state_space::data);
+constexpr char own_space = static_cast<char>(persistence::state_space::own);
+
+/// The processor's keys of a pinned state.
+class pinned_rows final : public state_view {
+ public:
+  explicit pinned_rows(const state_view& all) : all_(all) {}
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    auto value = all_.get(whole(key));
+    check();
+    return value;
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    all_.scan(whole(prefix), whole(from), [&](std::string_view key, std::string_view value) {
+      return visit(key.substr(1), value);
+    });
+    check();
+  }
+
+ private:
+  static std::string whole(std::string_view key) { return data_space + std::string(key); }
+  void check() const {
+    if (const auto read = all_.read_status(); !read.ok()) throw std::runtime_error(read.message());
+  }
+
+  const state_view& all_;
+};
+
+std::string stopped_shard_row(std::string_view value) {
+  auto record = decode_row<shard_record>(value);
+  record.status.origin = backup_origin;
+  record.status.held_until_ms = 0;
+  // A shard that has only stored its schema would run in any cluster.
+  record.status.position = std::max<std::uint64_t>(record.status.position, 2);
+  return encode_fields(record);
+}
+
+}  // namespace
+
+channels_reply pinned_shard::channels() const {
+  return read_channels(pinned_rows(*state_.records));
+}
+
+std::uint32_t pinned_shard::version() const {
+  return load_shard(pinned_rows(*state_.records)).status.version;
+}
+
+raft::expected<std::string, error> pinned_shard::part(std::uint64_t number) {
+  const std::lock_guard lock(guard_);
+  if (next_ > 0 && number == next_ - 1) return last_;
+  if (number != next_ || last_.starts_with(static_cast<char>(part_kind::end))) {
+    return raft::unexpected(
+        error{error_code::invalid_argument, "part: parts must be read in order", {}});
+  }
+  auto made = next_part();
+  if (const auto read = state_.records->read_status(); !read.ok()) {
+    return raft::unexpected(error{error_code::storage_failed, read.message(), {}});
+  }
+  ++next_;
+  return last_ = std::move(made);
+}
+
+std::string pinned_shard::next_part() {
+  if (next_ == 0) {
+    return part_of_numbers(part_kind::group, state_.point.index.value(), state_.point.term.value());
+  }
+  const auto shard_key = data_space + row_key(row_kind::shard);
+  std::string part(1, static_cast<char>(part_kind::records));
+  const auto from = from_;
+  state_.records->scan({}, from, [&](std::string_view key, std::string_view value) {
+    from_.assign(key).push_back('\0');
+    const auto stopped = key == shard_key ? stopped_shard_row(value) : std::string();
+    const codec::backup_record r{key.front(), key.substr(1), stopped.empty() ? value : stopped};
+    if ((r.space == data_space || r.space == own_space) &&
+        !persistence::tells_of_cluster(group_, r)) {
+      sum_.add(r);
+      codec::append_record(part, r);
+    }
+    return part.size() < codec::backup_frame_bytes;
+  });
+  return part.size() > 1 ? part : part_of_numbers(part_kind::end, sum_.records(), sum_.hash());
+}
+
+bool shard_views::add(const std::string& view, std::uint32_t shard,
+                      std::shared_ptr<pinned_shard> pinned) {
+  const std::lock_guard lock(guard_);
+  if (views_.size() >= views_max && !views_.contains(view)) return false;
+  auto& kept = views_[view];
+  kept.used = std::chrono::steady_clock::now();
+  kept.shards.insert_or_assign(shard, std::move(pinned));
+  if (!expiry_.joinable()) {
+    expiry_ = std::jthread([this](const std::stop_token& stop) { drop_idle(stop); });
+  }
+  return true;
+}
+
+std::shared_ptr<pinned_shard> shard_views::find(const std::string& view, std::uint32_t shard) {
+  const std::lock_guard lock(guard_);
+  const auto kept = views_.find(view);
+  if (kept == views_.end()) return nullptr;
+  kept->second.used = std::chrono::steady_clock::now();
+  const auto found = kept->second.shards.find(shard);
+  return found == kept->second.shards.end() ? nullptr : found->second;
+}
+
+void shard_views::drop(const std::string& view) {
+  const std::lock_guard lock(guard_);
+  views_.erase(view);
+}
+
+void shard_views::clear() {
+  const std::lock_guard lock(guard_);
+  views_.clear();
+}
+
+void shard_views::drop_idle(const std::stop_token& stop) {
+  std::unique_lock lock(guard_);
+  while (!stopped_.wait_for(lock, stop, idle_timeout_ / 2, [&] { return stop.stop_requested(); })) {
+    const auto now = std::chrono::steady_clock::now();
+    std::erase_if(views_, [&](const auto& view) { return view.second.used + idle_timeout_ < now; });
+  }
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,59 @@
+// cluster_rescue: the steps of a rescue that concern the directory. Independent of HTTP, and of
+// which survivor of any other group is the best. See docs/internals/backup.md.
+//
+// Thread-safe. All functions block, and may be repeated.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "groups/backup/node_calls.hpp"
+#include "groups/backup/rescue.hpp"
+#include "groups/backup/rescue_plan.hpp"
+
+namespace troupe::groups {
+
+class cluster_directory;
+
+struct rescue_survey {
+  placement::placement_mode mode = placement::placement_mode::disabled;
+  placement::node_list reached{};
+  placement::node_list given_up{};  ///< by a rescue that has not removed them yet
+  cluster_remains remains{};        ///< empty while placement is disabled
+};
+
+class cluster_rescue {
+ public:
+  explicit cluster_rescue(std::shared_ptr<node> running);
+
+  /// Like troupe::rescue(). While placement is disabled, first rescues the directory, which callers
+  /// need not know. While it is running, only the directory can be rescued.
+  rescue_result rescue_group(const std::string& group, const std::string& plan);
+
+  /// Asks every node that this one reaches. Needs no quorum.
+  raft::expected<rescue_survey, error> survey();
+  /// Once the directory has a quorum: pauses placement, and marks the nodes as down and draining.
+  error give_up(const placement::node_list& lost);
+  /// Once the other groups have one; see commands_after_rescue().
+  error reset_placement(const rescue_choices& chosen);
+  /// Returns the nodes that some group still counts on.
+  raft::expected<placement::node_list, error> remove(const placement::node_list& lost);
+
+  void stop() { calls_.stop(); }
+
+ private:
+  [[nodiscard]] rescue_result rescue_here(const std::string& group, std::string plan) const;
+  [[nodiscard]] error prepare_directory();
+  [[nodiscard]] error try_directory_rescue();
+  [[nodiscard]] raft::expected<cluster_remains, error> remains(const placement::directory& state);
+  [[nodiscard]] error propose_all(const std::vector<placement::command>& commands) const;
+  [[nodiscard]] error catch_up() const;
+  [[nodiscard]] call_result directory_view(const std::string& plan) const;
+  [[nodiscard]] call_result local_replicas() const;
+
+  std::shared_ptr<node> node_;
+  std::shared_ptr<cluster_directory> directory_;
+  node_calls calls_;  ///< last: its handlers use the others
+};
+
+}  // namespace troupe::groups

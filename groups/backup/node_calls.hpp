@@ -1,0 +1,78 @@
+// node_calls: requests between the backup, restore and rescue code of different nodes, whose
+// handlers may block. Independent of what they ask. See docs/internals/backup.md.
+//
+// Thread-safe. Bound: that of lazy_work; beyond it a request fails with overloaded.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "groups/backup/awaited.hpp"
+#include "raft/types.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::groups {
+
+class lazy_work;
+class neighbours;
+
+/// A request or its reply. On the wire: the fields as JSON, a line feed, and the bytes.
+struct call_message {
+  nlohmann::json fields = nlohmann::json::object();
+  std::string bytes{};
+};
+using call_result = raft::expected<call_message, error>;
+
+class pending_call {
+ public:
+  /// Call it once. The message of an error names the node.
+  call_result wait();
+
+ private:
+  friend class node_calls;
+  raft::node_id node_;
+  std::chrono::milliseconds timeout_{};
+  awaited<result> reply_;
+};
+
+class node_calls {
+ public:
+  /// An exception, as for a missing field, rejects the request.
+  using handler = std::function<call_result(const call_message&)>;
+
+  /// `part` starts with '#'.
+  node_calls(node& running, std::string part, handler answer);
+  ~node_calls() { stop(); }
+  node_calls(const node_calls&) = delete;
+  node_calls& operator=(const node_calls&) = delete;
+
+  /// `to` may be this node.
+  [[nodiscard]] pending_call start(raft::node_id to, const call_message& request,
+                                   std::chrono::milliseconds timeout = std::chrono::seconds{
+                                       10}) const;
+  [[nodiscard]] raft::node_id self() const { return self_; }
+  /// This node and those that it is connected to, sorted.
+  [[nodiscard]] std::vector<raft::node_id> reached() const;
+  /// Waits for the running handlers, and rejects later requests.
+  void stop();
+
+ private:
+  raft::node_id self_;
+  std::shared_ptr<neighbours> peers_;
+  std::string part_;
+  std::shared_ptr<lazy_work> work_;
+};
+
+nlohmann::json json_of(const std::vector<raft::node_id>& nodes);
+/// Sorted and without duplicates. Throws unless `list` is an array of numbers.
+std::vector<raft::node_id> nodes_in(const nlohmann::json& list);
+
+}  // namespace troupe::groups

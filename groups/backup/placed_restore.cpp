@@ -1,0 +1,188 @@
+#include "groups/backup/placed_restore.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "codec/checksum.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/node_internals.hpp"
+
+namespace troupe::groups {
+namespace {
+
+call_result reply_with(const error& why) {
+  return why.code == error_code::ok ? call_result(call_message{}) : raft::unexpected(why);
+}
+
+error error_of(const call_result& reply) {
+  return reply ? error{} : reply.error();
+}
+
+error unreadable_backup(std::string why) {
+  return {error_code::storage_failed, std::move(why), {}};
+}
+
+}  // namespace
+
+placed_restore::placed_restore(std::shared_ptr<node> running, std::shared_ptr<state_copies> states)
+    : node_(std::move(running)),
+      directory_(node_->inside().cluster),
+      own_share_(node_, states, states->lasting_directory() + "/share"),
+      calls_(*node_, "#restore", [this](const call_message& m) { return answer(m); }) {}
+
+void placed_restore::stop() {
+  stopping_ = true;
+  calls_.stop();
+  own_share_.stop();
+}
+
+std::shared_ptr<const placement::directory> placed_restore::directory() const {
+  return directory_ ? directory_->snapshot() : std::make_shared<placement::directory>();
+}
+
+error placed_restore::objection_to(const std::vector<std::string>& groups, bool replace) const {
+  const auto state = directory();
+  const auto shares = share_out(*state, groups, calls_.self());
+  if (!shares) return shares.error();
+  const auto reached = calls_.reached();
+  for (const auto& name : groups) {
+    for (const auto id : state->groups.at(state->group_ids.at(name)).desired.voters) {
+      if (placement::has(reached, id)) continue;
+      return {error_code::refused,
+              "node " + to_string(id) + " votes in group " + name +
+                  " and is down: start it, or wait until its replicas are replaced",
+              {}};
+    }
+  }
+  if (replace) return {};
+  std::vector<pending_call> checks;
+  for (const auto& [id, names] : *shares) {
+    checks.push_back(calls_.start(id, {{{"ask", "check"}, {"groups", names}}}));
+  }
+  for (auto& check : checks) {
+    if (const auto reply = check.wait(); !reply) return reply.error();
+  }
+  return {};
+}
+
+error placed_restore::set_paused(bool is_paused) const {
+  awaited<directory_result> done;
+  directory_->propose(placement::set_paused{is_paused}, {}, done.taker());
+  return done.wait({no_response(), std::nullopt}).why;
+}
+
+raft::expected<std::vector<restored_group>, error> placed_restore::advance(
+    const restore_plan& plan, const std::string& file) {
+  awaited<error> caught_up;
+  directory_->catch_up(caught_up.taker());
+  if (auto why = caught_up.wait(no_response()); why.code != error_code::ok) {
+    return raft::unexpected(std::move(why));
+  }
+  const auto state = directory();
+  std::vector<restored_group> done;
+  if (state->mode != placement::placement_mode::paused) {
+    if (auto why = set_paused(true); why.code != error_code::ok) return raft::unexpected(why);
+    return done;
+  }
+  std::vector<std::string> names;
+  for (const auto& group : plan.groups) names.push_back(group.name);
+  const auto shares = share_out(*state, names, calls_.self());
+  if (!shares) return raft::unexpected(shares.error());
+  for (const auto& name : names) {
+    if (state->groups.at(state->group_ids.at(name)).is_converged) continue;
+    return raft::unexpected(error{error_code::change_pending, name + " is being moved", {}});
+  }
+  for (const auto& [id, groups] : *shares) {
+    // An operator's move changes the shares, and then each of the changed ones is restored again.
+    const auto name = codec::checksum64(plan.attempt, nlohmann::json(groups).dump());
+    const wanted_restore share{std::to_string(name), groups, true};
+    const auto reply = calls_.start(id, {{{"ask", "progress"}, {"backup", share.backup}}}).wait();
+    if (!reply) return raft::unexpected(reply.error());
+    if (!reply->bytes.empty()) {
+      const auto restored = decode_plan(reply->bytes);
+      if (!restored) return raft::unexpected(unreadable_backup(restored.error()));
+      done.insert(done.end(), restored->groups.begin(), restored->groups.end());
+    } else if (reply->fields.at("busy") == false) {
+      if (auto why = send(id, share, file); why.code != error_code::ok)
+        return raft::unexpected(why);
+      if (reply->fields.at("failure").empty()) continue;
+      return raft::unexpected(unreadable_backup(reply->fields.at("failure")[0].get<std::string>()));
+    }
+  }
+  if (done.size() == plan.groups.size() && plan.resumes_placement) {
+    if (auto why = set_paused(false); why.code != error_code::ok) return raft::unexpected(why);
+  }
+  return done;
+}
+
+/// Uploads a backup that has only the share's groups.
+error placed_restore::send(raft::node_id to, const wanted_restore& share,
+                           const std::string& file) const {
+  const std::set<std::string> names(share.groups.begin(), share.groups.end());
+  auto reader = read_backup_file(file);
+  auto head = reader.begin();
+  if (!head) return unreadable_backup(head.error());
+  std::erase_if(head->groups, [&](const auto& saved) {
+    return std::ranges::none_of(names, [&](const auto& name) { return is_saved_as(name, saved); });
+  });
+  const auto ask = [&](nlohmann::json fields, std::string bytes = {}) {
+    if (stopping_) return error{error_code::shutting_down, "the node is stopping", {}};
+    return error_of(calls_.start(to, {std::move(fields), std::move(bytes)}).wait());
+  };
+  auto why = ask({{"ask", "begin"}, {"backup", share.backup}, {"groups", share.groups}});
+  std::uint64_t offset = 0;
+  const auto upload = [&](std::string_view bytes) {
+    while (why.code == error_code::ok && !bytes.empty()) {
+      const auto piece = bytes.substr(0, 2 * codec::backup_frame_bytes);
+      why = ask({{"ask", "take"}, {"offset", offset}}, std::string(piece));
+      offset += piece.size();
+      bytes.remove_prefix(piece.size());
+    }
+  };
+  codec::backup_writer writer;
+  upload(writer.begin(*head));
+  for (auto next = head->groups.begin(); next != head->groups.end();) {
+    const auto saved = reader.next_group();
+    if (!saved) return unreadable_backup(saved.error());
+    if ((*saved)->name != *next) continue;
+    ++next;
+    upload(writer.begin_group(**saved));
+    for (bool has_more = true; has_more;) {
+      if (why.code != error_code::ok) return why;
+      std::string records;
+      const auto more = reader.next_records([&](const auto& r) { append_record(records, r); });
+      if (!more) return unreadable_backup(more.error());
+      has_more = *more;
+      upload(has_more ? writer.records(records)
+                      : writer.end_group(reader.sum().records(), reader.sum().hash()));
+    }
+  }
+  upload(writer.end());
+  return why.code == error_code::ok ? ask({{"ask", "commit"}}) : why;
+}
+
+call_result placed_restore::answer(const call_message& request) {
+  const auto& fields = request.fields;
+  const auto& ask = fields.at("ask");
+  if (ask == "take") {
+    return reply_with(own_share_.take(fields.at("offset").get<std::uint64_t>(), request.bytes));
+  }
+  if (ask == "commit") return reply_with(own_share_.commit());
+  const auto groups = fields.value("groups", std::vector<std::string>{});
+  if (ask == "check") return reply_with(own_share_.objection_to(groups, false));
+  const auto backup = fields.at("backup").get<std::string>();
+  if (ask == "begin") {
+    const auto begun = own_share_.begin({backup, groups, true});
+    return reply_with(begun ? error{} : begun.error());
+  }
+  // In this order, so that a restore that ends meanwhile is not taken for one that never began.
+  const auto now = own_share_.progress();
+  const auto last = own_share_.last_plan();
+  auto failure = nlohmann::json::array();
+  if (now.state == restore_state::failed && now.backup == backup) failure.push_back(now.why);
+  return call_message{{{"busy", now.is_busy()}, {"failure", std::move(failure)}},
+                      last && last->backup == backup ? encode_plan(*last) : std::string()};
+}
+
+}  // namespace troupe::groups

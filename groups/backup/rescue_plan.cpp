@@ -1,0 +1,93 @@
+#include "groups/backup/rescue_plan.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::groups {
+namespace {
+
+using placement::node_list;
+
+bool is_chosen(const std::vector<std::string>& names, const std::string& name) {
+  return std::ranges::find(names, name) != names.end();
+}
+
+/// Of a joint configuration, the voters of both halves stay voters.
+raft::configuration without_lost(const placement::directory& state,
+                                 const raft::configuration& peers, const node_list& lost) {
+  raft::configuration left;
+  for (const auto id : peers.members()) {
+    if (placement::has(lost, id) || !state.nodes.contains(id)) continue;
+    (peers.is_voter(id) ? left.voters : left.learners).push_back(id);
+  }
+  return left;
+}
+
+/// The planner corrects zones and load later. `turn` spreads several shards meanwhile.
+node_list voters_of_recreated(const placement::directory& state, const std::string& app,
+                              const node_list& reached, std::size_t turn) {
+  node_list able;
+  for (const auto& [id, node] : state.nodes) {
+    if (placement::has(reached, id) && !node.is_draining &&
+        node.supports(app, state.apps.at(app).active_version)) {
+      able.push_back(id);
+    }
+  }
+  node_list voters;
+  for (std::size_t i = 0; i < std::min<std::size_t>(state.replicas, able.size()); ++i) {
+    voters = placement::with(std::move(voters), able[(turn + i) % able.size()]);
+  }
+  return voters;
+}
+
+}  // namespace
+
+cluster_remains find_remains(const placement::directory& state,
+                             const std::vector<surviving_replica>& replicas) {
+  std::map<raft::group_id, surviving_group> by_id;
+  for (const auto& replica : replicas) {
+    if (state.removed.contains(replica.group) || !replica.peers.contains(replica.node)) continue;
+    auto& group = by_id.try_emplace(replica.group, surviving_group{replica}).first->second;
+    if (group.best.log_end < replica.log_end) group.best = replica;
+    if (replica.is_running) group.nodes = placement::with(std::move(group.nodes), replica.node);
+  }
+  cluster_remains remains;
+  for (const auto& [id, record] : state.groups) {
+    if (const auto found = by_id.extract(id)) {
+      remains.known.emplace(record.name, std::move(found.mapped()));
+    } else if (record.is_shard()) {
+      remains.without_survivors.emplace(record.name, record.possible_voters);
+    }
+  }
+  for (const auto& [id, group] : by_id) {
+    // A name that the directory has given to another group cannot be adopted.
+    if (!state.group_ids.contains(group.best.name) && !group.nodes.empty()) {
+      remains.unknown.emplace(group.best.name, group);
+    }
+  }
+  return remains;
+}
+
+std::vector<placement::command> commands_after_rescue(
+    const placement::directory& state, const cluster_remains& remains, const rescue_choices& chosen,
+    const node_list& reached, const std::function<raft::group_id()>& new_id) {
+  std::vector<placement::command> commands;
+  const auto adopt = [&](const std::string& name, const surviving_replica& best) {
+    auto peers = without_lost(state, best.peers, chosen.lost);
+    if (peers.voters.empty()) return;
+    commands.emplace_back(placement::adopt_group{best.group, name, std::move(peers), best.app});
+  };
+  for (const auto& [name, group] : remains.known) adopt(name, group.best);
+  for (const auto& [name, group] : remains.unknown) {
+    if (is_chosen(chosen.adopted, name)) adopt(name, group.best);
+  }
+  for (const auto& [name, nodes] : remains.without_survivors) {
+    if (!is_chosen(chosen.recreated, name)) continue;
+    const auto& old = state.groups.at(state.group_ids.at(name));
+    commands.emplace_back(placement::recreate_shard{
+        old.id, {new_id(), voters_of_recreated(state, old.app, reached, commands.size())}});
+  }
+  return commands;
+}
+
+}  // namespace troupe::groups

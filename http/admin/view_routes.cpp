@@ -1,0 +1,74 @@
+#include "http/admin/view_routes.hpp"
+
+#include "durable/backup/app_views.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/node_internals.hpp"
+#include "http/admin/blocking_route.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::http {
+namespace {
+
+response list_shard_counts(node& running) {
+  auto apps = nlohmann::ordered_json::object();
+  if (const auto& directory = running.inside().cluster) {
+    directory->read([&](const placement::directory& state) {
+      for (const auto& [name, app] : state.apps) apps[name] = app.shard_count;
+    });
+  }
+  return json_answer({{"apps", std::move(apps)}});
+}
+
+response pin_view(durable::app_views& views, const std::string& app) {
+  const auto view = views.pin(app);
+  if (!view) return answer_of(view.error());
+  return json_answer({{"view", view->name},
+                      {"nodes", groups::json_of(view->holders)},
+                      {"version", view->version},
+                      {"registered", view->is_registered},
+                      {"held_ms", view->held.count()}});
+}
+
+response send_view_part(const durable::app_views& views, const blocking_request& r) {
+  parameters query;
+  const bool is_form = query.add_form(r.query);
+  const auto number = [&](std::string_view name, std::uint64_t least, std::uint64_t most) {
+    const auto text = is_form ? query.find(name) : std::nullopt;
+    return text ? parse_number(*text, least, most) : std::nullopt;
+  };
+  const auto holder = number("node", 1, UINT64_MAX);
+  const auto shard = number("shard", 0, durable::shard_count_max - 1);
+  const auto part = number("part", 0, UINT64_MAX);
+  if (!holder || !shard || !part) return invalid_argument("node, shard, part: must be numbers");
+  auto bytes =
+      views.part(r.captured, raft::node_id{*holder}, static_cast<std::uint32_t>(*shard), *part);
+  return bytes ? response{200, *std::move(bytes), "application/octet-stream", {}}
+               : answer_of(bytes.error());
+}
+
+}  // namespace
+
+std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node>& running,
+                                      const std::shared_ptr<groups::lazy_work>& work) {
+  constexpr const char* path = "/admin/v1/views/{view}";
+  const auto views = std::make_shared<durable::app_views>(running);
+  routes.add("GET", "/admin/v1/shard-counts", [running](const exchange_ptr& call, const auto&) {
+    call->respond(list_shard_counts(*running));
+  });
+  routes.add("POST", "/admin/v1/apps/{app}/views",
+             blocking_route(work, [views](const auto& r) { return pin_view(*views, r.captured); }));
+  routes.add("GET", path,
+             blocking_route(work, [views](const auto& r) { return send_view_part(*views, r); }));
+  routes.add("PUT", path, blocking_route(work, [views](const auto& r) {
+               views->keep(r.captured);
+               return json_answer({{"kept", true}});
+             }));
+  routes.add("DELETE", path, blocking_route(work, [views](const auto& r) {
+               views->drop(r.captured);
+               return json_answer({{"withdrawn", true}});
+             }));
+  return [views] { views->stop(); };
+}
+
+}  // namespace troupe::http

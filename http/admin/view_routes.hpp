@@ -1,0 +1,23 @@
+// view_routes: the backup of apps with several shards. docs/reference/http.md.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "http/wire/router.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::groups {
+class lazy_work;
+}
+
+namespace troupe::http {
+
+/// Call the returned function before the node stops.
+std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node>& running,
+                                      const std::shared_ptr<groups::lazy_work>& work);
+
+}  // namespace troupe::http
