@@ -35,8 +35,9 @@ add_executable(trouped trouped_main.cpp)
 target_compile_definitions(trouped PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(trouped PRIVATE troupe::server troupe_allocator)
 # The loader reads all relocations at start, and they stay resident: 440 KiB unless packed.
+# Some versions of mold accept the flag, but write a program that glibc does not load.
 include(CheckLinkerFlag)
 check_linker_flag(CXX "LINKER:--fatal-warnings,-z,pack-relative-relocs" TROUPE_PACKS_RELOCATIONS)
-if(TROUPE_PACKS_RELOCATIONS)
+if(TROUPE_PACKS_RELOCATIONS AND NOT CMAKE_EXE_LINKER_FLAGS MATCHES "mold")
   target_link_options(trouped PRIVATE "LINKER:-z,pack-relative-relocs")
 endif()
