@@ -79,11 +79,12 @@ void found_group(directory& state, group_record& group, const node_list& voters,
 }
 
 /// A rescue may have rolled the directory back, so a retiring node may be a member again. It gets a
-/// new order when a later generation converges without it.
+/// new order when the group next converges without it.
 void withdraw_orders(directory& state, group_record& group) {
   end_move(state, group);
   for (const auto& [id, order] : std::exchange(group.retiring, {})) {
     group.leaving = with(std::move(group.leaving), id);
+    group.is_converged = false;
   }
 }
 

@@ -98,11 +98,14 @@ outcome check_reason(const directory& state, const group_record& group, const mo
 
 }  // namespace
 
-outcome apply(directory& state, const entry_stamp& /*entry*/, const enable_placement& asked) {
+outcome apply(directory& state, const entry_stamp& entry, const enable_placement& asked) {
   if (!is_usual_voter_count(asked.replicas) || asked.repair_after_ms == 0) {
     return reject(rejection_code::invalid_argument);
   }
-  if (state.mode == placement_mode::disabled) state.mode = placement_mode::running;
+  if (state.mode == placement_mode::disabled) {
+    state.mode = placement_mode::running;
+    state.grown_at_ms = entry.time_ms;
+  }
   state.replicas = asked.replicas;
   state.repair_after_ms = asked.repair_after_ms;
   return {};
@@ -130,7 +133,7 @@ outcome apply(directory& state, const entry_stamp& entry, const move_group& aske
 
   begin_move(state, group, {asked.reason, std::move(nodes), entry.time_ms});
   set_desired(group, state.placement_of(group, asked.voters), entry.position);
-  if (!is_repair(asked.reason)) group.balanced_at_ms = entry.time_ms;
+  if (starts_cooldown(state, asked.reason, entry.time_ms)) group.balanced_at_ms = entry.time_ms;
   return {};
 }
 

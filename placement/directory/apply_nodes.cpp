@@ -33,29 +33,31 @@ void update_learners(directory& state, generation now) {
   }
 }
 
-/// The node's disk is gone, so it will never confirm a deletion.
+/// Names the disk with which the node may start its groups from their initial configuration.
+void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id) {
+  for (auto& [id, group] : state.groups) {
+    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
+      auto* named = lookup(*initial, node);
+      if (named != nullptr && *named != no_disk) *named = storage_id;
+    }
+  }
+}
+
+/// The node's disk is gone, so it will never confirm a deletion. If it returns all the same, it may
+/// have no tombstone, and must not take the initial configuration for the current one.
 void forget_replicas(directory& state, node_id node) {
+  set_initial_disk(state, node, no_disk);
   for (auto& [id, group] : state.groups) {
     std::erase(group.leaving, node);
     group.retiring.erase(node);
   }
 }
 
-/// A placeholder has created no replica, so its first disk may start with the initial
-/// configuration.
-void name_first_disk(directory& state, node_id node, std::uint64_t storage_id) {
-  for (auto& [id, group] : state.groups) {
-    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
-      auto* named = lookup(*initial, node);
-      if (named != nullptr && *named == 0) *named = storage_id;
-    }
-  }
-}
-
 outcome update_node(directory& state, node_record& node, const node_description& description) {
   if (description.storage_id == 0) return {};
   if (!node.has_registered()) {
-    name_first_disk(state, node.id, description.storage_id);
+    // A placeholder has created no replica yet.
+    set_initial_disk(state, node.id, description.storage_id);
   } else if (node.description.storage_id != description.storage_id) {
     // While placement is disabled, each group admits the new disk by itself.
     if (state.mode != placement_mode::disabled) {
@@ -85,6 +87,7 @@ outcome apply(directory& state, const entry_stamp& entry, const register_node& a
   auto& added = state.nodes[asked.node];
   added.id = asked.node;
   added.description = asked.description;
+  state.grown_at_ms = entry.time_ms;
   update_learners(state, entry.position);
   return {};
 }
@@ -92,8 +95,6 @@ outcome apply(directory& state, const entry_stamp& entry, const register_node& a
 outcome apply(directory& state, const entry_stamp& entry, const remove_node& asked) {
   if (!state.nodes.contains(asked.node)) return reject(rejection_code::unknown_node, asked.node);
   if (auto unused = check_unused(state, asked.node); !unused) return unused;
-  // A later node with this id may have been added to the groups, so it must start empty.
-  name_first_disk(state, asked.node, no_disk);
   state.nodes.erase(asked.node);
   update_learners(state, entry.position);
   forget_replicas(state, asked.node);

@@ -31,6 +31,11 @@ node_list without_given_up(const directory& state, const node_list& voters) {
   return 2 * staying.size() > voters.size() ? staying : voters;
 }
 
+bool starts_cooldown(const directory& state, move_reason reason, std::uint64_t now_ms) {
+  if (!is_balancing(reason)) return reason == move_reason::requested;
+  return !state.grown_at_ms || has_passed(balancing_cooldown_ms, *state.grown_at_ms, now_ms);
+}
+
 bool is_cooling_down(const group_record& group, std::uint64_t now_ms) {
   return group.balanced_at_ms && !has_passed(balancing_cooldown_ms, *group.balanced_at_ms, now_ms);
 }

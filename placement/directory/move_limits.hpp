@@ -51,6 +51,9 @@ inline bool is_missing_voter(const group_record& group) {
   return group.desired.voters.size() < 3;
 }
 
+/// For the length of a cooldown after the cluster has grown, balancing starts none: a group may
+/// need several moves to make use of the new nodes.
+bool starts_cooldown(const directory& state, move_reason reason, std::uint64_t now_ms);
 bool is_cooling_down(const group_record& group, std::uint64_t now_ms);
 
 }  // namespace troupe::placement

@@ -115,8 +115,8 @@ struct group_record {
   group_id id;
   std::string name;
   std::string app;  ///< empty: not a shard, so the group is on every node
-  /// The initial configuration, with storage IDs; empty if the group is older than the directory.
-  /// It never changes, except that a placeholder's 0 becomes its first storage ID.
+  /// The initial configuration; empty if the group is older than the directory. Each node has the
+  /// storage ID of its first disk, or one that matches no disk once that is gone.
   std::map<node_id, std::uint64_t> initial_voters;
   std::map<node_id, std::uint64_t> initial_learners;
 
@@ -126,7 +126,7 @@ struct group_record {
   node_list settled_voters;          ///< as last converged; a cancelled move returns to them
   node_list possible_voters;         ///< those, and every voter that was desired since
   std::optional<move_record> move;
-  std::optional<std::uint64_t> balanced_at_ms;  ///< the start of the latest move but a repair
+  std::optional<std::uint64_t> balanced_at_ms;  ///< the start of its cooldown
 
   /// No longer desired, but possibly still members. They keep their replicas.
   node_list leaving;
@@ -150,6 +150,7 @@ struct directory {
   std::uint32_t replicas = 3;  ///< voters per shard
   std::uint64_t repair_after_ms = 300'000;
   std::optional<std::uint64_t> load_moved_at_ms;  ///< when a move for load last converged
+  std::optional<std::uint64_t> grown_at_ms;  ///< when a node last joined, or placement was enabled
 
   std::map<node_id, node_record> nodes;
   std::map<std::string, app_record> apps;

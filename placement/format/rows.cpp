@@ -58,10 +58,11 @@ void fields(auto& f, codec::is<log_clock> auto& m) {
 namespace {
 
 void settings_fields(auto& f, auto& state) {
-  f.tuple("settings", 3);
+  f.tuple("settings", 4);
   f("mode", state.mode, up_to(placement_mode::paused));
   f("replicas", state.replicas);
   f("repair_after_ms", state.repair_after_ms);
+  f("grown_at_ms", state.grown_at_ms, as::optional<>{});
 }
 
 std::string key_of(row_kind kind, std::string_view name = {}) {
@@ -89,6 +90,7 @@ class row_scope {
   void operator()(const register_node& asked) {
     add_node(asked.node);
     const auto* known = lookup(state_->nodes, asked.node);
+    if (known == nullptr) add(row_kind::settings);
     if (known == nullptr || known->description.storage_id != asked.description.storage_id) {
       add_all_groups();
     }

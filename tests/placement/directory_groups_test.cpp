@@ -90,8 +90,56 @@ TEST_CASE("a processor's group can be removed, but neither the directory nor a s
   CHECK(f.submit(remove_group{directory_group}) == rejection_code::invalid_argument);
   CHECK(f.submit(remove_group{f.add_shards(ids({1}))}) == rejection_code::invalid_argument);
   CHECK(f.submit(remove_group{group_id{5}}) == accepted);
-  CHECK(f.state.removed.contains(group_id{5}));
   CHECK(f.submit(remove_group{group_id{5}}) == rejection_code::unknown_group);
+  CHECK(f.submit(create_group{"counter", {group_id{5}, ids({1, 2, 3})}}) == accepted);
+}
+
+TEST_CASE("while placement is disabled, an app needs only a majority of its voters") {
+  fixture f("aaaa", false);
+  f.given(without_apps(3));
+  f.given(shop_with(10, 2));
+  CHECK(f.group(group_id{10}).initial_learners.contains(node_id{4}));
+  f.given(without_apps(2));
+  auto other = shop_with(20, 2);
+  other.name = "bank";
+  CHECK(f.submit(other) == rejection_code::unsupported_version);
+}
+
+TEST_CASE("a reset after a rescue pauses placement and withdraws moves and deletion orders") {
+  fixture f("aaaaa");
+  f.given(shop_with(10, 2));
+  const group_id moved{10};
+  const group_id moving{11};
+  f.given(f.move(moved, ids({1, 2, 4})));
+  f.converge(moved);
+  f.given(f.move(moving, ids({1, 2, 5})));
+  const auto before = f.group(moved).generation;
+
+  f.given(reset_after_rescue{ids({2})});
+  CHECK(f.state.mode == placement_mode::paused);
+  CHECK(f.state.nodes.at(node_id{2}).is_down());
+  CHECK_FALSE(f.group(moving).move);
+  CHECK(f.group(moved).retiring.empty());
+  CHECK(f.group(moved).generation == before);
+  // Its leader reports again if the record is current, and that renews the order.
+  CHECK_FALSE(f.group(moved).is_converged);
+  f.converge(moved);
+  CHECK(f.group(moved).retiring.contains(node_id{3}));
+}
+
+TEST_CASE("a recreated shard keeps its name and gets a new id, only while placement is paused") {
+  fixture f("aaaaa");
+  f.given(shop_with(10, 2));
+  const recreate_shard asked{group_id{11}, {group_id{12}, ids({4, 5})}};
+  CHECK(f.submit(asked) == rejection_code::placement_running);
+  f.given(set_paused{});
+  CHECK(f.submit(recreate_shard{group_id{11}, {group_id{10}, ids({4})}}) ==
+        rejection_code::id_in_use);
+  f.given(asked);
+  CHECK(f.state.group_ids.at("shop:1") == group_id{12});
+  CHECK(f.state.removed.contains(group_id{11}));
+  CHECK(f.group(group_id{12}).initial_voters.size() == 2);
+  CHECK(f.submit(asked) == rejection_code::unknown_group);
 }
 
 TEST_CASE("adoption after a rescue resets the placement and withdraws deletion orders") {
@@ -102,7 +150,7 @@ TEST_CASE("adoption after a rescue resets the placement and withdraws deletion o
   f.converge(shard);
   f.given(f.move(shard, ids({1, 2, 5})));
 
-  const adopt_group actual{shard, "shop:0", raft::make_configuration(ids({1, 3})), {}};
+  const adopt_group actual{shard, "shop", raft::make_configuration(ids({1, 3})), {}};
   CHECK(f.submit(actual) == rejection_code::placement_running);
   f.given(set_paused{});
   CHECK(f.submit(adopt_group{shard, "other", actual.peers, {}}) == rejection_code::id_in_use);

@@ -132,4 +132,33 @@ TEST_CASE("while placement is paused, only an operator starts a move") {
   CHECK(f.submit(f.move(shard, ids({1, 2, 4}))) == accepted);
 }
 
+TEST_CASE("for 30 minutes after a node joins, only an operator's move starts a cooldown") {
+  fixture f("aaaa");
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  const auto moves = [&](const node_list& voters, move_reason reason) {
+    const auto rejected = f.submit(f.move(shard, voters, reason));
+    f.converge(shard);
+    return rejected;
+  };
+  for (const auto node : {5, 6, 7}) f.given(registration(node));
+  CHECK(moves(ids({1, 2, 4}), move_reason::load) == accepted);
+  CHECK(moves(ids({1, 4, 5}), move_reason::load) == accepted);
+  CHECK(moves(ids({4, 5, 6}), move_reason::requested) == accepted);
+  CHECK(moves(ids({5, 6, 7}), move_reason::load) == rejection_code::cooldown);
+}
+
+TEST_CASE("a voter is dropped without a replacement only if its node is down and draining") {
+  fixture f("aaa");
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  const auto drop = [&](const node_list& voters) {
+    return f.submit(f.move(shard, voters, move_reason::node_draining));
+  };
+  f.given(set_draining{node_id{3}});
+  CHECK(drop(ids({1, 2})) == rejection_code::wrong_voter_count);
+  f.given(set_down{node_id{3}});
+  CHECK(drop(ids({1, 3})) == rejection_code::wrong_voter_count);
+  CHECK(drop(ids({1})) == rejection_code::wrong_voter_count);
+  CHECK(drop(ids({1, 2})) == accepted);
+}
+
 }  // namespace troupe::placement::testing

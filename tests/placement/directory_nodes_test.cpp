@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "placement/replica_rule.hpp"
 #include "tests/placement/fixture.hpp"
 
 namespace troupe::placement::testing {
@@ -78,6 +79,33 @@ TEST_CASE("a node is lost once it has been down for the whole repair delay") {
   f.given(set_down{node.id, false});
   f.given(set_down{node.id});
   CHECK_FALSE(f.state.is_lost(node, 6 * minute_ms));
+}
+
+TEST_CASE("a placeholder's first disk starts from the initial configuration, and no later one") {
+  fixture f("aa", false);
+  const node_id third{3};
+  const register_node placeholder{third, {}};
+  f.given(placeholder);
+  f.given(create_app{"shop", 1, {{group_id{10}, ids({1, 2, 3})}}});
+  const auto starts_initial = [&](std::uint64_t disk) {
+    return !seed_of(third, disk, f.group(group_id{10}), {}).initial.voters.empty();
+  };
+  f.given(registration(3));
+  CHECK(starts_initial(103));
+  f.given(placeholder);
+  CHECK(f.state.nodes.at(third).has_registered());
+
+  SECTION("after a new disk") {
+    f.given(register_node{third, {555, "a", 1, {}}});
+    CHECK_FALSE(starts_initial(555));
+  }
+  SECTION("after the node was removed and added again") {
+    f.given(adopt_group{group_id{10}, "shop", raft::make_configuration(ids({1, 2})), {}});
+    f.given(remove_node{third});
+    f.given(placeholder);
+    f.given(registration(3));
+    CHECK_FALSE(starts_initial(103));
+  }
 }
 
 }  // namespace troupe::placement::testing

@@ -3,9 +3,28 @@
 #include <algorithm>
 #include <utility>
 
+#include "placement/directory/move_limits.hpp"
+#include "placement/format/entries.hpp"
+#include "placement/format/rows.hpp"
 #include "raft/invariant.hpp"
 
 namespace troupe::placement::testing {
+namespace {
+
+/// What a replica's view becomes, which learns of `after` only from rows.
+directory through_rows(directory view, const command& asked, const directory& after) {
+  for (const auto& key : keys_in_scope(view, asked)) {
+    if (const auto value = row_at(after, key)) {
+      const bool is_valid = load_row(view, key, *value);
+      RAFT_CHECK(is_valid, "a row can be read back");
+    } else {
+      unload_row(view, key);
+    }
+  }
+  return view;
+}
+
+}  // namespace
 
 node_list ids(std::initializer_list<std::uint64_t> values) {
   node_list nodes;
@@ -20,19 +39,28 @@ register_node registration(std::uint64_t node, char zone) {
 fixture::fixture(std::string_view zones, bool is_enabled) {
   for (std::size_t i = 0; i < zones.size(); ++i) given(registration(i + 1, zones[i]));
   if (is_enabled) given(enable_placement{});
+  now_ms += balancing_cooldown_ms;
 }
 
 std::optional<rejection_code> fixture::submit(const command& asked) {
   const auto before = state;
-  const auto result = apply(state, {{raft::term{1}, raft::log_index{++index}}, now_ms}, asked);
-  if (result) return accepted;
-  RAFT_CHECK(state == before, "a rejected command changes nothing");
-  return result.error().code;
+  const auto entry = decode_entry(encode_entry(now_ms, asked));
+  if (!entry) return rejection_code::invalid_argument;
+  const auto result =
+      apply(state, {{raft::term{1}, raft::log_index{++index}}, entry->time_ms}, entry->command);
+  RAFT_CHECK(result || state == before, "a rejected command changes nothing");
+  RAFT_CHECK(through_rows(before, asked, state) == state,
+             "the rows in scope hold the whole change");
+  return result ? accepted : result.error().code;
 }
 
 void fixture::given(const command& asked) {
-  const auto result = apply(state, {{raft::term{1}, raft::log_index{++index}}, now_ms}, asked);
-  RAFT_CHECK(result.has_value(), "the test's preparation is accepted");
+  // submit() copies the directory.
+  const bool is_accepted =
+      state.groups.size() < 20
+          ? submit(asked) == accepted
+          : apply(state, {{raft::term{1}, raft::log_index{++index}}, now_ms}, asked).has_value();
+  RAFT_CHECK(is_accepted, "the test's preparation is accepted");
 }
 
 group_id fixture::add_shards(const node_list& voters, std::size_t count) {

@@ -24,9 +24,11 @@ register_node registration(std::uint64_t node, char zone = 'a');
 
 struct fixture {
   /// One node per letter, which is its zone; ids start at 1. Placement is enabled if `is_enabled`.
+  /// That was a cooldown ago.
   explicit fixture(std::string_view zones, bool is_enabled = true);
 
-  /// Aborts if a rejected command has changed the directory.
+  /// Passes the command through its encoding. Aborts if a rejected command has changed the
+  /// directory, or if the command's rows do not reproduce the change.
   std::optional<rejection_code> submit(const command& asked);
   /// For steps that only prepare a test: aborts on a rejection.
   void given(const command& asked);

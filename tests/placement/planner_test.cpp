@@ -229,4 +229,80 @@ TEST_CASE("the planner's work grows linearly with the groups, even if every sear
   CHECK(work_with_more() == 2 * work);
 }
 
+TEST_CASE("three nodes replace a lost disk under the same id, by way of two voters") {
+  fixture f("abc");
+  f.add_directory_group(ids({1, 2, 3}));
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  const auto carry_out = [&] {
+    for (const auto& move : f.planned().moves) {
+      f.given(move);
+      f.converge(move.group);
+    }
+  };
+  auto replaced = registration(3, 'c');
+  replaced.description.storage_id = 555;
+  f.lose(3);
+  CHECK(f.planned().moves.empty());
+  CHECK(f.submit(replaced) == rejection_code::node_in_use);
+
+  f.given(set_draining{node_id{3}});
+  carry_out();
+  CHECK(f.group(shard).desired.voters == ids({1, 2}));
+  CHECK(waits_for(f.planned().waits, wait_reason::no_spare_node));
+
+  f.given(replaced);
+  f.given(set_down{node_id{3}, false});
+  carry_out();
+  CHECK(f.group(shard).desired.voters == ids({1, 2, 3}));
+  CHECK(f.group(directory_group).desired.voters == ids({1, 2, 3}));
+}
+
+TEST_CASE("a new app gets two voters per shard while one of three nodes is down") {
+  fixture f("abc");
+  f.given(set_down{node_id{2}});
+  CHECK(place_new_app(f.state, f.reports(), {"shop", 1, 1}, f.now_ms).value().at(0) == ids({1, 3}));
+  f.given(set_down{node_id{3}});
+  CHECK_FALSE(place_new_app(f.state, f.reports(), {"shop", 1, 1}, f.now_ms));
+}
+
+TEST_CASE("a node that declares another shard count gets no replica") {
+  fixture f("aaaa");
+  f.add_shards(ids({1, 2, 3}));
+  auto other = registration(4);
+  other.description.shard_counts["shop"] = 8;
+  f.given(other);
+  f.lose(3);
+  CHECK(f.planned().moves.empty());
+  CHECK(waits_for(f.planned().waits, wait_reason::unsupported_version));
+}
+
+TEST_CASE("leadership goes to the highest election priority, and not to an unfit replica") {
+  fixture f("aaa");
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  auto reports = f.reports();
+  const auto transfers = [&] { return make_plan(f.state, reports, f.now_ms).transfers; };
+  CHECK(transfers().empty());
+  reports.nodes.at(node_id{1}).election_priority = 1;
+  reports.nodes.at(node_id{2}).election_priority = 2;
+  CHECK(transfers().at(0).to == node_id{3});
+  reports.nodes.at(node_id{3}).unfit_to_lead = {shard};
+  CHECK(transfers().at(0).to == node_id{2});
+
+  f.add_shards(ids({1, 2, 3}), 8);
+  reports = f.reports();
+  for (const node_id id : ids({2, 3})) reports.nodes.at(id).election_priority = 1;
+  CHECK(transfers().empty());
+}
+
+TEST_CASE("differences in size within the error of the estimates move nothing") {
+  fixture f("aaaaaa");
+  const auto large = f.add_shards(ids({1, 2, 3}), 8);
+  f.add_shards(ids({4, 5, 6}), 8);
+  auto reports = f.reports();
+  for (std::uint64_t i = 0; i < 8; ++i) reports.groups.at(group_id{large.value() + i}).bytes *= 10;
+  CHECK_FALSE(make_plan(f.state, reports, f.now_ms).moves.empty());
+  reports.size_error_bytes = 1'000'000;
+  CHECK(make_plan(f.state, reports, f.now_ms).moves.empty());
+}
+
 }  // namespace troupe::placement::testing

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <cstdio>
 
+#include "placement/format/report_format.hpp"
 #include "placement/planner/node_checks.hpp"
 #include "tests/placement/simulation/world.hpp"
 
@@ -99,6 +100,32 @@ double count_spread(const world& w, const node_list& nodes) {
 
 double bytes_of(const world& w, std::uint64_t node) {
   return static_cast<double>(w.nodes().at(node_id{node}).used_bytes);
+}
+
+/// What placement and Raft send in a settled cluster, at the default intervals.
+void print_background_messages(const world& w) {
+  std::map<node_id, report_message> reports;
+  std::map<node_id, std::size_t> heartbeats;  // requests and responses that the node sends
+  for (const auto& [id, group] : w.reports().groups) {
+    reports[group.leader].groups.push_back({id, w.groups().at(id).term, group});
+    for (const node_id follower : without(group.peers.members(), group.leader)) {
+      ++heartbeats[group.leader];
+      ++heartbeats[follower];
+    }
+  }
+  std::size_t report_bytes_max = 0;
+  std::size_t heartbeats_max = 0;
+  for (auto& [node, report] : reports) {
+    report.node = w.reports().nodes.at(node);
+    report_bytes_max = std::max(report_bytes_max, encode_report(report).size());
+    heartbeats_max = std::max(heartbeats_max, heartbeats[node]);
+  }
+  std::printf(
+      "at rest, every 5 s: the planner sends %zu requests, and each node one report of up to "
+      "%zu bytes\n",
+      reports.size() - 1, report_bytes_max);
+  std::printf("if no group is idle, a node sends up to %zu heartbeat messages per interval\n",
+              heartbeats_max);
 }
 
 }  // namespace
@@ -275,8 +302,10 @@ TEST_CASE("a node that was down while an app was removed deletes only that app's
 TEST_CASE("3 nodes grow to 6 and halve their bytes, and then one is drained and removed") {
   auto w = settled({"aaa", 128});
   const double all_bytes = bytes_of(w, 1);
+  const auto grown_at_ms = w.now_ms();
   for (int i = 0; i < 3; ++i) w.add_node('a');
   w.settle();
+  CHECK(w.now_ms() - grown_at_ms < 30 * minute_ms);  // no cooldown
   for (std::uint64_t node = 1; node <= 6; ++node) CHECK(bytes_of(w, node) <= 0.6 * all_bytes);
   CHECK(w.moves <= 192 * 11 / 10);  // half of the replicas must move
   CHECK(w.state().groups.at(directory_group).desired.voters.size() == 5);
@@ -333,12 +362,16 @@ TEST_CASE("25 nodes with 10,000 groups converge after one node is replaced") {
   w.settle();
   CHECK_FALSE(w.submit(create_group{"extra", {group_id{3}, ids({1, 2, 3})}}));
   const node_id lost{25};
+  w.entries = 0;
   w.set_up(lost, false);
   w.settle();
   const auto repairs = w.moves;
+  const auto repair_entries = w.entries;
   w.set_up(lost, true);
   w.settle();
+  w.entries = 0;
   w.rest();
+  CHECK(w.entries == 0);
   CHECK(w.found == violation::none);
 
   node_list all;
@@ -350,6 +383,9 @@ TEST_CASE("25 nodes with 10,000 groups converge after one node is replaced") {
   std::printf("%ju moves until repaired, %ju in all; %ju plans of %.2f ms on average\n",
               std::uintmax_t{repairs}, std::uintmax_t{w.moves}, std::uintmax_t{w.plans},
               1'000 * w.planner_seconds / static_cast<double>(w.plans));
+  std::printf("the repair sent %ju directory entries to each node\n",
+              std::uintmax_t{repair_entries});
+  print_background_messages(w);
 }
 
 }  // namespace troupe::placement::testing

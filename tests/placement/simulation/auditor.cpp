@@ -8,25 +8,29 @@ namespace troupe::placement::testing {
 
 bool auditor::allows(const directory& state, const entry_stamp& entry, const move_group& move,
                      const node_list& before) {
-  const bool repairs =
-      move.reason == move_reason::node_lost || move.reason == move_reason::node_draining;
+  const bool adds_voter = move.reason == move_reason::missing_voter;
+  const bool repairs = adds_voter || move.reason == move_reason::node_lost ||
+                       move.reason == move_reason::node_draining;
   auto& running = moves_[move.group];
   running = {!repairs && move.reason != move_reason::requested, move.voters};
   std::erase_if(running.targets, [&](node_id id) { return has(before, id); });
   if (!is_within_limit(running)) return false;
 
   if (running.is_balancing) {
-    const auto [last, is_first] = balanced_at_ms_.try_emplace(move.group, entry.time_ms);
-    const auto since_ms = entry.time_ms - std::exchange(last->second, entry.time_ms);
-    return state.down_count() == 0 && (is_first || since_ms >= 30 * minute_ms);
+    const auto* last_ms = lookup(balanced_at_ms_, move.group);
+    const bool has_rested = last_ms == nullptr || entry.time_ms - *last_ms >= 30 * minute_ms;
+    if (entry.time_ms - state.grown_at_ms.value() >= 30 * minute_ms) {
+      balanced_at_ms_[move.group] = entry.time_ms;
+    }
+    return state.down_count() == 0 && has_rested;
   }
   const auto is_replaced = [&](node_id id) {
     const auto& node = state.nodes.at(id);
     const bool is_lost = node.is_down() && entry.time_ms - *node.down_since_ms >= 5 * minute_ms;
     return !has(move.voters, id) && (is_lost || node.is_draining);
   };
-  return !repairs ||
-         (2 * state.down_count() < state.nodes.size() && std::ranges::any_of(before, is_replaced));
+  const bool is_needed = adds_voter ? before.size() < 3 : std::ranges::any_of(before, is_replaced);
+  return !repairs || (2 * state.down_count() < state.nodes.size() && is_needed);
 }
 
 bool auditor::is_within_limit(const running_move& move) const {

@@ -85,6 +85,7 @@ bool world::has_directory() const {
 
 bool world::submit(const command& asked) {
   if (!has_directory()) return false;
+  ++entries;
   const auto* move = std::get_if<move_group>(&asked);
   const auto* moved = move != nullptr ? lookup(state().groups, move->group) : nullptr;
   const auto before = moved != nullptr ? moved->desired.voters : node_list{};
@@ -144,7 +145,7 @@ void world::propose_at_random() {
   while (voters.size() < group.desired.voters.size()) {
     voters = with(std::move(voters), any_value(state().nodes, random).id);
   }
-  submit(log_.move(group.id, voters, static_cast<move_reason>(random.below(6))));
+  submit(log_.move(group.id, voters, static_cast<move_reason>(random.below(7))));
 }
 
 void world::replay_old_command() {

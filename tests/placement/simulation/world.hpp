@@ -119,6 +119,7 @@ class world {
   std::uint64_t cancellations = 0;
   std::uint64_t transfers = 0;
   std::uint64_t plans = 0;
+  std::uint64_t entries = 0;  ///< of the directory's log, which reach every node
   std::uint64_t targets_examined_max = 0;
   double planner_seconds = 0;  ///< of CPU; for information only
   /// Called when a leader has taken a step.
