@@ -36,4 +36,20 @@ void count_attempt(app_counters& counters, const effect_attempt& effect,
   }
 }
 
+void add_counters(app_counters& total, const app_counters& more) {
+  const auto add_runs = [](auto& to, const auto& from) {
+    for (const auto& [name, runs] : from) {
+      auto& sum = to[name];
+      sum = {sum.returned + runs.returned, sum.rejected + runs.rejected, sum.failed + runs.failed};
+    }
+  };
+  add_runs(total.handlers, more.handlers);
+  add_runs(total.effects, more.effects);
+  for (const auto delay : {&app_counters::timer_delay, &app_counters::message_delay}) {
+    (total.*delay).count += (more.*delay).count;
+    (total.*delay).total_ms += (more.*delay).total_ms;
+  }
+  total.dead_letters += more.dead_letters;
+}
+
 }  // namespace troupe::durable

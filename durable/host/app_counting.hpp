@@ -11,5 +11,6 @@ namespace troupe::durable {
 void count_commit(app_counters& counters, const commit_summary& summary);
 void count_attempt(app_counters& counters, const effect_attempt& effect,
                    const attempt_result& outcome);
+void add_counters(app_counters& total, const app_counters& more);
 
 }  // namespace troupe::durable

@@ -2,111 +2,224 @@
 
 #include <utility>
 
-#include "actors/logging.hpp"
-#include "durable/host/app_counting.hpp"
-#include "durable/host/screening.hpp"
-#include "durable/host/trace_log.hpp"
+#include "actors/callback.hpp"
+#include "codec/group_name.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/requests/level_check.hpp"
+#include "groups/requests/shard_router.hpp"
+#include "placement/planner/app_plan.hpp"
+#include "placement/wording.hpp"
 
 namespace troupe::durable {
+namespace {
 
-app_host::hosted_shard::hosted_shard(app_host& host)
-    : shard(host.app(), [&host](const commit_summary& summary) { host.committed(summary); }),
-      host_(host) {
-  set_query_clock([&host] { return host.cluster_time_ms(); });
+/// Whoever lets go of it last completes it.
+class app_survey {
+ public:
+  app_survey(std::vector<shard_report> by_shard,
+             std::function<void(std::vector<shard_report>)> done)
+      : by_shard_(std::move(by_shard)), done_(std::move(done)) {}
+  app_survey(const app_survey&) = delete;
+  app_survey& operator=(const app_survey&) = delete;
+  ~app_survey() { actors::call_back(done_, std::move(by_shard_)); }
+
+  void add(std::vector<shard_report> reports) {
+    const std::lock_guard lock(mutex_);
+    for (auto& report : reports) keep_better(by_shard_, std::move(report));
+  }
+
+ private:
+  std::mutex mutex_;
+  std::vector<shard_report> by_shard_;
+  std::function<void(std::vector<shard_report>)> done_;
+};
+
+}  // namespace
+
+app_host::app_host(std::shared_ptr<const app_definition> app, host_services node)
+    : app_(std::move(app)),
+      node_(std::move(node)),
+      shared_(node_),
+      remote_polls_(std::make_shared<remote_polls>(shared_.polls)),
+      slots_(app_->shard_count) {
+  for (std::uint32_t shard = 0; shard < app_->shard_count; ++shard) {
+    groups_.push_back(codec::shard_group_name(app_->name, shard, app_->shard_count));
+  }
 }
 
-app_host::app_host(const std::shared_ptr<const app_definition>& app, host_services node)
-    : shard_host(app, "app '" + app->name + "'", std::move(node)) {}
+// ---- local shards ------------------------------------------------------------------------------
 
-std::shared_ptr<processor> app_host::shard_processor() {
-  return {shared_from_this(), &shard_};
-}
-
-std::shared_ptr<const schema> app_host::active_schema() const {
-  return shard_.active_schema();
-}
-
-app_host::screened app_host::screen_command(raft::bytes command, const std::string& user) {
-  return screen_client_command(std::move(command), user);
-}
-
-app_host::screened app_host::screen_query(raft::bytes request, const std::string& user) {
-  return screen_client_query(std::move(request), user);
-}
-
-void app_host::committed(const commit_summary& summary) {
+std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor_system& system) {
+  auto host = std::make_shared<app_shard>(app_, shard, node_, shared_,
+                                          [weak = weak_from_this()](app_shard& stopped) {
+                                            if (const auto self = weak.lock())
+                                              self->remove(stopped);
+                                          });
   std::unique_lock lock(mutex_);
-  count_commit(counters_, summary);
+  if (is_stopped_) return host;
+  const auto former = std::exchange(slots_.at(shard).local, host);
+  host->start(system);
   lock.unlock();
-  observe(summary.status, summary.is_reloaded);
-  polls().committed(summary);
-  log_failures(summary);
-  for (const auto& handled : summary.handlers) {
-    if (!handled.trace.empty() && view().is_leading) log_traced_handler(definition().name, handled);
-  }
+  if (former) former->stop();
+  return host;
 }
 
-void app_host::log_failures(const commit_summary& summary) const {
-  for (const auto& handled : summary.handlers) {
-    if (handled.how != handler_report::result::failed) continue;
-    if (const auto log = monitor()) {
-      log->note_exception("handler " + handled.actor.type + "." + handled.name, handled.exception);
-    }
-  }
-  if (summary.dead_letters_dropped > 0) {
-    actors::log_warning("app {}: dropped the {} oldest dead letters for lack of space",
-                        definition().name, summary.dead_letters_dropped);
-  }
-  if (!summary.is_reloaded) return;
-  if (const auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
-    actors::log_error("app {} cannot run: {}", definition().name, conflict.message);
-  }
-}
-
-void app_host::attempted(const effect_attempt& effect, const attempt_result& outcome) {
-  const auto log = outcome.should_retry ? monitor() : nullptr;
-  if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
+void app_host::remove(app_shard& stopped) {
   const std::lock_guard lock(mutex_);
-  count_attempt(counters_, effect, outcome);
+  auto& local = slots_[stopped.index()].local;
+  if (local.get() != &stopped) return;
+  stopped.add_counters_to(of_former_shards_);
+  local = nullptr;
 }
 
-bool app_host::is_unused() const {
-  const auto s = view().status;
-  return s && s->actors == 0 && s->timers == 0 && s->messages.count == 0 && s->effects.count == 0 &&
-         s->events.count == 0 && s->idempotency_keys.count == 0 && s->dead_letters.count == 0;
+void app_host::stop() {
+  std::unique_lock lock(mutex_);
+  is_stopped_ = true;
+  lock.unlock();
+  remote_polls_->release();
+  for (const auto& shard : local_shards()) shard->stop();
+  shared_.effects->stop();
 }
 
-std::string app_host::not_ready() const {
-  if (auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
-    return std::move(conflict.message);
+app_host::shard_slot app_host::slot_of(std::uint32_t shard) const {
+  const std::lock_guard lock(mutex_);
+  return slots_.at(shard);
+}
+
+std::vector<std::shared_ptr<app_shard>> app_host::local_shards() const {
+  std::vector<std::shared_ptr<app_shard>> shards;
+  const std::lock_guard lock(mutex_);
+  for (const auto& slot : slots_) {
+    if (slot.local) shards.push_back(slot.local);
   }
-  const auto replica = view();
-  auto level = check_level(replica.agreement);
-  // Raising the level takes a rolling restart, which waits for each node to be ready.
-  if (level.code == error_code::refused) return {};
-  if (level.code != error_code::ok) return std::move(level.message);
-  const bool is_declared = replica.status && replica.status->schema_version != 0;
-  return is_declared ? "" : "waits for its leader to store the schema";
+  return shards;
+}
+
+std::shared_ptr<app_shard> app_host::serving(std::uint32_t shard,
+                                             groups::group_entry::service needs) const {
+  return groups::is_served(node_.entry_of(groups_.at(shard)), needs) ? slot_of(shard).local
+                                                                     : nullptr;
+}
+
+// ---- schemas -----------------------------------------------------------------------------------
+
+std::shared_ptr<const schema> app_host::active_schema(std::uint32_t shard) const {
+  auto [local, known] = slot_of(shard);
+  auto stored = local ? local->stored_schema() : nullptr;
+  // A replica that is catching up may have an older one.
+  if (stored && (!known || stored->version >= known->version)) return stored;
+  return known ? known : std::shared_ptr<const schema>(app_, &app_->schema);
+}
+
+// Only during an upgrade does each request to a shard on other nodes have to ask.
+bool app_host::knows_schema(std::uint32_t shard) const {
+  if (app_->oldest_version == app_->version) return true;
+  const auto fetched = slot_of(shard).fetched;
+  return (fetched && fetched->version >= app_->version) ||
+         serving(shard, groups::group_entry::service::local_reads);
+}
+
+void app_host::fetch_schema(std::uint32_t shard, std::function<void(error)> done) {
+  query(shard, schema_query{}, {.consistency = consistency::local},
+        [self = shared_from_this(), shard, done = std::move(done)](const result& r) {
+          if (!r) return done(r.error());
+          auto decoded = decode_schema(r->data.view());
+          if (!decoded) return done(decoded.error());
+          auto fetched = std::make_shared<const schema>(*std::move(decoded));
+          std::unique_lock lock(self->mutex_);
+          self->slots_[shard].fetched = std::move(fetched);
+          lock.unlock();
+          done({});
+        });
+}
+
+// ---- requests ----------------------------------------------------------------------------------
+
+void app_host::propose(std::uint32_t shard, const shard_command& command,
+                       const propose_options& options, completion done) {
+  node_.propose(groups_.at(shard), raft::bytes(encode(command)), options, std::move(done));
+}
+
+void app_host::query(std::uint32_t shard, const shard_query& query, const query_options& options,
+                     completion done) {
+  node_.query(groups_.at(shard), raft::bytes(encode(query)), options, std::move(done));
+}
+
+std::function<void()> app_host::poll(const poll_query& query, const query_options& options,
+                                     completion done) {
+  const auto shard = shard_of(query.actor);
+  if (const auto local = serving(shard, groups::group_entry::service::all)) {
+    return local->poll(query, options, std::move(done));
+  }
+  const auto send = [&](completion then) { this->query(shard, query, options, std::move(then)); };
+  if (query.wait_ms != 0) return remote_polls_->add(query, send, std::move(done));
+  send(std::move(done));
+  return {};
+}
+
+void app_host::release_polls() {
+  remote_polls_->release();
+  for (const auto& shard : local_shards()) shard->drain();
+}
+
+// ---- reports -----------------------------------------------------------------------------------
+
+std::string app_host::problem() const {
+  std::uint32_t created_with = 0;
+  std::string obstacle = "waits for the cluster to create its shards";
+  if (const auto directory = node_.directory.lock()) {
+    directory->read([&](const placement::directory& known) {
+      if (const auto* app = placement::lookup(known.apps, app_->name)) {
+        created_with = app->shard_count;
+        return;
+      }
+      for (const auto& found : placement::plan_apps(known).problems) {
+        if (found.app == app_->name) obstacle = placement::describe(found, known);
+      }
+    });
+  }
+  if (created_with == app_->shard_count) return {};
+  if (created_with != 0) {
+    return "the app was created with " + std::to_string(created_with) +
+           " shards, but this program declares " + std::to_string(app_->shard_count);
+  }
+  auto why = groups::below_level_2(*node_.facts, "app '" + app_->name + "'");
+  return why.code == error_code::refused ? std::move(why.message) : obstacle;
 }
 
 app_report app_host::report() const {
-  app_report r;
-  const auto replica = view();
-  r.clock = last_reading();
-  std::unique_lock lock(mutex_);
-  r.counters = counters_;
-  lock.unlock();
-  r.status = replica.status.value_or(shard_status{});
-  r.is_stopped = r.status.is_stopped(replica.agreement.lineage);
-  r.waiting_polls = polls().size();
-  r.running_effects = running_effects();
-  r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
-  r.problem = check_level(replica.agreement).message;
-  if (r.problem.empty()) r.problem = not_ready();
-  if (r.problem.empty() && r.clock.time_ms == 0) {
-    r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";
+  app_report r{.problem = problem(),
+               .waiting_polls = shared_.polls->taken(),
+               .running_effects = shared_.effects->running()};
+  for (const auto& shard : local_shards()) r.shards.push_back(shard->report());
+  // At one moment, or a shard that leaves would be counted twice or not at all.
+  const std::lock_guard lock(mutex_);
+  r.counters = of_former_shards_;
+  for (const auto& slot : slots_) {
+    if (slot.local) slot.local->add_counters_to(r.counters);
   }
   return r;
+}
+
+void app_host::survey(std::function<void(std::vector<shard_report>)> done) {
+  std::vector<shard_report> silent;
+  silent.reserve(groups_.size());
+  for (std::uint32_t shard = 0; shard < groups_.size(); ++shard) {
+    silent.push_back({.shard = shard, .problem = "no replica of " + groups_[shard] + " responds"});
+  }
+  const auto all = std::make_shared<app_survey>(std::move(silent), std::move(done));
+  auto here = report();
+  all->add(std::move(here.shards));
+  if (!here.problem.empty()) return;
+  for (const auto& other : node_.nodes->others()) {
+    node_.nodes->ask(other.node, app_part, raft::bytes(app_->name), std::chrono::seconds{1},
+                     [all](const result& r) {
+                       if (!r) return;
+                       if (auto reports = decode_reports(r->data.view())) {
+                         all->add(*std::move(reports));
+                       }
+                     });
+  }
 }
 
 }  // namespace troupe::durable

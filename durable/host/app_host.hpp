@@ -1,66 +1,72 @@
-// app_host: the shard_host of an app. It screens the app's clients, and counts and logs what its
-// handlers do. Independent of what the app's actors are. See docs/internals/actor-host.md.
+// app_host: the one object of an app on a node, whether or not the node holds any of its shards. It
+// makes an app_shard for each local replica, and owns what they share. Independent of which shards
+// those are. See docs/internals/actor-host.md.
 #pragma once
 
 #include <memory>
 #include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
 
+#include "durable/host/app_shard.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "durable/host/shard_host.hpp"
-#include "durable/shard/shard.hpp"
+#include "durable/host/remote_polls.hpp"
 
 namespace troupe::durable {
 
+/// The request is an app's name, and the response encode_reports() of report().shards.
+inline constexpr std::string_view app_part = "#app";
+
 /// Create it with std::make_shared.
-class app_host final : public hosted_app, public shard_host {
+class app_host final : public hosted_app, public std::enable_shared_from_this<app_host> {
  public:
-  app_host(const std::shared_ptr<const app_definition>& app, host_services node);
+  app_host(std::shared_ptr<const app_definition> app, host_services node);
 
-  /// Keeps this object alive.
-  [[nodiscard]] std::shared_ptr<processor> shard_processor();
+  /// The host of a new replica. It runs until its stop(), or until that of this object.
+  [[nodiscard]] std::shared_ptr<app_shard> start_shard(std::uint32_t shard,
+                                                       caf::actor_system& system);
+  /// Waits for the effects that are running.
+  void stop();
 
-  // hosted_app
-  [[nodiscard]] const app_definition& definition() const override { return *app(); }
-  [[nodiscard]] std::shared_ptr<const schema> active_schema() const override;
-  void propose(const shard_command& command, const propose_options& options,
-               completion done) override {
-    shard_host::propose(command, options, std::move(done));
-  }
-  void query(const shard_query& query, const query_options& options, completion done) override {
-    shard_host::query(query, options, std::move(done));
-  }
+  [[nodiscard]] const app_definition& definition() const override { return *app_; }
+  [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
+  [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;
+  void fetch_schema(std::uint32_t shard, std::function<void(error)> done) override;
+  void propose(std::uint32_t shard, const shard_command& command, const propose_options& options,
+               completion done) override;
+  void query(std::uint32_t shard, const shard_query& query, const query_options& options,
+             completion done) override;
   std::function<void()> poll(const poll_query& query, const query_options& options,
-                             completion done) override {
-    return shard_host::poll(query, options, std::move(done));
-  }
+                             completion done) override;
   [[nodiscard]] app_report report() const override;
-  void release_polls() override { drain(); }
-
-  // request_gate
-  [[nodiscard]] screened screen_command(raft::bytes command, const std::string& user) override;
-  [[nodiscard]] screened screen_query(raft::bytes request, const std::string& user) override;
-  [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
-  [[nodiscard]] bool is_unused() const override;
-  [[nodiscard]] std::string not_ready() const override;
+  void survey(std::function<void(std::vector<shard_report>)> done) override;
+  void release_polls() override;
 
  private:
-  class hosted_shard final : public shard {
-   public:
-    explicit hosted_shard(app_host& host);
-    void leader_started(raft::term /*term*/) override { host_.set_leading(true); }
-    void leader_stopped() override { host_.set_leading(false); }
-
-   private:
-    app_host& host_;
+  struct shard_slot {
+    std::shared_ptr<app_shard> local;
+    std::shared_ptr<const schema> fetched;
   };
 
-  void committed(const commit_summary& summary);
-  void log_failures(const commit_summary& summary) const;
-  void attempted(const effect_attempt& effect, const attempt_result& outcome) override;
+  void remove(app_shard& stopped);
+  [[nodiscard]] shard_slot slot_of(std::uint32_t shard) const;
+  [[nodiscard]] std::vector<std::shared_ptr<app_shard>> local_shards() const;
+  /// Null unless this node's replica serves the shard's requests.
+  [[nodiscard]] std::shared_ptr<app_shard> serving(std::uint32_t shard,
+                                                   groups::group_entry::service needs) const;
+  [[nodiscard]] std::string problem() const;
 
-  hosted_shard shard_{*this};
+  const std::shared_ptr<const app_definition> app_;
+  const host_services node_;
+  const shared_capacity shared_;
+  const std::shared_ptr<remote_polls> remote_polls_;
+  std::vector<std::string> groups_;  ///< by shard; constant
+
   mutable std::mutex mutex_;
-  app_counters counters_;
+  std::vector<shard_slot> slots_;  ///< by shard
+  app_counters of_former_shards_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace troupe::durable

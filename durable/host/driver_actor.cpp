@@ -21,6 +21,7 @@ driver_actor::handle::behavior_type driver_actor::make(handle::stateful_pointer<
     auto& s = self->state;
     const auto pause = s.work();
     if (pause.count() <= 0) return s.owner->wake();
+    if (pause > pause_max) return;
     const auto when = self->clock().now() + pause;
     if (when + std::chrono::milliseconds{1} >= s.alarm) return;
     s.alarm = when;

@@ -1,10 +1,10 @@
-// driver_actor: gives one app's background work its turns on the node's I/O threads, one at a time.
+// driver_actor: gives a shard's background work its turns on the node's I/O threads, one at a time.
 // Independent of that work. Thread-safe.
 //
 //   accepts  flush   from wake()
 //            woken   from itself, when the time that the last turn asked for has come
 //   blocks   no
-//   bound    one flush, and the pending wake-ups of the last second
+//   bound    one flush, and the pending wake-ups of the last pause_max
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,9 @@ namespace troupe::durable {
 /// Create it with std::make_shared.
 class driver_actor : public std::enable_shared_from_this<driver_actor> {
  public:
-  /// Returns the time until the next turn, at most a second. It must not throw.
+  static constexpr std::chrono::milliseconds pause_max{2'000};
+  /// Returns the time until the next turn. Beyond pause_max, only wake() gives one. It must not
+  /// throw.
   using turn = std::function<std::chrono::milliseconds()>;
 
   /// The actor keeps `work` until stop().

@@ -6,19 +6,19 @@
 
 namespace troupe::durable {
 
-void effect_pool::run(std::function<void()> job) {
+void effect_pool::run(std::function<void()> job, const void* owner) {
   const std::lock_guard lock(mutex_);
   if (is_stopped_) return;
   if (busy_ + jobs_.size() >= threads_.size() && threads_.size() < threads_max_) {
     threads_.emplace_back([this] { work(); });
   }
-  jobs_.push_back(std::move(job));
+  jobs_.emplace_back(owner, std::move(job));
   changed_.notify_one();
 }
 
-void effect_pool::clear() {
+void effect_pool::clear(const void* owner) {
   const std::lock_guard lock(mutex_);
-  jobs_.clear();
+  std::erase_if(jobs_, [owner](const auto& job) { return job.first == owner; });
 }
 
 void effect_pool::stop() {
@@ -41,11 +41,12 @@ void effect_pool::work() {
   for (;;) {
     changed_.wait(lock, [this] { return is_stopped_ || !jobs_.empty(); });
     if (is_stopped_) return;
-    const auto job = std::move(jobs_.front());
+    auto job = std::move(jobs_.front().second);
     jobs_.pop_front();
     ++busy_;
     lock.unlock();
     actors::contained("an effect", job);
+    job = {};  // its captures may own a shard, whose destructor calls clear()
     lock.lock();
     --busy_;
   }

@@ -1,7 +1,7 @@
-// effect_pool: the threads on which one app's effect handlers run and may block. Independent of
+// effect_pool: the threads on which an app's effect handlers run and may block. Independent of
 // what they do. Thread-safe.
 //
-//   bound   threads_max threads, started on demand; the driver limits the queue to as many jobs
+//   bound   threads_max threads, started on demand; each shard's driver queues as many jobs
 #pragma once
 
 #include <condition_variable>
@@ -10,6 +10,7 @@
 #include <functional>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace troupe::durable {
@@ -22,10 +23,10 @@ class effect_pool {
   ~effect_pool() { stop(); }
 
   /// Does nothing after stop(). Throws std::system_error if a thread cannot be started.
-  void run(std::function<void()> job);
-  /// Drops the jobs that have not started.
-  void clear();
-  /// The same, and waits for the others.
+  void run(std::function<void()> job, const void* owner = nullptr);
+  /// Drops the jobs of `owner` that have not started.
+  void clear(const void* owner = nullptr);
+  /// Drops all such jobs, and waits for the others.
   void stop();
   [[nodiscard]] std::size_t running() const;
 
@@ -35,7 +36,7 @@ class effect_pool {
   const std::size_t threads_max_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<std::function<void()>> jobs_;
+  std::deque<std::pair<const void*, std::function<void()>>> jobs_;
   std::vector<std::thread> threads_;
   std::size_t busy_ = 0;
   bool is_stopped_ = false;

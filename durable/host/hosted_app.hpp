@@ -1,5 +1,5 @@
-// hosted_app: an app as the rest of its node uses it: its definition, requests to its shard, and
-// this node's counters. Independent of HTTP and of CAF.
+// hosted_app: an app as the rest of its node uses it: its definition, requests to its shards
+// wherever they are, and this node's counters. Independent of HTTP and of CAF.
 //
 // Thread-safe and non-blocking. Requests are trusted: check permissions and set `caller` first.
 #pragma once
@@ -14,7 +14,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
-#include "durable/shard/cluster_clock.hpp"
+#include "durable/shard_report.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe {
@@ -35,7 +35,7 @@ struct delay_sum {
   std::uint64_t total_ms = 0;
 };
 
-/// What this replica has applied since the process started, including entries that it replayed.
+/// What this node has applied since the process started, including entries that it replayed.
 struct app_counters {
   /// By actor type and handler name; commands only.
   std::map<std::pair<std::string, std::string>, run_counts> handlers{};
@@ -45,15 +45,12 @@ struct app_counters {
   std::uint64_t dead_letters = 0;
 };
 
-/// This node's view of an app. It needs no leader, and may be stale.
+/// This node's part of an app.
 struct app_report {
-  shard_status status{};
-  bool is_stopped = false;  ///< restored from another cluster; needs a start_command
-  std::string problem{};    ///< why the app cannot accept calls, apart from that; empty if it can
-  clock_reading clock{};
+  std::vector<shard_report> shards{};  ///< those with a replica here, in order
+  std::string problem{};               ///< why the app has no shards yet, or cannot run here
   std::uint64_t waiting_polls = 0;
   app_counters counters{};
-  bool has_schema_conflict = false;  ///< `problem` then names the difference
   std::uint64_t running_effects = 0;
 };
 
@@ -65,22 +62,36 @@ class hosted_app {
   virtual ~hosted_app() = default;
 
   [[nodiscard]] virtual const app_definition& definition() const = 0;
-  /// See shard::active_schema().
-  [[nodiscard]] virtual std::shared_ptr<const schema> active_schema() const = 0;
+  [[nodiscard]] std::uint32_t shard_count() const { return definition().shard_count; }
+  [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
+    return durable::shard_of(actor.type, actor.key, shard_count());
+  }
 
-  /// One attempt, forwarded to the leader. Decode the response with decode_reply(). Below feature
-  /// level 2 it fails with refused.
-  virtual void propose(const shard_command& command, const propose_options& options,
-                       completion done) = 0;
-  /// A poll_query with a `wait_ms` is held until has_update(), at most for poll_wait_ms_max, and
-  /// ends a second before the timeout. It fails with overloaded beyond waiting_polls_max.
-  virtual void query(const shard_query& query, const query_options& options, completion done) = 0;
-  /// Like query(). Returns a function that ends the wait early, and does nothing once the poll is
-  /// complete. It is empty if the poll does not wait.
+  /// See shard::active_schema(). For a shard on other nodes, the last that fetch_schema() got, and
+  /// before that the program's own.
+  [[nodiscard]] virtual std::shared_ptr<const schema> active_schema(std::uint32_t shard) const = 0;
+  /// False if active_schema() needs fetch_schema() first.
+  [[nodiscard]] virtual bool knows_schema(std::uint32_t shard) const = 0;
+  virtual void fetch_schema(std::uint32_t shard, std::function<void(error)> done) = 0;
+
+  /// One attempt, forwarded to the shard's leader. Decode the response with decode_reply(). Below
+  /// feature level 2 it fails with refused.
+  virtual void propose(std::uint32_t shard, const shard_command& command,
+                       const propose_options& options, completion done) = 0;
+  /// Served by this node's replica, or else by another node's. A poll_query with a `wait_ms` is
+  /// held until has_update(), at most for poll_wait_ms_max, and ends a second before the timeout.
+  /// It fails with overloaded beyond waiting_polls_max.
+  virtual void query(std::uint32_t shard, const shard_query& query, const query_options& options,
+                     completion done) = 0;
+  /// Like query(), to the actor's shard. Returns a function that ends the wait early, and does
+  /// nothing once the poll is complete. It is empty if the poll does not wait.
   virtual std::function<void()> poll(const poll_query& query, const query_options& options,
                                      completion done) = 0;
 
   [[nodiscard]] virtual app_report report() const = 0;
+  /// Asks all nodes, for up to a second. `done` gets one report for each shard, in order: its
+  /// leader's, or else that of the replica that has applied most.
+  virtual void survey(std::function<void(std::vector<shard_report>)> done) = 0;
   /// For a graceful shutdown: completes the waiting polls, and lets no more wait.
   virtual void release_polls() = 0;
 };
@@ -88,7 +99,7 @@ class hosted_app {
 inline constexpr std::uint32_t poll_wait_ms_max = 60'000;
 inline constexpr std::size_t waiting_polls_max = 32'768;  ///< per app and node
 
-/// Null if the node has no such app. Takes no lock, so it suits every request.
+/// Null if the program has not added such an app. The node need not hold any of its shards.
 std::shared_ptr<hosted_app> find_app(node& on, const std::string& name);
 /// Sorted by name.
 std::vector<std::shared_ptr<hosted_app>> apps_of(node& on);

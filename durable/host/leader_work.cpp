@@ -56,14 +56,15 @@ std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_
 }
 
 void leader_work::start(effect_attempt effect) {
-  effects_.run([to = inbox_, effect = std::move(effect)] {
+  auto job = [to = inbox_, effect = std::move(effect)] {
     using std::chrono::milliseconds;
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
     const attempt current{effect.key, effect.number, now + milliseconds(effect.timeout_ms)};
     auto outcome = run_traced_attempt(*to->services.app, effect, current);
     to->services.attempted(effect, outcome);
     to->put(to->attempts, effect.id, std::move(outcome));
-  });
+  };
+  effects_.run(std::move(job), this);
 }
 
 }  // namespace troupe::durable

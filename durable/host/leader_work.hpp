@@ -28,7 +28,7 @@ class leader_work {
   leader_work(const leader_work&) = delete;
   leader_work& operator=(const leader_work&) = delete;
   /// Drops the attempts that have not started.
-  ~leader_work() { effects_.clear(); }
+  ~leader_work() { effects_.clear(this); }
 
   /// Returns the cluster time at which to call it again, unless an input comes first.
   std::uint64_t run(const shard_status& status, std::uint32_t active_version, std::uint64_t now_ms);

@@ -6,47 +6,44 @@
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
+#include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
+#include "groups/requests/level_check.hpp"
 
 namespace troupe::durable {
 namespace {
 
 constexpr auto app_level = codec::group_level::third;
-/// How often to look for what sends no notice: the first clock samples, and a new active version.
-constexpr std::uint64_t recheck_ms = 50;
-
-/// Null once the node is gone; `done` then has the error.
-std::shared_ptr<groups::local_backend> backend_for(const host_services& node,
-                                                   const completion& done) {
-  auto backend = node.backend.lock();
-  if (!backend) {
-    done(raft::unexpected(error{error_code::shutting_down, "the node has stopped", {}}));
-  }
-  return backend;
-}
-
-waiting_polls::query_sender query_sender_for(const host_services& node, const std::string& group) {
-  return [node, group](raft::bytes request, const query_options& options, completion done) {
-    if (const auto backend = backend_for(node, done)) {
-      backend->query(group, std::move(request), options, std::move(done));
-    }
-  };
-}
+/// Short, because the next attempt is harmless and may find a new leader.
+constexpr std::chrono::seconds delivery_timeout{3};
 
 }  // namespace
 
-shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string feature,
-                       host_services node)
+shared_capacity::shared_capacity(const host_services& node)
+    : effects(std::make_shared<effect_pool>(driver_options{}.attempts_max)),
+      polls(std::make_shared<poll_places>(waiting_polls_max, node.client_memory)) {}
+
+shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string group,
+                       std::string feature, host_services node, shared_capacity shared)
     : app_(std::move(app)),
+      group_(std::move(group)),
       feature_(std::move(feature)),
       node_(std::move(node)),
-      clocks_(std::make_shared<voter_clocks>(node_.facts->self)),
+      shared_(std::move(shared)),
+      node_clock_(node_clock::of(node_)),
+      clocks_(std::make_shared<voter_clocks>(node_.facts->self, node_clock_->samples())),
       polls_(std::make_shared<waiting_polls>(
-          waiting_polls_max, query_sender_for(node_, app_->name),
-          [actor = actor_] { actor->wake(); }, node_.client_memory)) {}
+          shared_.polls,
+          [node = node_, group = group_](raft::bytes request, const auto& options, auto done) {
+            node.query(group, std::move(request), options, std::move(done));
+          },
+          [actor = actor_] { actor->wake(); })) {}
 
 void shard_host::start(caf::actor_system& system) {
+  node_clock_->subscribe(this, system, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->tick();
+  });
   actor_->start(system, [self = shared_from_this()] {
     std::chrono::milliseconds pause{voter_clocks::sample_interval_ms};
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
@@ -58,24 +55,21 @@ void shard_host::start(caf::actor_system& system) {
 }
 
 void shard_host::stop() {
+  node_clock_->unsubscribe(this);
   actor_->stop();
-  polls_->release();
-  effects_.stop();
+  // Not shutting_down, which ends a watch: the shard may only have moved.
+  polls_->release(error_code::no_leader);
 }
 
 // ---- requests ----------------------------------------------------------------------------------
 
 void shard_host::propose(const shard_command& command, const propose_options& options,
                          completion done) {
-  if (const auto backend = backend_for(node_, done)) {
-    backend->propose(app_->name, raft::bytes(encode(command)), options, std::move(done));
-  }
+  node_.propose(group_, raft::bytes(encode(command)), options, std::move(done));
 }
 
 void shard_host::query(const shard_query& query, const query_options& options, completion done) {
-  if (const auto backend = backend_for(node_, done)) {
-    backend->query(app_->name, raft::bytes(encode(query)), options, std::move(done));
-  }
+  node_.query(group_, raft::bytes(encode(query)), options, std::move(done));
 }
 
 bool shard_host::may_wait(const poll_query& query) const {
@@ -118,31 +112,20 @@ error shard_host::stamp(std::vector<raft::bytes>& commands) {
   return {};
 }
 
-/// no_leader: the level rises as soon as all nodes are connected. refused: it needs an operator.
 error shard_host::check_level(const codec::agreement& agreement) const {
-  if (agreement.level >= app_level) return {};
-  const auto& facts = *node_.facts;
-  const auto others = node_.nodes->others();
-  const bool knows_all = std::ranges::all_of(others, &groups::neighbours::other::is_connected);
-  const auto possible = knows_all ? facts.nodes->common_level(facts.level_max) : facts.level_max;
-  if (possible >= app_level) {
-    return {error_code::no_leader, "waits for all nodes to agree on feature level 2", {}};
-  }
-  return {error_code::refused,
-          feature_ + " needs feature level 2. Upgrade every node, and start it without --level-max",
-          {}};
+  return agreement.level >= app_level ? error{} : groups::below_level_2(*node_.facts, feature_);
 }
 
 clock_reading shard_host::read_clock(const replica_view& replica) {
   const auto now = clocks_->read(read_local_time(), replica.status ? replica.status->now_ms : 0);
   if (now.has_jumped) {
-    actors::log_warning("group {}: the clock moved forward by over an hour", app_->name);
+    actors::log_warning("group {}: the clock moved forward by over an hour", group_);
   }
   const std::lock_guard lock(mutex_);
-  const auto before = std::exchange(last_reading_, now).state;
+  const auto before = std::exchange(clock_state_, now.state);
   if (now.state == clock_state::disagreeing && before != now.state) {
     actors::log_warning("group {}: the clocks of the connected voters disagree; synchronize them",
-                        app_->name);
+                        group_);
   }
   return now;
 }
@@ -154,14 +137,8 @@ shard_host::replica_view shard_host::view() const {
   return view_;
 }
 
-clock_reading shard_host::last_reading() const {
-  const std::lock_guard lock(mutex_);
-  return last_reading_;
-}
-
 std::shared_ptr<actors::apply_monitor> shard_host::monitor() const {
-  const auto groups = node_.groups.lock();
-  const auto entry = groups ? groups->find(app_->name) : nullptr;
+  const auto entry = node_.entry_of(group_);
   return entry ? entry->monitor() : nullptr;
 }
 
@@ -199,55 +176,63 @@ void shard_host::observe(const shard_status& status, bool is_reloaded) {
 
 // ---- background work ---------------------------------------------------------------------------
 
+/// Followers read the clock too; see cluster_clock.hpp. An idle shard's actor is not woken.
+void shard_host::tick() {
+  const auto now_ms = cluster_time_ms();
+  const auto horizon_ms = static_cast<std::uint64_t>(driver_actor::pause_max.count());
+  if (due_ms_ <= now_ms + horizon_ms) actor_->wake();
+}
+
 std::chrono::milliseconds shard_host::take_turn() {
   const auto replica = view();
   const auto monotonic_ms = read_local_time().monotonic_ms;
   const auto cluster_ms = read_clock(replica).time_ms;
-  // Without a time there are no calls, so sample more often until there is one.
-  const bool may_sample = replica.agreement.level >= app_level;
-  const auto interval_ms =
-      may_sample && cluster_ms == 0 ? recheck_ms : voter_clocks::sample_interval_ms;
-  if (monotonic_ms >= next_sample_ms_ || next_sample_ms_ - monotonic_ms > interval_ms) {
-    if (may_sample) sample_clocks(*node_.nodes, clocks_);
-    next_sample_ms_ = monotonic_ms + interval_ms;
-  }
-  const auto next_ms = std::min(next_sample_ms_, polls_->run(monotonic_ms));
-  const auto pause_ms = next_ms - std::min(next_ms, monotonic_ms);
-  return std::chrono::milliseconds(std::min(pause_ms, drive(replica, cluster_ms)));
+  if (replica.agreement.level >= app_level) node_clock_->want_samples(cluster_ms == 0);
+  const auto poll_ms = polls_->run(monotonic_ms);
+  const auto longest_ms = static_cast<std::uint64_t>(driver_actor::pause_max.count());
+  // tick() does not look after polls.
+  const auto limit_ms = poll_ms == never_ms ? longest_ms + 1 : longest_ms;
+  return std::chrono::milliseconds(
+      std::min({limit_ms, poll_ms - std::min(poll_ms, monotonic_ms), drive(replica, cluster_ms)}));
 }
 
 /// Returns the time until the driver needs another turn.
 std::uint64_t shard_host::drive(const replica_view& replica, std::uint64_t now_ms) {
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
+  due_ms_ = never_ms;
   const auto watched = replica.is_leading ? monitor() : nullptr;
-  if (!watched || !replica.status || replica.agreement.level < app_level || now_ms == 0) {
-    return never_ms;
-  }
+  if (!watched || !replica.status || replica.agreement.level < app_level) return never_ms;
+  if (now_ms == 0) return node_clock::recheck_ms;
   if (!work_) {
-    work_.emplace(services_for_leader(), effects_, replica.agreement.lineage);
+    work_.emplace(services_for_leader(), *shared_.effects, replica.agreement.lineage);
     work_driver_ = replica.drivers;
   }
   const bool may_upgrade = replica.status->schema_version < app_->version;
   const auto active = may_upgrade ? watched->facts().version.active : app_->version;
   const auto wake_ms = work_->run(status_for_driver(replica), active, now_ms);
-  return std::min(wake_ms - std::min(wake_ms, now_ms), may_upgrade ? recheck_ms : never_ms);
+  // A new active version sends no notice. Only the first schema is urgent.
+  due_ms_ = may_upgrade ? 0 : wake_ms;
+  const bool is_new = may_upgrade && replica.status->schema_version == 0;
+  return std::min(wake_ms - std::min(wake_ms, now_ms), is_new ? node_clock::recheck_ms : never_ms);
 }
 
 leader_services shard_host::services_for_leader() {
-  auto send = [node = node_, group = app_->name](driver_request request, completion done) {
-    const auto backend = backend_for(node, done);
-    if (!backend) return;
+  auto send = [node = node_, app = app_, group = group_](driver_request request, completion done) {
     raft::bytes bytes(std::move(request.bytes));
     if (request.is_query) {
-      return backend->query(group, std::move(bytes), {.consistency = consistency::local},
-                            std::move(done));
+      node.query(group, std::move(bytes), {.consistency = consistency::local}, std::move(done));
+    } else if (request.to_shard) {
+      node.propose(codec::shard_group_name(app->name, *request.to_shard, app->shard_count),
+                   std::move(bytes), {delivery_timeout, {}}, std::move(done));
+    } else if (const auto backend = node.backend_for(done)) {
+      // Not forwarded: the next leader has its own driver.
+      backend->propose(group, std::move(bytes), {}, false, std::move(done));
     }
-    // Not forwarded: the next leader has its own driver.
-    backend->propose(group, std::move(bytes), {}, false, std::move(done));
   };
-  // stop() waits for the effects, so they may use `this`.
   return {app_, std::move(send), [actor = actor_] { actor->wake(); },
-          [this](const auto& effect, const auto& outcome) { attempted(effect, outcome); }};
+          [weak = weak_from_this()](const auto& effect, const auto& outcome) {
+            if (const auto self = weak.lock()) self->attempted(effect, outcome);
+          }};
 }
 
 }  // namespace troupe::durable

@@ -1,9 +1,10 @@
 // shard_host: connects a group that speaks the shard protocol to its node. It is the group's gate,
-// so it stamps commands, and it owns the background work: the driver while this node leads, clock
-// samples and waiting polls. Independent of what the group's state holds: an app (app_host.hpp) or
+// so it stamps commands, and it owns the background work: the driver while this node leads, and
+// waiting polls. Independent of what the group's state holds: a shard of an app (app_shard.hpp) or
 // the key-value store. See docs/internals/actor-host.md.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -11,31 +12,31 @@
 
 #include "durable/host/driver_actor.hpp"
 #include "durable/host/effect_pool.hpp"
+#include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
+#include "durable/host/node_clock.hpp"
 #include "durable/host/voter_clocks.hpp"
 #include "durable/host/waiting_polls.hpp"
-#include "groups/requests/local_backend.hpp"
-#include "groups/requests/neighbours.hpp"
 #include "groups/requests/request_gate.hpp"
 
 namespace troupe::durable {
 
-/// The node's directory owns the host, so references that lead back to it are weak.
-struct host_services {
-  std::shared_ptr<const groups::node_facts> facts;
-  std::shared_ptr<groups::neighbours> nodes;
-  std::weak_ptr<groups::local_backend> backend;
-  std::weak_ptr<groups::local_groups> groups;
-  std::shared_ptr<actors::memory_budget> client_memory;
+/// What the shards of one app share on a node.
+struct shared_capacity {
+  explicit shared_capacity(const host_services& node);
+  std::shared_ptr<effect_pool> effects;  ///< its owner must stop it
+  std::shared_ptr<poll_places> polls;
 };
 
 /// Create it with std::make_shared.
 class shard_host : public groups::request_gate, public std::enable_shared_from_this<shard_host> {
  public:
   /// `feature` is what needs feature level 2, for the error below it.
-  shard_host(std::shared_ptr<const app_definition> app, std::string feature, host_services node);
+  shard_host(std::shared_ptr<const app_definition> app, std::string group, std::string feature,
+             host_services node, shared_capacity shared);
 
-  /// Call it once the group was added.
+  [[nodiscard]] const std::string& group_name() const { return group_; }
+  /// Starts the background work, which needs a stop().
   void start(caf::actor_system& system);
 
   // See hosted_app.
@@ -69,10 +70,10 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] const std::shared_ptr<const app_definition>& app() const { return app_; }
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] replica_view view() const;
-  [[nodiscard]] clock_reading last_reading() const;
+  [[nodiscard]] raft::node_id self() const { return node_.facts->self; }
+  clock_reading read_clock(const replica_view& replica);
   /// 0 if it is unknown.
   [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock(view()).time_ms; }
-  [[nodiscard]] std::size_t running_effects() const { return effects_.running(); }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
   [[nodiscard]] error check_level(const codec::agreement& agreement) const;
 
@@ -85,7 +86,7 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   virtual void attempted(const effect_attempt& /*effect*/, const attempt_result& /*outcome*/) {}
 
  private:
-  clock_reading read_clock(const replica_view& replica);
+  void tick();
 
   // On the driver actor.
   std::chrono::milliseconds take_turn();
@@ -93,21 +94,23 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] leader_services services_for_leader();
 
   const std::shared_ptr<const app_definition> app_;
+  const std::string group_;
   const std::string feature_;
   const host_services node_;
+  const shared_capacity shared_;
+  const std::shared_ptr<node_clock> node_clock_;
   const std::shared_ptr<driver_actor> actor_ = std::make_shared<driver_actor>();
   const std::shared_ptr<voter_clocks> clocks_;
   const std::shared_ptr<waiting_polls> polls_;
 
   mutable std::mutex mutex_;
   replica_view view_;
-  clock_reading last_reading_;
+  clock_state clock_state_ = clock_state::unknown;
+  std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 
-  effect_pool effects_{driver_options{}.attempts_max};
   // Only the driver actor uses these.
   std::optional<leader_work> work_;
   std::uint64_t work_driver_ = 0;
-  std::uint64_t next_sample_ms_ = 0;
 };
 
 }  // namespace troupe::durable

@@ -22,7 +22,8 @@ std::shared_ptr<const app_definition> app_without_actors(const std::string& name
 class store_host final : public hosted_store, public shard_host, private store_listener {
  public:
   store_host(const std::string& group, const host_services& node, const store_maker& make)
-      : shard_host(app_without_actors(group), "a TTL, watch, transaction or idempotency key", node),
+      : shard_host(app_without_actors(group), group, "a TTL, watch, transaction or idempotency key",
+                   node, shared_capacity(node)),
         facts_(node.facts),
         store_(make(*this)) {}
 
@@ -133,11 +134,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
 
 error add_store(node& to, const std::string& group, const store_maker& make) {
   auto& parts = to.inside();
-  const auto host =
-      std::make_shared<store_host>(group,
-                                   host_services{parts.facts, parts.others, parts.backend,
-                                                 parts.groups, parts.options.client_memory},
-                                   make);
+  const auto host = std::make_shared<store_host>(group, host_services::of(to), make);
   auto failed = parts.add({.name = group,
                            .id = codec::group_id_of(group),
                            .make_processor = groups::host_maker(host->store(), parts.queries),

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "durable/shard/cluster_clock.hpp"
@@ -18,6 +20,13 @@ struct local_time {
   std::uint64_t monotonic_ms = 0;
 };
 
+/// What all voter_clocks of a node share. The mutex also guards those objects.
+struct clock_samples {
+  std::mutex mutex;
+  std::map<raft::node_id, local_time> by_node;  ///< the peer's wall time at our monotonic time
+  std::uint64_t monotonic_ms = 0;               ///< the highest so far; callers race
+};
+
 class voter_clocks {
  public:
   static constexpr std::uint64_t sample_interval_ms = 1'000;
@@ -25,7 +34,9 @@ class voter_clocks {
   static constexpr std::uint64_t round_trip_ms_max = 1'000;
   static constexpr std::uint64_t sample_age_ms_max = 3'000;
 
-  explicit voter_clocks(raft::node_id self) : self_(self) {}
+  explicit voter_clocks(raft::node_id self,
+                        std::shared_ptr<clock_samples> samples = std::make_shared<clock_samples>())
+      : self_(self), samples_(std::move(samples)) {}
 
   void set_voters(std::vector<raft::node_id> voters);
   /// The voters other than this node.
@@ -38,10 +49,8 @@ class voter_clocks {
 
  private:
   const raft::node_id self_;
-  mutable std::mutex mutex_;
+  const std::shared_ptr<clock_samples> samples_;
   std::vector<raft::node_id> voters_;
-  std::map<raft::node_id, local_time> samples_;  ///< the peer's wall time at our monotonic time
-  std::uint64_t monotonic_ms_ = 0;               ///< the highest so far; callers race
   cluster_clock clock_;
 };
 

@@ -20,7 +20,7 @@ struct waiting_polls::poll {
   bool is_cancelled = false;
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
-  actors::memory_claim memory{};            ///< until remove()
+  poll_places::place place{};               ///< until remove()
 };
 
 std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout_ms,
@@ -31,28 +31,15 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
                                timeout_ms - std::min(timeout_ms / 2, last_query_ms)});
   const auto p = std::make_shared<poll>(
       poll{std::move(query), std::move(done), now_ms + wait_ms, now_ms + timeout_ms});
-  // The key is in the poll and in by_actor_.
-  actors::memory_claim memory(memory_.get());
-  if (!memory.grow_to(poll_bytes + 2 * p->query.actor.key.size())) {
-    actors::call_back(
-        p->done,
-        raft::unexpected(
-            error{error_code::overloaded, "the client memory budget is exhausted; try again", {}}));
+  auto place = places_->take(p->query);
+  if (!place) {
+    actors::call_back(p->done, raft::unexpected(place.error()));
     return {};
   }
   std::unique_lock lock(mutex_);
-  if (size_ >= polls_max_) {
-    lock.unlock();
-    actors::call_back(
-        p->done, raft::unexpected(error{error_code::overloaded,
-                                        "this node already holds " + std::to_string(polls_max_) +
-                                            " polls of the group",
-                                        {}}));
-    return {};
-  }
   // Before the query, so that no commit falls between the reply and the wait.
   by_actor_[p->query.actor].insert(p);
-  p->memory = std::move(memory);
+  p->place = *std::move(place);
   ++size_;
   lock.unlock();
   send_query(p, now_ms);
@@ -67,7 +54,7 @@ void waiting_polls::cancel(const poll_ptr& p) {
   std::unique_lock lock(mutex_);
   p->is_cancelled = true;
   // After a release, the poll is complete and `due` is invalid.
-  if (is_released_ || !p->due) return;
+  if (released_with_ || !p->due) return;
   due_.erase(*p->due);
   p->due.reset();
   remove(p);
@@ -93,13 +80,13 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
   }
   std::unique_lock lock(mutex_);
   if (p->is_cancelled) wait_after.reset();
-  if (!wait_after || is_released_) {
+  if (!wait_after || released_with_) {
     remove(p);
-    lock.unlock();
     // After an empty reply the client would poll this node again, without a pause.
     if (wait_after) {
-      outcome = raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}});
+      outcome = raft::unexpected(error{*released_with_, "the replica is stopping", {}});
     }
+    lock.unlock();
     return actors::call_back(p->done, std::move(outcome));
   }
   p->query.after = wait_after;
@@ -182,9 +169,9 @@ std::uint64_t waiting_polls::run(std::uint64_t now_ms) {
   return next_ms;
 }
 
-void waiting_polls::release() {
+void waiting_polls::release(error_code code) {
   std::unique_lock lock(mutex_);
-  is_released_ = true;
+  released_with_ = released_with_.value_or(code);
   const auto waiting = std::exchange(due_, {});
   for (const auto& [due_ms, p] : waiting) remove(p);
   lock.unlock();
@@ -214,7 +201,7 @@ void waiting_polls::remove(const poll_ptr& p) {
   const auto found = by_actor_.find(p->query.actor);
   found->second.erase(p);
   if (found->second.empty()) by_actor_.erase(found);
-  p->memory = {};
+  p->place = {};
   --size_;
 }
 

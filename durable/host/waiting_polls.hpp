@@ -2,7 +2,7 @@
 // events: it repeats its query. Reads no clock itself, and is independent of who sent the polls.
 // Thread-safe.
 //
-//   bound   polls_max and the memory budget; more fail with overloaded
+//   bound   that of its poll_places
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/links/memory_budget.hpp"
+#include "durable/host/poll_places.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/commit_summary.hpp"
 #include "troupe/group.hpp"
@@ -28,16 +28,9 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   /// Sends a linearizable query to the shard.
   using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
 
-  /// What a poll counts against the budget, apart from its key: its query, completion and places.
-  static constexpr std::uint64_t poll_bytes = 2'048;
-
   /// `wake` asks for a call of run(), which must not happen inside it.
-  waiting_polls(std::size_t polls_max, query_sender send, std::function<void()> wake,
-                std::shared_ptr<actors::memory_budget> memory = nullptr)
-      : polls_max_(polls_max),
-        send_(std::move(send)),
-        wake_(std::move(wake)),
-        memory_(std::move(memory)) {}
+  waiting_polls(std::shared_ptr<poll_places> places, query_sender send, std::function<void()> wake)
+      : places_(std::move(places)), send_(std::move(send)), wake_(std::move(wake)) {}
 
   /// Returns a function that cancels the poll: it completes with its last reply, or with the reply
   /// to its query in flight. Empty if the poll was rejected.
@@ -51,9 +44,9 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   void keys_changed(const std::vector<std::string>& keys, const event_cursor& end);
   /// Repeats the queries that are due, and returns when the next one is; never_ms if none waits.
   std::uint64_t run(std::uint64_t now_ms);
-  /// Completes each waiting poll with its last reply. Later ones get shutting_down instead of a
-  /// wait.
-  void release();
+  /// Completes each waiting poll with its last reply. Later ones get the `code` of the first
+  /// call instead of a wait.
+  void release(error_code code = error_code::shutting_down);
   [[nodiscard]] std::size_t size() const;
 
  private:
@@ -71,16 +64,15 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   void set_due(const poll_ptr& p, std::uint64_t due_ms);
   void remove(const poll_ptr& p);
 
-  const std::size_t polls_max_;
+  const std::shared_ptr<poll_places> places_;
   const query_sender send_;
   const std::function<void()> wake_;
-  const std::shared_ptr<actors::memory_budget> memory_;  ///< null: not counted
   mutable std::mutex mutex_;
   std::map<actor_address, std::set<poll_ptr>> by_actor_;
   schedule due_;                          ///< those without a query in flight
   std::optional<event_cursor> last_end_;  ///< from keys_changed(), since the last reload
   std::size_t size_ = 0;
-  bool is_released_ = false;
+  std::optional<error_code> released_with_;
 };
 
 }  // namespace troupe::durable

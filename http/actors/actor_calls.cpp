@@ -70,7 +70,8 @@ void send_actor_query(const exchange_ptr& call, durable::hosted_app& app, const 
                       const called_handler& called, std::string message) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  app.query(durable::actor_query{path.actor, path.name, std::move(message), call->user()},
+  app.query(app.shard_of(path.actor),
+            durable::actor_query{path.actor, path.name, std::move(message), call->user()},
             given->options, respond_to_call(call, called));
 }
 
@@ -90,7 +91,7 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   if (options.trace != nullptr) {
     command.trace = durable::first_trace_link(codec::encode_traceparent(options.trace->context()));
   }
-  app.propose(std::move(command), options, respond_to_call(call, called));
+  app.propose(app.shard_of(path.actor), std::move(command), options, respond_to_call(call, called));
 }
 
 /// On the connection's strand.
@@ -108,7 +109,7 @@ durable::encoded_outcome message_in(const request& r, const called_handler& call
 }  // namespace
 
 void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
-  auto active = app->active_schema();
+  auto active = app->active_schema(app->shard_of(path.actor));
   const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
   if (!described) return call->respond(answer_of(described.error()));
   const called_handler called{std::move(active), *described};

@@ -6,7 +6,8 @@ namespace troupe::http {
 
 void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                  const guard& door) {
-  const auto active = app->active_schema();
+  const auto shard = app->shard_of(path.actor);
+  const auto active = app->active_schema(shard);
   const auto type = durable::find_actor(*active, path.actor.type);
   if (!type) return call->respond(answer_of(type.error()));
   if ((*type)->event.kind == durable::type_kind::nothing) {
@@ -15,8 +16,8 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   }
   const auto poll = [app](const durable::poll_query& sent, const query_options& options,
                           completion done) { return app->poll(sent, options, std::move(done)); };
-  const auto to_json = [app, name = path.actor.type](std::string_view value) {
-    const auto current = app->active_schema();
+  const auto to_json = [app, shard, name = path.actor.type](std::string_view value) {
+    const auto current = output_schema(app, shard);
     return json_of_value(*current, current->actors.at(name).event, value);
   };
   serve_events(call,

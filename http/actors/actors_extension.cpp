@@ -24,6 +24,29 @@ response wrong_actor_method(const request& r, const char* allowed) {
   return out;
 }
 
+/// The shard whose schema the request needs.
+std::uint32_t shard_for(const durable::hosted_app& app, const actor_path& path) {
+  return path.segments > 2 ? app.shard_of(path.actor) : 0;
+}
+
+void serve_actor_request(const guard& door, const exchange_ptr& call, const app_ptr& app,
+                         const actor_path& path) {
+  const auto& r = call->request();
+  if (r.method == "POST") {
+    if (path.segments < 4) return call->respond(wrong_actor_method(r, "GET, HEAD"));
+    return call_actor(call, app, path);
+  }
+  if (path.is_openapi()) {
+    return post_aside(call, [call, app] {
+      call->respond(json_text_response(durable::openapi_document(*app->active_schema(0))));
+    });
+  }
+  if (path.segments == 2) return list_actors(call, app, path);
+  if (path.segments == 3) return inspect_actor(call, app, path);
+  if (path.name != "events") return call->respond(wrong_actor_method(r, "POST"));
+  watch_actor(call, app, path, door);
+}
+
 void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call) {
   const auto& r = call->request();
   const auto path = parse_actor_path(r);
@@ -33,19 +56,12 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   }
   const auto app = apps.find(path->app);
   if (!app) return call->respond(unknown_app(path->app));
-  if (r.method == "POST") {
-    if (path->segments < 4) return call->respond(wrong_actor_method(r, "GET, HEAD"));
-    return call_actor(call, app, *path);
-  }
-  if (path->is_openapi()) {
-    return post_aside(call, [call, app] {
-      call->respond(json_text_response(durable::openapi_document(*app->active_schema())));
-    });
-  }
-  if (path->segments == 2) return list_actors(call, app, *path);
-  if (path->segments == 3) return inspect_actor(call, app, *path);
-  if (path->name != "events") return call->respond(wrong_actor_method(r, "POST"));
-  watch_actor(call, app, *path, door);
+  const auto shard = shard_for(*app, *path);
+  if (app->knows_schema(shard)) return serve_actor_request(door, call, app, *path);
+  app->fetch_schema(shard, [&door, call, app, path = *path](const error& why) {
+    if (why.code != error_code::ok) return call->respond(answer_of(why));
+    call->post([&door, call, app, path] { serve_actor_request(door, call, app, path); });
+  });
 }
 
 }  // namespace

@@ -1,10 +1,11 @@
 #include "http/actors/app_administration.hpp"
 
-#include <array>
 #include <limits>
 
 #include "durable/encoding/json.hpp"
 #include "durable/trace_link.hpp"
+#include "http/actors/across_shards.hpp"
+#include "http/actors/app_status.hpp"
 #include "http/wire/on_strand.hpp"
 
 namespace troupe::http {
@@ -95,35 +96,6 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
   return json_text_response(std::move(text));
 }
 
-json time_or_null(std::uint64_t ms) {
-  return ms == 0 || ms == durable::never_ms ? json() : json(ms);
-}
-
-json describe_app(const durable::hosted_app& app) {
-  const auto report = app.report();
-  const auto& status = report.status;
-  constexpr std::array clock_states{"agreed", "disagreeing", "alone", "unknown"};
-  auto types = json::array();
-  const auto active = app.active_schema();
-  for (const auto& type : active->actors) types.push_back(type.first);
-  return {{"name", app.definition().name},
-          {"version", status.schema_version},
-          {"stopped", report.is_stopped},
-          {"problem", report.problem.empty() ? json() : json(report.problem)},
-          {"schema_conflict", report.has_schema_conflict},
-          {"clocks", clock_states.at(static_cast<std::size_t>(report.clock.state))},
-          {"cluster_time_ms", time_or_null(report.clock.time_ms)},
-          {"oldest_message_ms", time_or_null(status.oldest_message_ms)},
-          {"next_tick_ms", time_or_null(status.next_tick_ms)},
-          {"types", types},
-          {"time_ms", status.now_ms},
-          {"actors", status.actors},
-          {"timers", status.timers},
-          {"messages", status.messages.count},
-          {"effects", status.effects.count},
-          {"dead_letters", status.dead_letters.count}};
-}
-
 template <class Query>
 void list_work(const exchange_ptr& call, const app_ptr& app) {
   const auto given = parameters_of_read(call->request());
@@ -132,15 +104,17 @@ void list_work(const exchange_ptr& call, const app_ptr& app) {
   if (!from) return call->respond(from.error());
   const auto limit = read_page_limit(given->query);
   if (!limit) return call->respond(limit.error());
-  app->query(Query{*from, *limit}, given->options,
-             respond_to_read<durable::work_reply>(
-                 call,
-                 [app](const auto& page) {
-                   return json_text_response(
-                       with_json_member({{"next", page.has_more ? json(page.next) : json()}},
-                                        "items", describe_work(*app->active_schema(), page.items)));
-                 },
-                 values_inline_bytes_max));
+  query_all_shards(*app, Query{*from, *limit}, *limit, given->options,
+                   respond_to_read<durable::work_reply>(
+                       call,
+                       [app](const auto& page) {
+                         // The shards may be at different versions.
+                         const auto& newest = app->definition().schema;
+                         return json_text_response(
+                             with_json_member({{"next", page.has_more ? json(page.next) : json()}},
+                                              "items", describe_work(newest, page.items)));
+                       },
+                       values_inline_bytes_max));
 }
 
 using command_reader = or_refusal<durable::shard_command> (*)(const query_string&);
@@ -166,15 +140,20 @@ void operate_app(const exchange_ptr& call, const app_ptr& app) {
   const auto command = Read(*query);
   if (!command) return call->respond(command.error());
   options.timeout = query->timeout;
-  app->propose(*command, with_trace(call, options),
-               on_strand(
-                   call,
-                   [call](const troupe::response& r) {
-                     const auto status = reply_in<durable::shard_status>(r);
-                     call->respond(json_answer({{"time_ms", status.now_ms},
-                                                {"dead_letters", status.dead_letters.count}}));
-                   },
-                   [](const error& why) { return answer_of(why); }));
+  auto respond = on_strand(
+      call,
+      [call](const troupe::response& r) {
+        const auto status = reply_in<durable::shard_status>(r);
+        call->respond(
+            json_answer({{"time_ms", status.now_ms}, {"dead_letters", status.dead_letters.count}}));
+      },
+      [](const error& why) { return answer_of(why); });
+  options = with_trace(call, options);
+  if (const auto* const resolve = std::get_if<durable::resolve_command>(&*command)) {
+    const auto shard = durable::shard_of_id(resolve->id, app->shard_count());
+    return app->propose(shard, *command, options, std::move(respond));
+  }
+  propose_to_all_shards(*app, *command, options, std::move(respond));
 }
 
 }  // namespace
@@ -185,31 +164,29 @@ void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path&
   const auto limit = read_page_limit(given->query);
   if (!limit) return call->respond(limit.error());
   const std::string from(given->query.values.find("from").value_or(""));
-  app->query(durable::actors_query{path.actor.type, from, *limit}, given->options,
-             respond_to_read<durable::actors_reply>(call, [](const auto& page) {
-               return json_answer(
-                   {{"keys", page.keys}, {"next", page.next.empty() ? json() : json(page.next)}});
-             }));
+  query_all_shards(*app, durable::actors_query{path.actor.type, from, *limit}, given->options,
+                   respond_to_read<durable::actors_reply>(call, [](const auto& page) {
+                     return json_answer({{"keys", page.keys},
+                                         {"next", page.next.empty() ? json() : json(page.next)}});
+                   }));
 }
 
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  app->query(durable::inspect_query{path.actor}, given->options,
+  const auto shard = app->shard_of(path.actor);
+  app->query(shard, durable::inspect_query{path.actor}, given->options,
              respond_to_read<durable::inspect_reply>(
                  call,
-                 [app, actor = path.actor](const auto& reply) {
-                   return describe_actor(*app->active_schema(), actor, reply);
+                 [app, shard, actor = path.actor](const auto& reply) {
+                   return describe_actor(*output_schema(app, shard), actor, reply);
                  },
                  values_inline_bytes_max));
 }
 
 void add_app_routes(router& routes, const app_source& apps) {
-  routes.add("GET", "/admin/v1/apps", [apps](const exchange_ptr& call, const std::string&) {
-    auto all = json::array();
-    for (const auto& app : apps.all()) all.push_back(describe_app(*app));
-    call->respond(json_answer({{"apps", all}}));
-  });
+  routes.add("GET", "/admin/v1/apps",
+             [apps](const exchange_ptr& call, const std::string&) { list_apps(call, apps.all()); });
   const auto add = [&](const char* method, const std::string& path,
                        void (*handle)(const exchange_ptr&, const app_ptr&)) {
     routes.add(method, "/admin/v1/apps/{app}/" + path,

@@ -3,58 +3,72 @@
 #include <string>
 #include <utility>
 
+#include "http/actors/app_status.hpp"
+
 namespace troupe::http {
 
 namespace {
 
-using durable::app_report;
 using metrics::counter;
 using metrics::gauge;
 using metrics::number;
+
+/// The shards of an app that have a replica on this node.
+struct local_app : durable::shard_report, durable::app_report {
+  explicit local_app(durable::app_report report)
+      : shard_report(local_total_of(report)), app_report(std::move(report)) {}
+  [[nodiscard]] bool is_running() const { return !is_stopped && shard_report::problem.empty(); }
+};
 
 double seconds_of(std::uint64_t ms) {
   return number(ms) / 1'000;
 }
 
-double oldest_message_age(const app_report& r) {
-  const auto sent_ms = r.status.oldest_message_ms;
+double age_of(std::uint64_t sent_ms, const local_app& r) {
   return sent_ms == 0 || sent_ms > r.clock.time_ms ? 0 : seconds_of(r.clock.time_ms - sent_ms);
 }
 
-constexpr metrics::metric_of<app_report> app_table[] = {
+constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_running", "1 if the app is started and has no problem on this node.", gauge,
-     [](const app_report& r) { return !r.is_stopped && r.problem.empty() ? 1.0 : 0.0; }},
+     [](const local_app& r) { return r.is_running() ? 1.0 : 0.0; }},
     {"troupe_app_clocks_agree", "1 if cluster time is the median of the voters' clocks.", gauge,
-     [](const app_report& r) { return r.clock.state == durable::clock_state::agreed ? 1.0 : 0.0; }},
+     [](const local_app& r) { return r.clock.state == durable::clock_state::agreed ? 1.0 : 0.0; }},
     {"troupe_app_actors", "Stored actors.", gauge,
-     [](const app_report& r) { return number(r.status.actors); }},
+     [](const local_app& r) { return number(r.status.actors); }},
     {"troupe_app_timers", "Timers that have not fired.", gauge,
-     [](const app_report& r) { return number(r.status.timers); }},
+     [](const local_app& r) { return number(r.status.timers); }},
     {"troupe_app_waiting_polls", "Watches that wait on this node.", gauge,
-     [](const app_report& r) { return number(r.waiting_polls); }},
+     [](const local_app& r) { return number(r.waiting_polls); }},
     {"troupe_app_oldest_message_seconds", "Age of the oldest queued message.", gauge,
-     oldest_message_age},
+     [](const local_app& r) { return age_of(r.status.oldest_message_ms, r); }},
+    {"troupe_app_oldest_outgoing_seconds", "Age of the oldest message for another shard.", gauge,
+     [](const local_app& r) { return age_of(r.status.oldest_outgoing_ms, r); }},
+    {"troupe_app_channel_gaps_total", "Times that messages between shards were lost or repeated.",
+     counter, [](const local_app& r) { return number(r.status.gaps); }},
+    {"troupe_app_local_shards", "Shards with a replica on this node.", gauge,
+     [](const local_app& r) { return number(r.shards.size()); }},
     {"troupe_app_timers_fired_total", "Timers that fired.", counter,
-     [](const app_report& r) { return number(r.counters.timer_delay.count); }},
+     [](const local_app& r) { return number(r.counters.timer_delay.count); }},
     {"troupe_app_timer_delay_seconds_total", "Sum of the times by which timers fired late.",
-     counter, [](const app_report& r) { return seconds_of(r.counters.timer_delay.total_ms); }},
+     counter, [](const local_app& r) { return seconds_of(r.counters.timer_delay.total_ms); }},
     {"troupe_app_messages_delivered_total", "Messages delivered between actors.", counter,
-     [](const app_report& r) { return number(r.counters.message_delay.count); }},
+     [](const local_app& r) { return number(r.counters.message_delay.count); }},
     {"troupe_app_message_delay_seconds_total", "Sum of the times that messages were queued.",
-     counter, [](const app_report& r) { return seconds_of(r.counters.message_delay.total_ms); }},
+     counter, [](const local_app& r) { return seconds_of(r.counters.message_delay.total_ms); }},
     {"troupe_app_dead_letters_total", "Messages, timers and effects that became dead letters.",
-     counter, [](const app_report& r) { return number(r.counters.dead_letters); }},
+     counter, [](const local_app& r) { return number(r.counters.dead_letters); }},
     {"troupe_app_dead_letters_dropped_total", "Dead letters dropped for lack of space.", counter,
-     [](const app_report& r) { return number(r.status.dead_letters_dropped); }},
+     [](const local_app& r) { return number(r.status.dead_letters_dropped); }},
 };
 
-using named_reports = std::vector<std::pair<std::string, app_report>>;
+using named_reports = std::vector<std::pair<std::string, local_app>>;
 
 metrics::MetricFamily queue_family(const named_reports& reports, const char* name, const char* help,
                                    std::uint64_t durable::queue_size::*measure) {
   using status = durable::shard_status;
   constexpr std::pair<const char*, durable::queue_size status::*> queues[] = {
       {"messages", &status::messages},
+      {"outgoing", &status::outgoing},
       {"effects", &status::effects},
       {"events", &status::events},
       {"idempotency_keys", &status::idempotency_keys},
@@ -85,7 +99,8 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
                      std::vector<metrics::MetricFamily>& all) {
   if (apps.empty()) return;
   named_reports reports;
-  for (const auto& app : apps) reports.emplace_back(app->definition().name, app->report());
+  for (const auto& app : apps)
+    reports.emplace_back(app->definition().name, local_app(app->report()));
 
   for (const auto& row : app_table) {
     metrics::MetricFamily family{row.name, row.help, row.type, {}};

@@ -31,6 +31,11 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
   return read_parameters{*std::move(query), *options};
 }
 
+std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::uint32_t shard) {
+  if (app->knows_schema(shard)) return app->active_schema(shard);
+  return {app, &app->definition().schema};
+}
+
 raft::expected<std::string, error> json_of_value(const durable::schema& active,
                                                  const durable::schema_type& type,
                                                  std::string_view bytes, std::size_t bytes_max) {

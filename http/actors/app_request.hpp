@@ -42,6 +42,10 @@ struct read_parameters {
 };
 or_refusal<read_parameters> parameters_of_read(const request& r);
 
+/// For values that a shard returns long after its schema was looked up. If this node cannot see
+/// that schema change, it is the program's own, which can read every value of the app.
+std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::uint32_t shard);
+
 /// Throws if the shard's bytes do not have this type; the request then ends with status 500.
 /// Error: too_large.
 raft::expected<std::string, error> json_of_value(

@@ -84,6 +84,18 @@ TEST_CASE("the router follows a hint to the leader at once and goes there first 
   CHECK(*r.heard == answers{"w1 by c:1"});
 }
 
+TEST_CASE("hints that lead in a circle are followed only after a pause") {
+  router_rig r({"a:1", "b:1"});
+  r.ask("w");
+  for (int round = 0; round < 2; ++round) {
+    r.fail("a:1", error_code::not_leader, "b:1");
+    r.fail("b:1", error_code::not_leader, "a:1");
+  }
+  CHECK(r.asked("a:1") == 2);
+  r.t.pass(50ms);
+  CHECK(r.asked("a:1") == 3);
+}
+
 TEST_CASE("a write whose outcome is unknown is never repeated, nor what would fail again") {
   const auto code =
       GENERATE(error_code::outcome_unknown, error_code::refused, error_code::term_mismatch,

@@ -44,20 +44,29 @@ struct bell {
 
 class scripted_app final : public durable::hosted_app {
  public:
+  explicit scripted_app(std::uint32_t shards = 1)
+      : definition_(troupe::app("tower").actors<bell>().shards(shards).definition().value()) {}
+
   [[nodiscard]] const durable::app_definition& definition() const override { return *definition_; }
-  [[nodiscard]] std::shared_ptr<const durable::schema> active_schema() const override {
+  [[nodiscard]] std::shared_ptr<const durable::schema> active_schema(std::uint32_t) const override {
     return {definition_, &definition_->schema};
   }
-  void propose(const durable::shard_command& command, const propose_options&,
+  [[nodiscard]] bool knows_schema(std::uint32_t) const override { return true; }
+  void fetch_schema(std::uint32_t, std::function<void(error)> done) override { done({}); }
+  void survey(std::function<void(std::vector<durable::shard_report>)> done) override { done({}); }
+  void propose(std::uint32_t shard, const durable::shard_command& command, const propose_options&,
                completion done) override {
     commands.push_back(command);
+    commanded_shards.push_back(shard);
     if (std::holds_alternative<durable::call_command>(command)) {
       return done(troupe::response{raft::bytes(encode_reply(called)), {}, {}});
     }
     done(troupe::response{raft::bytes(encode_reply(durable::shard_status{})), {}, {}});
   }
-  void query(const durable::shard_query& query, const query_options&, completion done) override {
+  void query(std::uint32_t shard, const durable::shard_query& query, const query_options&,
+             completion done) override {
     queries.push_back(query);
+    if (answer_query) return done(answer_query(shard, query));
     done(troupe::response{raft::bytes(encode_reply(dead_letters)), {}, {}});
   }
   std::function<void()> poll(const durable::poll_query&, const query_options&,
@@ -68,6 +77,8 @@ class scripted_app final : public durable::hosted_app {
   [[nodiscard]] durable::app_report report() const override { return {}; }
   void release_polls() override {}
 
+  std::function<result(std::uint32_t shard, const durable::shard_query&)> answer_query;
+  std::vector<std::uint32_t> commanded_shards;
   durable::work_reply dead_letters;
   durable::poll_reply polled;
   durable::call_reply called;
@@ -75,8 +86,7 @@ class scripted_app final : public durable::hosted_app {
   std::vector<durable::shard_query> queries;
 
  private:
-  std::shared_ptr<const durable::app_definition> definition_ =
-      troupe::app("tower").actors<bell>().definition().value();
+  std::shared_ptr<const durable::app_definition> definition_;
 };
 
 struct direct_exchange final : http::exchange, http::answers_aside {
@@ -181,6 +191,47 @@ TEST_CASE("retry and drop resolve the dead letter that they name, and need a val
   const auto& dropped = std::get<durable::resolve_command>(app->commands[1]);
   CHECK((retried.id == 7 && retried.retry));
   CHECK((dropped.id == 8 && !dropped.retry));
+}
+
+TEST_CASE("a dead letter is resolved in its own shard, and an app is started in all of them") {
+  const auto app = std::make_shared<scripted_app>(4);
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/retry", "id=7").status == 200);
+  CHECK(send_to(app, "POST", "/admin/v1/apps/tower/start", "").status == 200);
+  CHECK(app->commanded_shards == std::vector<std::uint32_t>{3, 0, 1, 2, 3});
+}
+
+TEST_CASE("pages of dead letters from several shards have every item once, in the order of IDs") {
+  const std::vector<std::uint64_t> ids{1, 2, 4, 5, 8, 9, 12, 16, 20, 23, 41};
+  const std::size_t shard_page_max = GENERATE(1, 2, 100);  // as if the payloads were large
+  const auto app = std::make_shared<scripted_app>(4);
+  app->answer_query = [&](std::uint32_t shard, const durable::shard_query& query) -> result {
+    const auto& asked = std::get<durable::dead_letters_query>(query);
+    durable::work_reply page;
+    for (const auto id : ids) {
+      if (id < asked.from || durable::shard_of_id(id, 4) != shard) continue;
+      page.has_more = page.items.size() == std::min<std::size_t>(asked.limit, shard_page_max);
+      page.next = page.has_more ? id : id + 1;
+      if (page.has_more) break;
+      page.items.push_back({.dead_letter_id = id, .reason = {error_code::refused, {}, {}}});
+    }
+    return troupe::response{raft::bytes(encode_reply(page)), {}, {}};
+  };
+  std::vector<std::uint64_t> listed;
+  for (nlohmann::json from = 0; !from.is_null() && listed.size() <= ids.size();) {
+    const auto page = nlohmann::json::parse(
+        send_to(app, "GET", "/admin/v1/apps/tower/dead-letters", "limit=3&from=" + from.dump())
+            .body);
+    REQUIRE((!page.at("items").empty() && page.at("items").size() <= 3));
+    for (const auto& item : page.at("items")) listed.push_back(item.at("id"));
+    from = page.at("next");
+  }
+  CHECK(listed == ids);
+
+  app->answer_query = [](std::uint32_t shard, const auto&) -> result {
+    if (shard == 1) return raft::unexpected(error{error_code::no_leader, {}, {}});
+    return troupe::response{raft::bytes(encode_reply(durable::work_reply{})), {}, {}};
+  };
+  CHECK(send_to(app, "GET", "/admin/v1/apps/tower/dead-letters", "").status == 503);
 }
 
 TEST_CASE("a command whose response is too large as JSON is reported as applied") {

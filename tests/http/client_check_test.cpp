@@ -63,6 +63,10 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   CHECK(allowed(kind::query_local, "shop", encode(durable::poll_query{{"order", "a1"}})) ==
         "nacos;bob;");
   CHECK(allowed(kind::query, "shop", encode(durable::actor_query{{"order", "b1"}})) == "nacos;");
+  CHECK(allowed(kind::propose, "shop:3", call) == "nacos;eve;");
+  CHECK(allowed(kind::query, "shop:3", query) == "nacos;bob;");
+  CHECK(allowed(kind::propose, "shop:directory", call) == "nacos;");
+  CHECK(allowed(kind::query_local, "shop:shards", "") == "nacos;ann;bob;eve;;");
   CHECK(allowed(kind::propose, "kv", call) == "nacos;");
   CHECK(allowed(kind::propose, "shop", encode(durable::start_command{})) == "nacos;");
   CHECK(allowed(kind::query, "shop", encode(durable::inspect_query{{"order", "a1"}})) == "nacos;");

@@ -6,7 +6,7 @@
 
 namespace effect_pool_test {
 
-TEST_CASE("an effect pool blocks on all its threads at once, and drops jobs that are cleared") {
+TEST_CASE("an effect pool blocks on all its threads at once, and drops the jobs of one owner") {
   constexpr int threads = 3;
   std::latch started(threads);
   std::latch released(1);
@@ -21,9 +21,9 @@ TEST_CASE("an effect pool blocks on all its threads at once, and drops jobs that
     });
   }
   started.wait();
-  pool.run([&] { finished += 100; });
-  pool.clear();
-  pool.run([&] { last.count_down(); });
+  pool.run([&] { finished += 100; }, &started);
+  pool.run([&] { last.count_down(); }, &last);
+  pool.clear(&started);
   released.count_down();
   last.wait();
   pool.stop();

@@ -243,14 +243,12 @@ TEST_CASE("a native client cannot forge its caller, a stamp or a driver operatio
 }
 
 TEST_CASE("a node without the app does not forward a client's command, which it cannot check") {
-  testing::cluster c(3);  // stand-ins need a group that all nodes have
+  testing::cluster c(3);
   for (const std::uint64_t id : {1, 2}) REQUIRE(c.at(id).add(tallies()).code == error_code::ok);
   auto& without = c.at(3);
   without.finish_adding();
-  // A write founds the group although a node lacks the app.
   value_of(ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient));
-  REQUIRE(eventually(
-      [&] { return !testing::cluster::group_of(without, "tallies").core.soft.leader.is_none(); }));
+  REQUIRE(eventually([&] { return without.inside().cluster->route("tallies").has_value(); }));
   const std::string user;
   std::promise<result> outcome;
   groups::gathered_requests from_client(*without.inside().backend, &user);
@@ -299,7 +297,7 @@ TEST_CASE("below level 2 an app is ready but rejects calls, until the level is r
   const auto rejected = ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient).get();
   REQUIRE_FALSE(rejected);
   CHECK_THAT(rejected.error().message, Catch::Contains("needs feature level 2"));
-  CHECK(c.report(1).status.position == durable::shard_status{}.position);
+  CHECK(c.report(1).shards.empty());
 
   level = codec::group_level::third;
   c.restart(raft::node_id{1}, tallies());
@@ -310,8 +308,8 @@ TEST_CASE("an upgraded app keeps its state and declares its schema without a cal
   app_cluster c(1);
   value_of(ref<tally>(c.at(1), "tallies", "a").call(add{5}, patient));
   c.restart(raft::node_id{1}, tallies({.version = 2}));
-  CHECK(eventually([&] { return c.report(1).status.schema_version == 2; }));
-  CHECK_FALSE(c.report(1).is_stopped);
+  CHECK(eventually([&] { return total_of(c.report(1).shards).status.schema_version == 2; }));
+  CHECK_FALSE(total_of(c.report(1).shards).is_stopped);
   CHECK(value_of(ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient)) == 6);
 }
 

@@ -33,18 +33,18 @@ struct rig {
   int wakes = 0;
   std::shared_ptr<actors::memory_budget> memory = std::make_shared<actors::memory_budget>(10'000);
   std::shared_ptr<waiting_polls> polls = std::make_shared<waiting_polls>(
-      2,
+      std::make_shared<poll_places>(2, memory),
       [this](const raft::bytes& request, const query_options&, completion done) {
         queries.emplace_back(std::get<poll_query>(*decode_query(request.view())), std::move(done));
       },
-      [this] { ++wakes; }, memory);
+      [this] { ++wakes; });
 };
 
 TEST_CASE("a poll holds client memory while it waits, and is rejected without it") {
   rig r;
   const auto cancel = r.add("a");
   r.reply();
-  CHECK(r.memory->used_bytes() == waiting_polls::poll_bytes + 2);
+  CHECK(r.memory->used_bytes() == poll_places::poll_bytes + 2);
   actors::memory_claim others(r.memory.get());
   others.hold(7'000);
   r.add("b");
@@ -88,7 +88,7 @@ TEST_CASE("a changed key wakes the polls of that key and of its prefixes") {
                                            {"prefix", "abc"}, {"prefix", "abcd"}};
   std::vector<actor_address> asked;
   const auto polls = std::make_shared<waiting_polls>(
-      watched.size(),
+      std::make_shared<poll_places>(watched.size()),
       [&](const raft::bytes& request, const query_options&, const completion& done) {
         asked.push_back(std::get<poll_query>(*decode_query(request.view())).actor);
         done(response{raft::bytes(encode_reply(poll_reply{})), {}, {}});

@@ -1,0 +1,127 @@
+#include "durable/host/app_shard.hpp"
+
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "codec/group_name.hpp"
+#include "durable/host/app_counting.hpp"
+#include "durable/host/screening.hpp"
+#include "durable/host/trace_log.hpp"
+
+namespace troupe::durable {
+
+app_shard::hosted_shard::hosted_shard(app_shard& host)
+    : shard(
+          host.app(), [&host](const commit_summary& summary) { host.committed(summary); }, {},
+          host.index_),
+      host_(host) {
+  set_query_clock([&host] { return host.cluster_time_ms(); });
+}
+
+app_shard::app_shard(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
+                     host_services node, shared_capacity shared,
+                     std::function<void(app_shard&)> stopped)
+    : shard_host(app, codec::shard_group_name(app->name, index, app->shard_count),
+                 "app '" + app->name + "'", std::move(node), std::move(shared)),
+      index_(index),
+      stopped_(std::move(stopped)) {}
+
+void app_shard::stop() {
+  shard_host::stop();
+  stopped_(*this);
+}
+
+std::shared_ptr<processor> app_shard::shard_processor() {
+  return {shared_from_this(), &shard_};
+}
+
+std::shared_ptr<const schema> app_shard::stored_schema() const {
+  return is_declared_ ? shard_.active_schema() : nullptr;
+}
+
+app_shard::screened app_shard::screen_command(raft::bytes command, const std::string& user) {
+  return screen_client_command(std::move(command), user);
+}
+
+app_shard::screened app_shard::screen_query(raft::bytes request, const std::string& user) {
+  return screen_client_query(std::move(request), user);
+}
+
+void app_shard::committed(const commit_summary& summary) {
+  std::unique_lock lock(mutex_);
+  count_commit(counters_, summary);
+  lock.unlock();
+  is_declared_ = summary.status.schema_version != 0;
+  observe(summary.status, summary.is_reloaded);
+  polls().committed(summary);
+  log_failures(summary);
+  for (const auto& handled : summary.handlers) {
+    if (!handled.trace.empty() && view().is_leading) log_traced_handler(app()->name, handled);
+  }
+}
+
+void app_shard::log_failures(const commit_summary& summary) const {
+  for (const auto& handled : summary.handlers) {
+    if (handled.how != handler_report::result::failed) continue;
+    if (const auto log = monitor()) {
+      log->note_exception("handler " + handled.actor.type + "." + handled.name, handled.exception);
+    }
+  }
+  if (summary.dead_letters_dropped > 0) {
+    actors::log_warning("app {}: dropped the {} oldest dead letters for lack of space",
+                        group_name(), summary.dead_letters_dropped);
+  }
+  if (!summary.is_reloaded) return;
+  if (const auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
+    actors::log_error("app {} cannot run: {}", group_name(), conflict.message);
+  }
+}
+
+void app_shard::attempted(const effect_attempt& effect, const attempt_result& outcome) {
+  const auto log = outcome.should_retry ? monitor() : nullptr;
+  if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
+  const std::lock_guard lock(mutex_);
+  count_attempt(counters_, effect, outcome);
+}
+
+bool app_shard::is_unused() const {
+  const auto s = view().status;
+  return s && s->actors == 0 && s->timers == 0 && s->messages.count == 0 && s->effects.count == 0 &&
+         s->events.count == 0 && s->idempotency_keys.count == 0 && s->dead_letters.count == 0 &&
+         s->outgoing.count == 0;
+}
+
+std::string app_shard::not_ready() const {
+  if (auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
+    return std::move(conflict.message);
+  }
+  const auto replica = view();
+  auto level = check_level(replica.agreement);
+  // Raising the level takes a rolling restart, which waits for each node to be ready.
+  if (level.code == error_code::refused) return {};
+  if (level.code != error_code::ok) return std::move(level.message);
+  const bool is_declared = replica.status && replica.status->schema_version != 0;
+  return is_declared ? "" : "waits for its leader to store the schema";
+}
+
+void app_shard::add_counters_to(app_counters& total) const {
+  const std::lock_guard lock(mutex_);
+  add_counters(total, counters_);
+}
+
+shard_report app_shard::report() {
+  const auto replica = view();
+  shard_report r{.shard = index_, .node = self(), .is_leading = replica.is_leading};
+  r.clock = read_clock(replica);
+  r.status = replica.status.value_or(shard_status{});
+  r.is_stopped = r.status.is_stopped(replica.agreement.lineage);
+  r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
+  r.problem = check_level(replica.agreement).message;
+  if (r.problem.empty()) r.problem = not_ready();
+  if (r.problem.empty() && r.clock.time_ms == 0) {
+    r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";
+  }
+  return r;
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,131 @@
+#include "http/actors/across_shards.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+namespace troupe::http {
+namespace {
+
+/// Merges each reply as it arrives, so that only one page is kept. `send(shard, completion)` asks
+/// one shard, and `merge(Reply& total, Reply more)` adds its reply to the earlier ones.
+template <class Reply, class Send, class Merge>
+void gather_replies(std::uint32_t shard_count, const Send& send, Merge merge, completion done) {
+  if (shard_count == 1) return send(0, std::move(done));
+  struct gathering {
+    std::mutex guard;
+    std::uint32_t missing = 0;
+    std::optional<Reply> total;
+    error failure;
+    completion done;
+  };
+  const auto all = std::make_shared<gathering>();
+  all->missing = shard_count;
+  all->done = std::move(done);
+  const completion add = [all, merge](const result& r) {
+    using decoded = raft::expected<Reply, error>;
+    auto reply =
+        r ? durable::decode_reply<Reply>(r->data.view()) : decoded(raft::unexpected(r.error()));
+    std::unique_lock lock(all->guard);
+    if (!reply) {
+      all->failure = std::move(reply).error();
+    } else if (all->total) {
+      merge(*all->total, *std::move(reply));
+    } else {
+      all->total = *std::move(reply);
+    }
+    if (--all->missing != 0) return;
+    lock.unlock();
+    if (all->failure.code != error_code::ok) return all->done(raft::unexpected(all->failure));
+    all->done(response{raft::bytes(durable::encode_reply(*all->total)), {}, {}});
+  };
+  for (std::uint32_t shard = 0; shard < shard_count; ++shard) send(shard, add);
+}
+
+template <class Reply, class Merge>
+void gather_queries(durable::hosted_app& app, const durable::shard_query& query,
+                    const query_options& options, Merge merge, completion done) {
+  const auto send = [&](std::uint32_t shard, completion then) {
+    app.query(shard, query, options, std::move(then));
+  };
+  gather_replies<Reply>(app.shard_count(), send, merge, std::move(done));
+}
+
+template <class Item>
+void append_items(std::vector<Item>& to, std::vector<Item> more) {
+  std::ranges::move(more, std::back_inserter(to));
+}
+
+/// A page ends where the first of the shards' pages does: that shard may have more below the rest.
+void merge_keys(durable::actors_reply& total, durable::actors_reply more, std::uint32_t limit) {
+  auto& keys = total.keys;
+  auto& next = total.next;
+  if (next.empty() || (!more.next.empty() && more.next < next)) next = std::move(more.next);
+  const auto known = std::ssize(keys);
+  append_items(keys, std::move(more.keys));
+  std::ranges::inplace_merge(keys, keys.begin() + known);
+  if (!next.empty()) keys.erase(std::ranges::lower_bound(keys, next), keys.end());
+  if (keys.size() <= limit) return;
+  next = keys[limit];
+  keys.resize(limit);
+}
+
+std::uint64_t listed_id(const durable::work_item& item) {
+  return item.dead_letter_id != 0 ? item.dead_letter_id : item.id;
+}
+
+/// Like merge_keys().
+void merge_work(durable::work_reply& total, durable::work_reply more, std::uint32_t limit) {
+  constexpr std::size_t payload_bytes_max = 4U << 20U;
+  if (!total.has_more || (more.has_more && more.next < total.next)) {
+    total.has_more = more.has_more;
+    total.next = more.next;
+  }
+  auto& items = total.items;
+  append_items(items, std::move(more.items));
+  std::ranges::sort(items, {}, listed_id);
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const auto id = listed_id(items[i]);
+    const bool is_beyond = total.has_more && id >= total.next;
+    if (is_beyond || i == limit || bytes > payload_bytes_max) {
+      if (!is_beyond) total.next = id;
+      total.has_more = true;
+      return items.resize(i);
+    }
+    bytes += items[i].payload.size();
+  }
+}
+
+}  // namespace
+
+void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
+                      const query_options& options, completion done) {
+  const auto merge = [limit = query.limit](auto& total, auto more) {
+    merge_keys(total, std::move(more), limit);
+  };
+  gather_queries<durable::actors_reply>(app, query, options, merge, std::move(done));
+}
+
+void query_all_shards(durable::hosted_app& app, const durable::shard_query& query,
+                      std::uint32_t limit, const query_options& options, completion done) {
+  const auto merge = [limit](auto& total, auto more) { merge_work(total, std::move(more), limit); };
+  gather_queries<durable::work_reply>(app, query, options, merge, std::move(done));
+}
+
+void propose_to_all_shards(durable::hosted_app& app, const durable::shard_command& command,
+                           const propose_options& options, completion done) {
+  const auto send = [&](std::uint32_t shard, completion then) {
+    app.propose(shard, command, options, std::move(then));
+  };
+  const auto merge = [](durable::shard_status& total, const durable::shard_status& more) {
+    total.now_ms = std::max(total.now_ms, more.now_ms);
+    total.dead_letters.count += more.dead_letters.count;
+  };
+  gather_replies<durable::shard_status>(app.shard_count(), send, merge, std::move(done));
+}
+
+}  // namespace troupe::http

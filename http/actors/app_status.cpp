@@ -1,0 +1,110 @@
+#include "http/actors/app_status.hpp"
+
+#include <array>
+#include <atomic>
+
+#include "codec/group_name.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+nlohmann::ordered_json time_or_null(std::uint64_t ms) {
+  return ms == 0 || ms == durable::never_ms ? nlohmann::ordered_json() : nlohmann::ordered_json(ms);
+}
+
+/// The members that an app and a shard have in common.
+void add_report(nlohmann::ordered_json& out, const durable::shard_report& report) {
+  constexpr std::array clock_states{"agreed", "disagreeing", "alone", "unknown"};
+  const auto& status = report.status;
+  out["version"] = status.schema_version;
+  out["stopped"] = report.is_stopped;
+  out["problem"] = nullptr;
+  if (!report.problem.empty()) out["problem"] = report.problem;
+  out["schema_conflict"] = report.has_schema_conflict;
+  out["clocks"] = clock_states.at(static_cast<std::size_t>(report.clock.state));
+  out["cluster_time_ms"] = time_or_null(report.clock.time_ms);
+  out["oldest_message_ms"] = time_or_null(status.oldest_message_ms);
+  out["next_tick_ms"] = time_or_null(status.next_tick_ms);
+  out["time_ms"] = status.now_ms;
+  out["actors"] = status.actors;
+  out["timers"] = status.timers;
+  out["messages"] = status.messages.count;
+  out["effects"] = status.effects.count;
+  out["dead_letters"] = status.dead_letters.count;
+  out["outgoing"] = status.outgoing.count;
+  out["oldest_outgoing_ms"] = time_or_null(status.oldest_outgoing_ms);
+  out["channel_gaps"] = status.gaps;
+  out["last_gap_ms"] = time_or_null(status.last_gap_ms);
+}
+
+nlohmann::ordered_json describe_shard(const durable::hosted_app& app,
+                                      const durable::shard_report& report) {
+  nlohmann::ordered_json out;
+  out["shard"] = report.shard;
+  out["group"] = codec::shard_group_name(app.definition().name, report.shard, app.shard_count());
+  out["node"] = nullptr;
+  if (!report.node.is_none()) out["node"] = report.node.value();
+  out["leads"] = report.is_leading;
+  add_report(out, report);
+  out["last_gap_from"] = nullptr;
+  if (report.status.gaps != 0) out["last_gap_from"] = report.status.last_gap_from;
+  return out;
+}
+
+nlohmann::ordered_json describe_app(const durable::hosted_app& app,
+                                    const std::vector<durable::shard_report>& shards) {
+  auto total = durable::total_of(shards);
+  // The leaders do not know what is wrong with this node's replicas.
+  const auto here = local_total_of(app.report());
+  if (!here.problem.empty()) total.problem = here.problem;
+  total.has_schema_conflict = total.has_schema_conflict || here.has_schema_conflict;
+  total.clock.state = std::max(total.clock.state, here.clock.state);
+
+  nlohmann::ordered_json out;
+  out["name"] = app.definition().name;
+  add_report(out, total);
+  const auto active = app.active_schema(0);
+  out["types"] = nlohmann::ordered_json::array();
+  for (const auto& type : active->actors) out["types"].push_back(type.first);
+  out["shard_count"] = app.shard_count();
+  for (const auto& shard : shards) out["shards"].push_back(describe_shard(app, shard));
+  return out;
+}
+
+struct app_listing {
+  explicit app_listing(const std::vector<app_ptr>& listed)
+      : apps(listed), shards(listed.size()), missing(listed.size()) {}
+
+  [[nodiscard]] response described() const {
+    auto all = nlohmann::ordered_json::array();
+    for (std::size_t i = 0; i < apps.size(); ++i) all.push_back(describe_app(*apps[i], shards[i]));
+    return json_answer({{"apps", std::move(all)}});
+  }
+
+  const std::vector<app_ptr> apps;
+  std::vector<std::vector<durable::shard_report>> shards;  ///< of each app
+  std::atomic<std::size_t> missing;
+};
+
+}  // namespace
+
+durable::shard_report local_total_of(const durable::app_report& report) {
+  auto total = durable::total_of(report.shards);
+  if (!report.problem.empty()) total.problem = report.problem;
+  return total;
+}
+
+void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps) {
+  const auto listing = std::make_shared<app_listing>(apps);
+  if (apps.empty()) return call->respond(listing->described());
+  for (std::size_t i = 0; i < apps.size(); ++i) {
+    apps[i]->survey([call, listing, i](std::vector<durable::shard_report> shards) {
+      listing->shards[i] = std::move(shards);
+      if (--listing->missing != 0) return;
+      post_aside(call, [call, listing] { call->respond(listing->described()); });
+    });
+  }
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,16 @@
+// app_status: GET /admin/v1/apps, the state of each app and of each of its shards. Independent of
+// where the shards are.
+#pragma once
+
+#include <vector>
+
+#include "http/actors/app_request.hpp"
+
+namespace troupe::http {
+
+/// This node's view: the total of its own shards, with the app's problem in front of theirs.
+durable::shard_report local_total_of(const durable::app_report& report);
+
+void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps);
+
+}  // namespace troupe::http
