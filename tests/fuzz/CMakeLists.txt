@@ -72,7 +72,7 @@ set(fuzz_target_sources
   ${root}/server/options_values.cpp)
 add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
-target_link_libraries(fuzz_targets PUBLIC troupe::codec msgpackc-cxx CLI11::CLI11
+target_link_libraries(fuzz_targets PUBLIC troupe::placement msgpackc-cxx CLI11::CLI11
                       nlohmann_json::nlohmann_json ZLIB::ZLIB PkgConfig::ARCHIVE_READERS)
 target_compile_definitions(fuzz_targets PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_compile_options(fuzz_targets PRIVATE -Wall -Wextra)
@@ -92,6 +92,6 @@ foreach(source IN LISTS harnesses)
 endforeach()
 
 # Writes the corpus anew, from values: when a form has changed.
-add_executable(write_corpus write_corpus.cpp write_processor_corpora.cpp)
+add_executable(write_corpus write_corpus.cpp write_directory_corpus.cpp write_processor_corpora.cpp)
 target_link_libraries(write_corpus PRIVATE fuzz_targets)
 target_compile_options(write_corpus PRIVATE -Wall -Wextra)

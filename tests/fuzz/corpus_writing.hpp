@@ -28,5 +28,6 @@ class seeds {
 
 /// What the processors read: commands, queries, replies and records, a folder for each harness.
 void write_processor_corpora(const std::filesystem::path& corpus);
+void write_directory_corpus(const seeds& to);
 
 }  // namespace troupe::fuzz

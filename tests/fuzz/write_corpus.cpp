@@ -313,6 +313,7 @@ int main(int argc, char** argv) {
   write_membership_bodies(seeds(corpus / "membership_body"));
   write_replica_reports(seeds(corpus / "replica_reports"));
   write_actor_protocol(seeds(corpus / "actor_protocol"));
+  fuzz::write_directory_corpus(seeds(corpus / "directory"));
   write_options(seeds(corpus / "server_options"));
   write_copies_messages(seeds(corpus / "copies_messages"));
   return 0;
