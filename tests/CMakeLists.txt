@@ -79,7 +79,8 @@ troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
 troupe_tests(placement COUNTS_MUCH DEPENDS troupe::placement)
 troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
-troupe_tests(groups DEPENDS troupe::groups RocksDB::rocksdb-shared)
+troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
+             DEPENDS troupe::groups RocksDB::rocksdb-shared)
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
@@ -225,7 +226,8 @@ file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")
 # Compiled again, so that the simulation needs no actors.
 set(simulated_rules groups/cluster/founder.cpp groups/cluster/handshake.cpp
-                    groups/cluster/process_choice.cpp)
+                    groups/cluster/process_choice.cpp placement/replica_rule.cpp
+                    placement/directory/records.cpp)
 list(TRANSFORM simulated_rules PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE rule_sources)
 list(APPEND simulation_sources ${rule_sources})
 add_executable(troupe_simulate ${simulation_sources})

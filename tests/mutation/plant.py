@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Copies the core, the simulation, the sessions and the founding rules into a build directory, with
-the defects of defects.py.
+"""Copies the core, the simulation, the sessions and the rules for founding and deletion into a build
+directory, with the defects of defects.py.
 
 plant.py ROOT DESTINATION. Each snippet must stand in its file exactly once: when the code has moved
 on, the build fails here, and the defect is to be planted anew.
@@ -13,7 +13,8 @@ from defects import DEFECTS
 
 COPIED = ("raft/*.[ch]pp", "tests/simulation/*.[ch]pp", "tests/simulation/operations/*.[ch]pp",
           "persistence/sessions.cpp", "groups/cluster/founder.cpp",
-          "groups/cluster/handshake.cpp", "groups/cluster/process_choice.cpp")
+          "groups/cluster/handshake.cpp", "groups/cluster/process_choice.cpp",
+          "placement/replica_rule.cpp", "placement/directory/records.cpp")
 INCLUDE = '#include "tests/mutation/planted.hpp"\n'
 
 
