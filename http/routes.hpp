@@ -8,6 +8,10 @@
 #include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
 
+namespace troupe::groups {
+class cluster_directory;
+}
+
 namespace troupe::http {
 
 class account_table;
@@ -15,7 +19,8 @@ struct access_services;
 struct metrics_sources;
 
 void add_key_value_routes(router& routes, const view_ptr& view, const guard& door);
-void add_admin_routes(router& routes, const view_ptr& view);
+void add_admin_routes(router& routes, const view_ptr& view,
+                      const std::shared_ptr<const groups::cluster_directory>& directory);
 void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sources& from);
 void add_settings_routes(router& routes, const view_ptr& view, const access_services& access,
                          const server_options& options, const std::vector<extension>& extensions);

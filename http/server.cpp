@@ -77,7 +77,7 @@ class server::core {
         });
     add_account_routes(shared_->routes, view, access_);
     add_key_value_routes(shared_->routes, view, *door);
-    add_admin_routes(shared_->routes, view);
+    add_admin_routes(shared_->routes, view, parts.directory);
     add_call_routes(shared_->routes, view, parts.forms);
     add_conflict_routes(shared_->routes, parts.conflicts, parts.rejections);
     add_health_routes(shared_->routes, view, extensions_);

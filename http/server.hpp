@@ -33,6 +33,10 @@ namespace boost::asio {
 class io_context;
 }
 
+namespace troupe::groups {
+class cluster_directory;
+}
+
 namespace troupe::http {
 
 /// What handlers stand on beside the groups; apps/ and the tests make it.
@@ -49,6 +53,8 @@ struct server_parts {
   std::shared_ptr<actors::queue_table> queues = std::make_shared<actors::queue_table>();
   /// The same as `conflicts`, for programs; empty: not reported.
   std::function<std::vector<groups::rejection>()> rejections = {};
+  /// Null: every group is on every node.
+  std::shared_ptr<const groups::cluster_directory> directory{};
 };
 
 class server {

@@ -3,18 +3,21 @@
 #include <cstdio>
 
 #include "codec/unnamed_group.hpp"
+#include "groups/directory/cluster_directory.hpp"
 #include "http/admin/group_description.hpp"
 #include "http/admin/membership_body.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
+#include "placement/wording.hpp"
 
 namespace troupe::http {
 
 namespace {
 
 using json = nlohmann::ordered_json;
+using directory_ptr = std::shared_ptr<const groups::cluster_directory>;
 
 response describe_node(const node_status& node) {
   json members = json::array();
@@ -28,30 +31,46 @@ response describe_node(const node_status& node) {
                       {"members", members}});
 }
 
-response describe_groups(const node_status& node) {
+response describe_groups(const node_status& node, const directory_ptr& directory) {
   json groups = json::array();
   for (const auto& g : node.groups) groups.push_back(describe_group(node, g));
   json all{{"node", node.id.value()}, {"groups", groups}};
   for (const auto& g : node.unregistered) {
     all["unregistered"].push_back(describe_unregistered(node, g));
   }
+  for (const auto& kept : node.unaccounted) {
+    all["unknown"].push_back(
+        {{"name", kept.name}, {"app", kept.app}, {"group_known", kept.is_group_known}});
+  }
+  const auto mode = directory ? directory->mode() : placement::placement_mode::disabled;
+  if (mode != placement::placement_mode::disabled) all["placement"] = name_of(mode);
   return json_answer(all);
 }
 
+response no_local_group(const std::string& name, const directory_ptr& directory) {
+  const auto route = directory ? directory->route(name) : std::nullopt;
+  if (!route) return answer_of({error_code::unknown_group, "there is no group " + name, {}});
+  std::string nodes;
+  for (const auto id : route->nodes) nodes.append(nodes.empty() ? "" : ", ").append(to_string(id));
+  return answer_of(404, "no_replica",
+                   "this node has no replica of group " + name + "; ask one of the nodes " + nodes);
+}
+
 /// Finds the group among those of the node, and shows it as `shape` does.
-auto one_group(std::string name, json (*shape)(const node_status&, const group_status&)) {
-  return [name = std::move(name), shape](const node_status& node) {
+auto one_group(std::string name, json (*shape)(const node_status&, const group_status&),
+               const directory_ptr& directory) {
+  return [name = std::move(name), shape, directory](const node_status& node) {
     for (const auto& g : node.groups) {
       if (g.name == name) return json_answer(shape(node, g));
     }
-    return answer_of({error_code::unknown_group, "there is no group " + name, {}});
+    return no_local_group(name, directory);
   };
 }
 
 /// Like one_group, but also finds an unregistered group, by its name or its placeholder.
-auto any_group(const std::string& name) {
+auto any_group(const std::string& name, const directory_ptr& directory) {
   return [id = codec::stored_id_of(name),
-          registered = one_group(name, describe_group)](const node_status& node) {
+          registered = one_group(name, describe_group, directory)](const node_status& node) {
     for (const auto& g : node.unregistered) {
       if (g.id == id) return json_answer(describe_unregistered(node, g));
     }
@@ -120,24 +139,26 @@ void show_content(const exchange_ptr& call, cluster_view& view, const std::strin
 
 }  // namespace
 
-void add_admin_routes(router& routes, const view_ptr& view) {
+void add_admin_routes(router& routes, const view_ptr& view, const directory_ptr& directory) {
   routes.add("GET", "/admin/v1/node", [view](const exchange_ptr& call, const std::string&) {
     view->status_of({}, respond_with(call, describe_node));
   });
-  routes.add("GET", "/admin/v1/groups", [view](const exchange_ptr& call, const std::string&) {
-    view->status(respond_with(call, describe_groups));
+  routes.add("GET", "/admin/v1/groups", [view, directory](const exchange_ptr& call, const auto&) {
+    view->status(respond_with(
+        call, [directory](const node_status& node) { return describe_groups(node, directory); }));
   });
   routes.add("GET", "/admin/v1/groups/{group}",
-             [view](const exchange_ptr& call, const std::string& group) {
-               view->status_of(group, respond_with(call, any_group(group)));
+             [view, directory](const exchange_ptr& call, const std::string& group) {
+               view->status_of(group, respond_with(call, any_group(group, directory)));
              });
   routes.add("GET", "/admin/v1/groups/{group}/content",
              [view](const exchange_ptr& call, const std::string& group) {
                show_content(call, *view, group);
              });
   routes.add("GET", "/admin/v1/groups/{group}/members",
-             [view](const exchange_ptr& call, const std::string& group) {
-               view->status_of(group, respond_with(call, one_group(group, describe_members)));
+             [view, directory](const exchange_ptr& call, const std::string& group) {
+               view->status_of(group,
+                               respond_with(call, one_group(group, describe_members, directory)));
              });
   routes.add("POST", "/admin/v1/groups/{group}/members",
              [view](const exchange_ptr& call, const std::string& group) {

@@ -116,6 +116,7 @@ json describe_group(const node_status& node, const group_status& g) {
            {"pending", g.pending_proposals},
            {"apply_longest_ms", milliseconds(g.apply_longest)},
            {"level", static_cast<std::uint32_t>(g.level)}};
+  if (!g.app.empty()) out["app"] = g.app;
   out["transferring_to"] =
       core.transferee.is_none() ? json(nullptr) : json(core.transferee.value());
   out["problems"] = problems_of(g);

@@ -1,0 +1,50 @@
+#include "http/placement/faults.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace troupe::http {
+
+placement_faults::placement_faults(const placement::directory& state) : state_(&state) {
+  std::set<std::string_view> zones;
+  for (const auto& [id, node] : state.nodes) {
+    if (!node.is_down() && !node.is_draining) zones.insert(node.description.zone);
+  }
+  usable_zones_ = zones.size();
+}
+
+std::vector<std::string_view> placement_faults::of(const placement::group_record& group) const {
+  if (state_->mode == placement::placement_mode::disabled) return {};
+  const auto& voters = group.settled_voters;
+  std::size_t up = 0;
+  std::size_t most_in_a_zone = 0;
+  std::map<std::string_view, std::size_t> per_zone;
+  for (const auto id : voters) {
+    const auto* node = placement::lookup(state_->nodes, id);
+    if (node == nullptr) continue;
+    if (!node->is_down()) ++up;
+    most_in_a_zone = std::max(most_in_a_zone, ++per_zone[node->description.zone]);
+  }
+  std::vector<std::string_view> faults;
+  if (up < (group.is_shard() ? state_->replicas : voters.size())) {
+    faults.push_back(missing_replica_fault);
+  }
+  // With fewer zones, one of them must hold a majority.
+  if (usable_zones_ >= 3 && 2 * most_in_a_zone > voters.size()) {
+    faults.push_back(zone_majority_fault);
+  }
+  return faults;
+}
+
+std::string_view state_of_node(const placement::directory& state,
+                               const placement::node_record& node, std::uint64_t now_ms) {
+  if (!node.is_down()) return "up";
+  return state.is_lost(node, now_ms) ? "lost" : "down";
+}
+
+std::uint64_t move_age_ms(const placement::group_record& group, std::uint64_t now_ms) {
+  return group.move ? now_ms - std::min(now_ms, group.move->started_ms) : 0;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,38 @@
+// faults: where a group's settled voters fall short of what placement promises. A pure function of
+// the directory, independent of how faults are shown.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+#include "placement/directory/records.hpp"
+
+namespace troupe::http {
+
+/// These appear in JSON and as metric labels.
+inline constexpr std::string_view missing_replica_fault = "missing_replica";
+inline constexpr std::string_view zone_majority_fault = "zone_majority";
+inline constexpr std::array placement_fault_names{missing_replica_fault, zone_majority_fault};
+
+/// Refers to the directory, which must outlive it.
+class placement_faults {
+ public:
+  explicit placement_faults(const placement::directory& state);
+
+  /// None while placement is disabled.
+  [[nodiscard]] std::vector<std::string_view> of(const placement::group_record& group) const;
+
+ private:
+  const placement::directory* state_;
+  std::size_t usable_zones_ = 0;
+};
+
+/// "up", "down" or "lost".
+std::string_view state_of_node(const placement::directory& state,
+                               const placement::node_record& node, std::uint64_t now_ms);
+/// 0 if the group is not moving.
+std::uint64_t move_age_ms(const placement::group_record& group, std::uint64_t now_ms);
+
+}  // namespace troupe::http

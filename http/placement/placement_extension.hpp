@@ -1,0 +1,35 @@
+// placement_extension: the routes and metrics of placement; see docs/reference/http.md. Any node
+// serves them from its own replica of the directory. Independent of how moves are made.
+//
+// Responses are built on the HTTP server's worker threads, whose queue bounds them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "groups/directory/cluster_directory.hpp"
+#include "http/extension.hpp"
+#include "placement/planner/reports.hpp"
+
+namespace troupe::http {
+
+struct placement_source {
+  std::shared_ptr<groups::cluster_directory> directory;
+  /// See groups::collect_reports.
+  std::function<void(std::function<void(placement::cluster_reports)>)> collect_reports;
+  /// The peer addresses of all nodes.
+  std::function<std::map<raft::node_id, std::string>()> addresses;
+
+  /// See groups/directory/node_membership.hpp. remove_node ignores the address.
+  using node_change =
+      std::function<void(raft::node_id, std::string address, std::function<void(error)> done)>;
+  node_change add_node;
+  node_change remove_node;
+  node_change replace_node;
+};
+
+extension placement_extension(placement_source from);
+
+}  // namespace troupe::http
