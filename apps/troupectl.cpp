@@ -80,6 +80,8 @@ void add_commands(CLI::App& app, command& selected) {
   add_doctor_command(app, selected);
   add_group_commands(app, selected);
   add_member_commands(app, selected);
+  add_node_commands(app, selected);
+  add_placement_commands(app, selected);
   add_actor_commands(app, selected);
   add_app_commands(app, selected);
   add_kv_commands(app, selected);

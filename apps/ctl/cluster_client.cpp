@@ -175,6 +175,13 @@ raft::expected<http_answer, failure> cluster_client::ask(const std::string& endp
   return attempt(endpoint, tls_, with_token(request), limit);
 }
 
+void cluster_client::drop(const std::string& endpoint) {
+  auto others = endpoints_;
+  std::erase(others, endpoint);
+  if (!others.empty()) endpoints_ = std::move(others);
+  current_ = 0;
+}
+
 http_request cluster_client::with_token(http_request request) const {
   if (!token_.empty()) request.headers.emplace_back("Authorization", "Bearer " + token_);
   return request;

@@ -73,6 +73,8 @@ class cluster_client {
   [[nodiscard]] const std::vector<std::string>& endpoints() const { return endpoints_; }
   [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
   void use_token(std::string token) { token_ = std::move(token); }
+  /// Stops using this endpoint, unless it is the last one.
+  void drop(const std::string& endpoint);
 
  private:
   raft::expected<http_answer, failure> try_each(const http_request& request,

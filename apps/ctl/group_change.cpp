@@ -38,19 +38,26 @@ bool has_applied_removal(const session& s, const std::string& endpoint, std::uin
 
 }  // namespace
 
-raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
-                                                               const std::string& group) {
-  if (!group.empty()) return std::vector<std::string>{group};
-  const auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
+raft::expected<meant_groups, failure> member_groups(session& s, const std::string& group) {
+  if (!group.empty()) return meant_groups{{group}};
+  const auto answer = groups_of_a_member(s);
   if (!answer) return raft::unexpected<failure>(answer.error());
-  std::vector<std::string> names;
+  meant_groups meant{{}, answer->contains("placement")};
   for (const auto& each : answer->at("groups")) {
+    if (meant.is_placed && each.contains("app")) continue;
     // A group that is not founded yet will get the members of an older one.
     const bool is_not_founded =
         each.value("term", std::uint64_t{1}) == 0 && has_problem(each, "not_founded");
-    if (!is_not_founded) names.push_back(each.at("name"));
+    if (!is_not_founded) meant.names.push_back(each.at("name"));
   }
-  return names;
+  return meant;
+}
+
+raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
+                                                               const std::string& group) {
+  const auto meant = member_groups(s, group);
+  if (!meant) return raft::unexpected<failure>(meant.error());
+  return meant->names;
 }
 
 evidence is_done_already(session& s, const std::string& group, const member_changes& changes,

@@ -12,7 +12,14 @@ namespace troupe::apps {
 
 enum class group_outcome { done, already };
 
-/// The given group, or all groups of a node if none is given.
+struct meant_groups {
+  std::vector<std::string> names;
+  bool is_placed = false;  ///< all groups are meant, and placement decides their members
+};
+
+/// The given group, or all groups that are on every node if none is given.
+raft::expected<meant_groups, failure> member_groups(session& s, const std::string& group);
+/// Only their names.
 raft::expected<std::vector<std::string>, failure> groups_meant(session& s,
                                                                const std::string& group);
 

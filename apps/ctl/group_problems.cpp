@@ -21,6 +21,20 @@ bool has_problem(const nlohmann::json& group, std::string_view kind) {
   return std::any_of(all.begin(), all.end(), [kind](const auto& p) { return p.kind == kind; });
 }
 
+raft::expected<nlohmann::json, failure> groups_of_a_member(session& s) {
+  const auto has_joined = [](const nlohmann::json& listing) {
+    const auto& groups = listing.at("groups");
+    return std::any_of(groups.begin(), groups.end(),
+                       [](const auto& group) { return group.value("last", 1ULL) > 0; });
+  };
+  auto first = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
+  if (!first || has_joined(*first) || s.client.endpoints().size() == 1) return first;
+  for (const auto& other : list_groups_at(s, s.client.endpoints())) {
+    if (has_joined(other.body)) return other.body;
+  }
+  return first;
+}
+
 std::vector<group_listing> list_groups_at(const session& s,
                                           const std::vector<std::string>& endpoints) {
   std::vector<group_listing> listings;

@@ -32,6 +32,9 @@ struct shown_problem {
 std::vector<shown_problem> problems_in(const nlohmann::json& group);
 bool has_problem(const nlohmann::json& group, std::string_view kind);
 
+/// GET /admin/v1/groups. A node that waits to be added knows neither the shards nor whether
+/// placement is enabled, so it is passed over if another endpoint is a member.
+raft::expected<nlohmann::json, failure> groups_of_a_member(session& s);
 /// Of the endpoints that respond.
 std::vector<group_listing> list_groups_at(const session& s,
                                           const std::vector<std::string>& endpoints);

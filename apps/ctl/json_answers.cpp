@@ -42,10 +42,12 @@ nlohmann::json ask_for_json(const session& s, const std::string& endpoint,
 
 raft::expected<nlohmann::json, failure> best_view(session& s, const std::string& target) {
   auto first = send_for_json(s, {"GET", target, {}, {}});
-  if (!first || first->at("role") == "leader") return first;
+  if (first ? first->at("role") == "leader" : first.error().code != "no_replica") return first;
   for (const auto& endpoint : s.client.endpoints()) {
     const auto view = ask_for_json(s, endpoint, target);
-    if (view.is_object() && view.value("role", "") == "leader") return view;
+    if (!view.contains("role")) continue;
+    if (view.at("role") == "leader") return view;
+    if (!first) first = view;
   }
   return first;
 }

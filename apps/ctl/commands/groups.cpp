@@ -4,6 +4,7 @@
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_problems.hpp"
+#include "apps/ctl/placement/placed_groups.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/unnamed_group.hpp"
@@ -69,13 +70,18 @@ void print_group(const json& group) {
 }
 
 outcome group_list(session& s, const group_arguments&) {
-  const auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
+  auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
+  std::vector<group_listing> listings{{{}, *answer}};
+  if (answer->contains("placement")) {
+    listings = list_groups_at(s, s.client.endpoints());
+    (*answer)["groups"] = with_other_shards(answer->at("groups"), listings, read_placement(s));
+  }
   if (s.output == output_format::json) {
     std::cout << *answer << '\n';
   } else {
     print_groups(answer->at("groups"));
-    print_problem_lines(problems_across({{{}, *answer}}));
+    print_problem_lines(problems_across(listings));
   }
   return {};
 }
@@ -158,6 +164,7 @@ void add_group_commands(CLI::App& app, command& selected) {
                   selected, group_remove);
   remove->add_option("group", removed->group, "name of the group")->required();
   remove->footer("Every node must be running. If the removal is interrupted, repeat it.");
+  add_move_command(*group, selected);
   add_call_commands(*group, selected);
   add_control_commands(*group, selected);
 

@@ -2,6 +2,7 @@
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_change.hpp"
+#include "apps/ctl/placement/node_changes.hpp"
 #include "apps/ctl/table.hpp"
 
 namespace troupe::apps {
@@ -45,11 +46,27 @@ std::optional<failure> rejection_behind(const session& s, const failure& failed,
   return std::nullopt;
 }
 
+/// With placement, only whole nodes are added and removed.
+outcome change_placed_members(session& s, const wanted_members& wanted) {
+  const auto& step = wanted.steps.front();
+  if (step.size() == 1 && step.front().op == member_op::add) {
+    return add_placed_node(s, step.front().id, step.front().address, wanted.steps.size() > 1);
+  }
+  if (step.size() == 1 && step.front().op == member_op::remove) {
+    return remove_placed_node(s, step.front().id);
+  }
+  return raft::unexpected<failure>(
+      {exit_refused,
+       "placement is enabled and chooses the voters; use member add, member remove, node drain "
+       "or group move"});
+}
+
 /// Checks all groups first. Goes on with the other groups when one fails, unless a new node is
 /// rejected, and ends with the first failure's code.
 outcome change_members(session& s, const wanted_members& wanted) {
-  const auto groups = groups_meant(s, wanted.group);
+  const auto groups = member_groups(s, wanted.group);
   if (!groups) return raft::unexpected<failure>(groups.error());
+  if (groups->is_placed) return change_placed_members(s, wanted);
   if (wanted.group.empty()) {
     if (const auto checked = check_all_groups(s, wanted.steps.front(), wanted.transition);
         !checked) {
@@ -60,7 +77,7 @@ outcome change_members(session& s, const wanted_members& wanted) {
   auto report = json::array();
   std::optional<failure> rejection;
   std::optional<failure> first_failure;
-  for (const auto& group : *groups) {
+  for (const auto& group : groups->names) {
     if (rejection) break;
     auto done = take_steps(s, group, wanted);
     if (!done) rejection = rejection_behind(s, done.error(), wanted);
@@ -103,10 +120,10 @@ void print_configuration(const json& groups) {
 }
 
 outcome list_members(session& s, const std::string& only) {
-  const auto groups = groups_meant(s, only);
+  const auto groups = member_groups(s, only);
   if (!groups) return raft::unexpected<failure>(groups.error());
   auto shown = json::array();
-  for (const auto& group : *groups) {
+  for (const auto& group : groups->names) {
     const auto view = best_view(s, group_target(group) + "/members");
     if (!view) return raft::unexpected<failure>(view.error());
     shown.push_back(*view);
@@ -115,6 +132,7 @@ outcome list_members(session& s, const std::string& only) {
     std::cout << json{{"groups", shown}} << '\n';
   } else {
     print_configuration(shown);
+    if (groups->is_placed) std::cout << "for the shards of apps: troupectl placement show\n";
   }
   return {};
 }
@@ -229,7 +247,9 @@ void add_member_commands(CLI::App& app, command& selected) {
       "A change is retried in each group until --timeout while another change is in progress,\n"
       "there is no leader, or the learner to promote has not caught up. A change that would leave\n"
       "no responding majority is rejected; all groups are checked first. Repeat an interrupted\n"
-      "command to resume it.");
+      "command to resume it.\n"
+      "With placement enabled, only add, remove and replace apply: the planner chooses the voters\n"
+      "and moves the shards, and remove drains the node first.");
   auto* list = member->add_subcommand("list", "list group members and their replication progress");
   const auto group = std::make_shared<std::string>();
   list->add_option("--group", *group, "only this group (default: all groups)");

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "apps/ctl/group_change.hpp"
+#include "apps/ctl/placement/node_changes.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -31,9 +32,10 @@ class replacement {
       : session_(s), given_(std::move(given)), node_name_("node " + std::to_string(given_.id)) {}
 
   outcome run() {
-    const auto groups = groups_meant(session_, {});
+    const auto groups = member_groups(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
-    auto found = ask_all(*groups);
+    if (groups->is_placed) return replace_placed_node(session_, given_.id, given_.address);
+    auto found = ask_all(groups->names);
     if (!found) return raft::unexpected<failure>(found.error());
     if (is_complete(*found)) return report(*found, "nothing to do: " + node_name_ + " is a voter");
     if (given_.address.empty()) {
@@ -48,7 +50,7 @@ class replacement {
       await_removal(session_, given_.id);
     }
     if (auto done = add_to_each(*found); !done) return done;
-    return wait(*groups);
+    return wait(groups->names);
   }
 
  private:

@@ -1,11 +1,14 @@
 // troupectl status: a summary of nodes and groups, and what is missing or not ready.
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <set>
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/commands/groups.hpp"
 #include "apps/ctl/group_problems.hpp"
+#include "apps/ctl/placement/placed_groups.hpp"
+#include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
@@ -85,7 +88,11 @@ std::vector<group_listing> listings_of(const session& s, const json& nodes) {
 }
 
 raft::expected<json, failure> groups_shown(session& s, const std::vector<group_listing>& listings) {
-  if (!listings.empty()) return listings.front().body.at("groups");
+  if (!listings.empty()) {
+    const auto& first = listings.front().body;
+    if (!first.contains("placement")) return first.at("groups");
+    return with_other_shards(first.at("groups"), listings, read_placement(s));
+  }
   const auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
   return answer->at("groups");
@@ -144,12 +151,40 @@ void add_rejected_nodes(json& problems, const session& s, const json& nodes) {
 }
 
 void add_problems_of_groups(json& problems, const json& groups) {
-  std::string leaderless;
+  std::vector<std::string> leaderless;
   for (const auto& group : groups) {
     if (!group.at("leader").is_null() || has_problem(group, "not_founded")) continue;
-    leaderless += (leaderless.empty() ? "" : ", ") + cell(group.at("name"));
+    leaderless.push_back(cell(group.at("name")));
   }
-  if (!leaderless.empty()) problems.push_back("no leader: " + leaderless);
+  if (!leaderless.empty()) problems.push_back("no leader: " + some_names(leaderless));
+}
+
+/// An app with several shards takes one line.
+void print_group_summary(const json& groups) {
+  struct shard_counts {
+    std::size_t all = 0;
+    std::size_t led = 0;
+  };
+  std::map<std::string, shard_counts> apps;
+  auto single = json::array();
+  for (const auto& group : groups) {
+    const auto app = group.value("app", std::string());
+    if (app.empty() || group.at("name") == app) {
+      single.push_back(group);
+      continue;
+    }
+    ++apps[app].all;
+    if (!group.at("leader").is_null()) ++apps[app].led;
+  }
+  print_groups(single);
+  if (apps.empty()) return;
+  table lines({"APP", "SHARDS", "WITH LEADER"});
+  for (const auto& [name, shards] : apps) {
+    lines.add({name, std::to_string(shards.all), std::to_string(shards.led)},
+              shards.led == shards.all ? tone::good : tone::bad);
+  }
+  std::cout << '\n';
+  lines.print(std::cout);
 }
 
 /// Exceptions are counted on each node, and need not be a fault: a warning.
@@ -170,7 +205,7 @@ void print_status(const json& nodes, const json& groups, const json& problems,
   print_nodes(nodes);
   if (!groups.is_null()) {
     std::cout << '\n';
-    print_groups(groups);
+    print_group_summary(groups);
   }
   if (!problems.empty() || !warnings.empty()) std::cout << '\n';
   for (const auto& problem : problems) {

@@ -1,6 +1,7 @@
 // troupectl top: current node and group activity, refreshed every few seconds.
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdio>
@@ -22,6 +23,7 @@ using clock = cluster_client::clock;
 struct top_arguments {
   double interval_s = 2;
   std::uint64_t screens = 0;  ///< 0: unlimited
+  std::size_t groups_max = 30;
 };
 
 struct node_sample {
@@ -78,7 +80,9 @@ void add_groups(std::map<std::string, group_sample>& groups, const json& shown) 
   for (const auto& group : shown) {
     const bool leads = group.at("role") == "leader";
     const auto name = cell(group.at("name"));
-    if (!leads && groups.contains(name)) continue;
+    const auto known = groups.find(name);
+    // A replica that is joining or leaving its group may know no leader.
+    if (!leads && known != groups.end() && known->second.leader != "none") continue;
     const auto& leader = group.at("leader");
     groups[name] = {leader.is_null() ? "none" : cell(leader.at("id")),
                     group.at("commit").get<std::uint64_t>(),
@@ -116,7 +120,40 @@ double risen(double before, double now) {
   return now >= before ? now - before : now;
 }
 
-void print_samples(const sample& before, const sample& now) {
+/// If there are too many, those without a leader and then the busiest.
+void print_group_samples(const sample& before, const sample& now, std::size_t groups_max) {
+  struct row {
+    const std::string* name;
+    const group_sample* group;
+    std::uint64_t entries;
+  };
+  std::vector<row> rows;
+  for (const auto& [name, group] : now.groups) {
+    const auto earlier = before.groups.find(name);
+    const bool is_known = earlier != before.groups.end() && earlier->second.commit <= group.commit;
+    rows.push_back({&name, &group, is_known ? group.commit - earlier->second.commit : 0});
+  }
+  if (rows.size() > groups_max) {
+    std::ranges::stable_sort(rows, std::greater{}, [](const row& r) {
+      return std::tuple{r.group->leader == "none", r.entries, r.group->pending};
+    });
+    rows.resize(groups_max);
+  }
+  const double seconds = std::chrono::duration<double>(now.taken - before.taken).count();
+  table groups({"GROUP", "ENTRIES/S", "WAITING", "LAG", "LEADER"});
+  for (const auto& [name, group, entries] : rows) {
+    groups.add({*name, with_digits(static_cast<double>(entries) / seconds, 1),
+                std::to_string(group->pending), group->lag ? std::to_string(*group->lag) : "-",
+                group->leader},
+               group->leader == "none" ? tone::bad : tone::plain);
+  }
+  groups.print(std::cout);
+  if (rows.size() < now.groups.size()) {
+    std::cout << "and " << now.groups.size() - rows.size() << " more; see --groups\n";
+  }
+}
+
+void print_samples(const sample& before, const sample& now, std::size_t groups_max) {
   constexpr double mib = 1U << 20U;
   const double seconds = std::chrono::duration<double>(now.taken - before.taken).count();
   table nodes({"ENDPOINT", "WRITES/S", "MS/WRITE", "CONNECTIONS", "CLIENT MIB", "STATE"});
@@ -135,17 +172,7 @@ void print_samples(const sample& before, const sample& now) {
   }
   nodes.print(std::cout);
   std::cout << '\n';
-  table groups({"GROUP", "ENTRIES/S", "WAITING", "LAG", "LEADER"});
-  for (const auto& [name, group] : now.groups) {
-    const auto earlier = before.groups.find(name);
-    const bool is_known = earlier != before.groups.end() && earlier->second.commit <= group.commit;
-    const auto entries = is_known ? group.commit - earlier->second.commit : 0;
-    groups.add(
-        {name, with_digits(static_cast<double>(entries) / seconds, 1),
-         std::to_string(group.pending), group.lag ? std::to_string(*group.lag) : "-", group.leader},
-        group.leader == "none" ? tone::bad : tone::plain);
-  }
-  groups.print(std::cout);
+  print_group_samples(before, now, groups_max);
   std::cout << std::flush;
 }
 
@@ -180,7 +207,7 @@ outcome show_top(session& s, const top_arguments& arguments) {
     if (s.output == output_format::json) {
       print_as_json(*before, *now);
     } else {
-      print_samples(*before, *now);
+      print_samples(*before, *now, arguments.groups_max);
     }
     if (++shown == arguments.screens) break;
     if (!clears && s.output == output_format::table) std::cout << '\n';
@@ -197,6 +224,8 @@ void add_top_command(CLI::App& app, command& selected) {
   top->add_option("--interval", arguments->interval_s, "seconds between refreshes (default 2)")
       ->check(CLI::Range(0.1, 3600.0));
   top->add_option("--screens", arguments->screens, "exit after this many screens (default: never)");
+  top->add_option("--groups", arguments->groups_max,
+                  "show at most this many groups, the busiest first (default 30)");
 }
 
 }  // namespace troupe::apps

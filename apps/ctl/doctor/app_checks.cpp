@@ -1,4 +1,5 @@
 // What nodes report about their apps of durable actors: one finding per app and fault.
+#include <algorithm>
 #include <map>
 
 #include "apps/ctl/doctor/cluster_picture.hpp"
@@ -12,6 +13,8 @@ constexpr std::uint64_t work_late_ms_max = 60'000;
 constexpr std::uint64_t effect_age_ms_max = 1'800'000;
 /// Above the difference that cluster time tolerates between two clocks.
 constexpr std::uint64_t time_ahead_ms_max = 10'000;
+/// A gap cannot be repaired, so it is reported for a limited time.
+constexpr std::uint64_t gap_age_ms_max = 86'400'000;
 
 struct app_fault {
   std::string topic;
@@ -52,6 +55,34 @@ void check_app_queues(const nlohmann::json& app, const std::string& name,
   }
 }
 
+void check_channels(const nlohmann::json& app, std::vector<app_fault>& out) {
+  const auto now = app.value("cluster_time_ms", nlohmann::json());
+  if (!now.is_number() || !app.contains("shards")) return;
+  const auto age_of = [now_ms = now.get<std::uint64_t>()](const nlohmann::json& time) {
+    return time.is_number() ? now_ms - std::min(now_ms, time.get<std::uint64_t>()) : 0;
+  };
+  std::vector<std::string> late;
+  std::vector<std::string> gaps;
+  for (const auto& shard : app.at("shards")) {
+    const auto field = [&shard](const char* name) { return shard.value(name, nlohmann::json()); };
+    const auto group = shard.at("group").get<std::string>();
+    if (age_of(field("oldest_outgoing_ms")) > work_late_ms_max) late.push_back(group);
+    if (field("channel_gaps") > 0 && age_of(field("last_gap_ms")) < gap_age_ms_max) {
+      gaps.push_back(group + " from shard " + field("last_gap_from").dump());
+    }
+  }
+  if (!late.empty() && app.at("stopped") != true) {
+    out.push_back({"queue", "messages to other shards are late",
+                   "check that every shard has a leader: troupectl placement show",
+                   "from " + first_few(late)});
+  }
+  if (!gaps.empty()) {
+    out.push_back({"channel gap", "messages between shards were lost or repeated in a rollback",
+                   "check the data of those shards' actors; this is reported for 24 hours",
+                   "to " + first_few(gaps)});
+  }
+}
+
 std::vector<app_fault> faults_of_app(const nlohmann::json& app) {
   const auto name = app.at("name").get<std::string>();
   std::vector<app_fault> out;
@@ -60,6 +91,7 @@ std::vector<app_fault> faults_of_app(const nlohmann::json& app) {
                    "troupectl app dead-letters " + name + "; then retry or drop each",
                    app.at("dead_letters").dump()});
   }
+  check_channels(app, out);
   if (app.value("clocks", "") == "disagreeing") {
     out.push_back({"clock", "the two known clocks of its voters differ by over 2 s",
                    "start any node that is down, and on each machine: timedatectl set-ntp true"});

@@ -21,6 +21,8 @@ void check_membership(const examination& seen, const cluster_picture& cluster, f
 void check_processors(const cluster_picture& cluster, findings& out);
 /// Apps of durable actors that do not run, or whose time or queues need attention.
 void check_apps(const cluster_picture& cluster, findings& out);
+/// The directory, and groups that are not where they should be.
+void check_placement(const examination& seen, const cluster_picture& cluster, findings& out);
 /// Settings that differ although they must match.
 void check_settings(const examination& seen, findings& out);
 

@@ -75,6 +75,12 @@ bool waits_to_be_added(const examined_node& node) {
 }
 
 cluster_picture::cluster_picture(const examination& seen) {
+  if (!seen.placement.is_null()) {
+    is_placed_ = seen.placement.at("mode") != "disabled";
+    for (const auto& group : seen.placement.at("groups")) {
+      if (group.at("app").is_string()) shards_.emplace(group.at("name"), group.at("app"));
+    }
+  }
   find_outsiders(seen);
   for (const auto& node : seen.nodes) {
     const bool is_outside = std::ranges::any_of(outsiders_, [&](const outsider& o) {
@@ -125,19 +131,22 @@ void cluster_picture::note_outsider(outsider found) {
 
 void cluster_picture::note_members(const nlohmann::json& group) {
   const auto name = group.at("name").get<std::string>();
-  led_.insert(name);
+  const bool is_placed_shard = is_placed_ && group.contains("app");
+  if (!is_placed_shard) led_.insert(name);
   for (const auto& member : group.at("members")) {
+    // The target of a move; check_placement() reports the move if it is stuck.
+    if (is_placed_shard && member.at("voter") != true) continue;
     auto& report = members_[member.at("id").get<std::uint64_t>()];
     report.address = member.at("address").get<std::string>();
     report.groups.insert(name);
-    if (member.at("voter") != true) report.votes_everywhere = false;
+    if (member.at("voter") != true && !is_placed_) report.votes_everywhere = false;
     const auto& match = member.at("match");
     if (member.at("active") == false) {
       report.unresponsive.push_back(name);
     } else if (match.is_number() &&
                match.get<std::uint64_t>() + entries_behind_max < group.at("commit")) {
       report.lagging.push_back(name);
-    } else if (member.at("voter") == false) {
+    } else if (member.at("voter") == false && !is_placed_) {
       report.learner.push_back(name);
     }
   }
@@ -161,6 +170,8 @@ bool cluster_picture::is_complete_without(std::uint64_t id) const {
   };
   std::set<std::string> missing;
   std::set<std::string> complete;
+  // No examined node may hold a shard at all.
+  for (const auto& [name, app] : shards_) missing.insert(name);
   for (const auto* node : nodes_) {
     const bool may_vouch = node->id != id && std::ranges::all_of(nodes_, [&](const auto* other) {
                              return other->id == id || is_known_to(other, node);

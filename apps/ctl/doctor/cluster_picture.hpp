@@ -41,7 +41,11 @@ class cluster_picture {
   [[nodiscard]] const examined_node* find(std::uint64_t id) const;
   [[nodiscard]] const std::vector<outsider>& outsiders() const { return outsiders_; }
   [[nodiscard]] const std::map<std::uint64_t, member_report>& members() const { return members_; }
-  /// The groups whose leader was examined.
+  /// Whether placement is enabled: then shards are on some nodes only, and learners are normal.
+  [[nodiscard]] bool is_placed() const { return is_placed_; }
+  /// The app of each shard, by the shard's name, as the directory has them.
+  [[nodiscard]] const std::map<std::string, std::string>& shards() const { return shards_; }
+  /// The groups that belong on every node and whose leader was examined.
   [[nodiscard]] const std::set<std::string>& led_groups() const { return led_; }
   /// Whether every group has an examined leader other than `id`, with intact data and a responding
   /// majority without `id`. Such a leader has every committed entry (Raft §5.4), and can commit a
@@ -57,6 +61,8 @@ class cluster_picture {
   std::vector<outsider> outsiders_;
   std::map<std::uint64_t, member_report> members_;
   std::set<std::string> led_;
+  bool is_placed_ = false;
+  std::map<std::string, std::string> shards_;
 };
 
 /// The `problems` of a group's JSON; older nodes report none.

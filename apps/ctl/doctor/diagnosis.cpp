@@ -173,6 +173,7 @@ std::vector<finding> diagnose(const examination& seen) {
   check_membership(seen, cluster, out);
   check_processors(cluster, out);
   check_apps(cluster, out);
+  check_placement(seen, cluster, out);
   for (const auto& n : seen.nodes) {
     check_disk(n, out);
     check_descriptors(n, out);

@@ -38,16 +38,19 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
   std::map<std::string, std::string> fingerprints;  ///< of the secret ones
   /// Of GET /admin/v1/apps, with `oldest_effect_ms` added if there are effects.
   nlohmann::json apps = nlohmann::json::array();
+  nlohmann::json unknown = nlohmann::json::array();  ///< replicas that the directory does not know
 
   [[nodiscard]] std::optional<double> metric(const std::string& series) const;
 };
 
-struct examination {
+struct examination {  // NOLINT(bugprone-exception-escape): JSON's destructor allocates
   std::vector<examined_node> nodes;
   std::vector<std::string> unanswered;            ///< why, for each endpoint
   std::vector<std::string> unexamined;            ///< requests that failed, and why
   std::map<std::string, std::string> unresolved;  ///< hosts of members, and why
   std::map<std::string, std::string> denied;  ///< endpoints that reject our credentials, and why
+  nlohmann::json placement;  ///< GET /admin/v1/placement; null if there is no directory
+  nlohmann::json plan;       ///< null unless placement is enabled
 };
 
 struct finding {

@@ -9,6 +9,7 @@
 #include "actors/system_clock.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/doctor/diagnosis.hpp"
+#include "apps/ctl/placement/placed_groups.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "codec/address.hpp"
@@ -21,6 +22,7 @@ using nlohmann::json;
 
 /// For states that a healthy node passes through briefly.
 constexpr int looks_max = 10;
+constexpr int placement_looks_max = 3;  ///< each can take seconds
 constexpr std::chrono::milliseconds look_interval{130};
 
 /// Records a failed request, so that it is not taken for a healthy result. 404 is no failure: older
@@ -173,6 +175,7 @@ outcome examine(const session& s, const std::string& endpoint, examination& seen
   n.groups = groups_at_several_looks([&] {
     const auto shown = at("/admin/v1/groups");
     n.unregistered = shown.value("unregistered", json::array());
+    n.unknown = shown.value("unknown", json::array());
     return shown.value("groups", json::array());
   });
   n.not_ready = reasons_at_several_looks([&] { return at("/health/ready"); });
@@ -199,11 +202,35 @@ void look_up_members(examination& seen) {
   }
 }
 
+/// As in reasons_at_several_looks(), a group has no leader only if every look shows none.
+void examine_placement(const session& s, examination& seen) {
+  std::map<std::string, json> leaders;
+  for (int looks = 1;; ++looks, std::this_thread::sleep_for(look_interval)) {
+    seen.placement = read_placement(s);
+    if (seen.placement.is_null()) return;
+    const bool is_enabled = seen.placement.at("mode") != "disabled";
+    bool is_in_doubt = seen.placement.at("current") == false;
+    for (auto& group : seen.placement.at("groups")) {
+      auto& known = leaders[cell(group.at("name"))];
+      if (!group.at("leader").is_null()) known = group.at("leader");
+      group["leader"] = known;
+      is_in_doubt = is_in_doubt || (is_enabled && known.is_null());
+    }
+    if (!is_in_doubt || looks == placement_looks_max) break;
+  }
+  if (seen.placement.at("mode") == "disabled") return;
+  for (const auto& endpoint : s.client.endpoints()) {
+    seen.plan = ask_for_json(s, endpoint, "/admin/v1/placement/plan");
+    if (seen.plan.contains("waits")) return;
+  }
+}
+
 outcome run_doctor(session& s) {
   examination seen;
   outcome last;
   for (const auto& endpoint : s.client.endpoints()) last = examine(s, endpoint, seen);
   if (seen.nodes.empty()) return last;
+  examine_placement(s, seen);
   look_up_members(seen);
   auto found = json::array();
   std::string text;

@@ -81,10 +81,11 @@ void check_older_rejections(const examined_node& node, findings& out) {
 /// Leaves out the groups for which check_processors() explains the member's state.
 std::vector<std::string> unexplained(std::vector<std::string> groups, const examined_node* node) {
   if (node == nullptr || node->groups.empty()) return groups;
-  std::erase_if(groups, [node](const std::string& group) {
-    const auto* replica = replica_of(*node, group);
-    return replica == nullptr || !problems_of(*replica).empty();
-  });
+  std::set<std::string> without_problem;
+  for (const auto& replica : node->groups) {
+    if (problems_of(replica).empty()) without_problem.insert(replica.at("name").get<std::string>());
+  }
+  std::erase_if(groups, [&](const std::string& group) { return !without_problem.contains(group); });
   return groups;
 }
 
@@ -196,7 +197,7 @@ std::string remedy_for_unready(const examined_node& node, const std::vector<std:
 void check_readiness(const examined_node& node, const cluster_picture& cluster, findings& out) {
   auto reasons = node.not_ready;
   std::erase_if(reasons, [&node](const std::string& reason) {
-    const auto* replica = replica_of(node, reason.substr(0, reason.find(':')));
+    const auto* replica = replica_of(node, reason.substr(0, reason.find(": ")));
     const auto is_explained = [&reason](const nlohmann::json& app) {
       return app.at("problem").is_string() &&
              reason.ends_with(app.at("problem").get<std::string>());

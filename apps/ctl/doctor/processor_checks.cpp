@@ -102,6 +102,23 @@ std::string remedy_for_unregistered(const shared_problem& p, const cluster_pictu
          p.group + ".backup; then: troupectl group remove " + p.group;
 }
 
+/// The shards of an app are removed together.
+void check_unregistered_apps(const std::map<std::string, node_set>& apps,
+                             const cluster_picture& cluster, findings& out) {
+  for (const auto& [app, nodes] : apps) {
+    const bool is_running = std::ranges::any_of(cluster.nodes(), [&name = app](const auto* node) {
+      return std::any_of(node->apps.begin(), node->apps.end(),
+                         [&name](const auto& each) { return each.at("name") == name; });
+    });
+    out.push_back({"unregistered",
+                   "app " + app + " on " + node_names(nodes) + ": the program does not add it",
+                   is_running ? "run the same program on all nodes"
+                              : "add the app again; or, if it was removed on purpose, delete its "
+                                "data: troupectl app remove " +
+                                    app});
+  }
+}
+
 std::string remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   const auto nodes = node_names(p.nodes);
   if (p.kind == "not_founded") {
@@ -131,11 +148,17 @@ std::string remedy_for(const shared_problem& p, const cluster_picture& cluster) 
 
 void check_problems(const cluster_picture& cluster, findings& out) {
   std::map<std::tuple<std::string, std::string, std::uint64_t>, shared_problem> merged;
-  const auto note = [&merged](const examined_node& node, const nlohmann::json& group) {
+  std::map<std::string, node_set> unregistered_apps;
+  const auto note = [&](const examined_node& node, const nlohmann::json& group) {
     for (const auto& problem : problems_of(group)) {
       const shared_problem p{group.at("name"), problem.at("kind"), problem.at("message"),
                              problem.value("index", std::uint64_t{0}),
                              problem.value("term", std::uint64_t{0})};
+      if (const auto shard = cluster.shards().find(p.group);
+          p.kind == "unregistered" && shard != cluster.shards().end()) {
+        unregistered_apps[shard->second].insert(node.id);
+        continue;
+      }
       // Each suspended entry needs a command of its own.
       const auto entry = p.kind == "suspended" ? p.index : 0;
       merged.try_emplace({p.group, p.kind, entry}, p).first->second.nodes.insert(node.id);
@@ -145,6 +168,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
     for (const auto& group : node->groups) note(*node, group);
     for (const auto& group : node->unregistered) note(*node, group);
   }
+  check_unregistered_apps(unregistered_apps, cluster, out);
   for (const auto& [key, p] : merged) {
     // The rest of a node's message is advice, given without knowing the other nodes' state.
     const auto condition =
@@ -175,6 +199,7 @@ void check_processor_versions(const cluster_picture& cluster, findings& out) {
   for (const auto* node : cluster.nodes()) {
     for (const auto& group : node->groups) {
       if (!group.contains("version") || !problems_of(group).empty()) continue;
+      if (cluster.shards().contains(group.at("name"))) continue;  // see check_placement()
       const auto& version = group.at("version");
       if (!group.value("available", true) || version.at("pinned") != 0) continue;
       by_highest[group.at("name")][version.at("highest")].insert(node->id);

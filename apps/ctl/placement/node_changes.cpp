@@ -1,0 +1,180 @@
+#include "apps/ctl/placement/node_changes.hpp"
+
+#include <algorithm>
+#include <iostream>
+#include <thread>
+#include <utility>
+
+#include "apps/ctl/group_change.hpp"
+#include "apps/ctl/placement/reasons.hpp"
+#include "apps/ctl/shown_text.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using nlohmann::json;
+using clock = cluster_client::clock;
+
+/// Each poll makes every node report on all of its groups.
+constexpr std::chrono::milliseconds survey_interval{500};
+
+/// Prints a line unless it repeats the last one.
+class progress_lines {
+ public:
+  explicit progress_lines(const session& s) : is_silent_(s.output == output_format::json) {}
+
+  /// Whether the line is new.
+  bool show(const std::string& line) {
+    if (line == last_) return false;
+    last_ = line;
+    if (!is_silent_) std::cout << printable(line) << '\n' << std::flush;
+    return true;
+  }
+
+ private:
+  bool is_silent_;
+  std::string last_;
+};
+
+std::string node_text(std::uint64_t id) {
+  return "node " + std::to_string(id);
+}
+
+bool may_pass_by_itself(const json& obstacles) {
+  return std::all_of(obstacles.begin(), obstacles.end(), [](const json& each) {
+    return each.at("reason") == "no_leader" || each.at("reason") == "target_retiring" ||
+           each.at("reason") == "too_few_reports";
+  });
+}
+
+raft::expected<json, failure> await_drain(session& s, std::uint64_t id, const http_request& read) {
+  progress_lines progress(s);
+  for (auto unhindered = clock::now();; std::this_thread::sleep_for(survey_interval)) {
+    auto state = send_for_json(s, read);
+    if (!state || state->at("done") == true) return state;
+    const auto& obstacles = state->at("obstacles");
+    if (obstacles.empty()) {
+      if (state->at("draining") == false) {
+        return raft::unexpected<failure>(
+            {exit_refused, "the drain of " + node_text(id) + " was cancelled"});
+      }
+      unhindered = clock::now();
+    } else if (clock::now() > unhindered + s.client.timeout()) {
+      return raft::unexpected<failure>(
+          {exit_refused, node_text(id) + " is not drained: " + wait_summary(obstacles) +
+                             ". The drain continues when it can; to end it: troupectl node drain " +
+                             std::to_string(id) + " --cancel"});
+    }
+    progress.show("draining " + node_text(id) + ": groups left: " + cell(state->at("groups_left")) +
+                  ", leaders left: " + cell(state->at("leaders_left")) +
+                  (obstacles.empty() ? "" : "; waiting: " + wait_summary(obstacles)));
+  }
+}
+
+/// A node cannot follow its own removal to the end.
+void avoid_endpoints_of(session& s, std::uint64_t id) {
+  const auto endpoints = s.client.endpoints();
+  for (const auto& endpoint : endpoints) {
+    const auto node = ask_for_json(s, endpoint, "/admin/v1/node");
+    if (node.contains("id") && node.at("id") == id) s.client.drop(endpoint);
+  }
+}
+
+/// Repeats an idempotent step, for as long as what it waits for changes within the timeout.
+outcome complete_node_change(session& s, const char* method, const std::string& target,
+                             const std::string& address) {
+  const http_request request{method,
+                             target,
+                             address.empty() ? "" : json{{"address", address}}.dump(),
+                             {{"Content-Type", "application/json"}}};
+  progress_lines progress(s);
+  bool has_begun = false;
+  for (auto progressed = clock::now();; std::this_thread::sleep_for(survey_interval)) {
+    const auto answer = send_for_json(s, request);
+    if (answer) return {};
+    auto failed = answer.error();
+    if (!is_worth_another_try(failed)) return raft::unexpected(std::move(failed));
+    has_begun = has_begun || !failed.may_pass;
+    if (failed.code == "change_pending" &&
+        progress.show(failed.message.substr(failed.code.size() + 2))) {
+      progressed = clock::now();
+    }
+    if (clock::now() < progressed + s.client.timeout()) continue;
+    failed.exit_code = has_begun ? exit_outcome_unknown : exit_unreachable;
+    failed.message += ". Run the same command again to resume";
+    return raft::unexpected(std::move(failed));
+  }
+}
+
+bool has_caught_up(const json& placement, std::uint64_t id) {
+  const auto& groups = placement.at("groups");
+  return std::all_of(groups.begin(), groups.end(), [id](const json& group) {
+    return !group.at("app").is_null() || has_id(group.at("caught_up"), id);
+  });
+}
+
+outcome await_node(session& s, std::uint64_t id) {
+  const auto deadline = clock::now() + s.client.timeout();
+  for (; clock::now() < deadline; std::this_thread::sleep_for(survey_interval)) {
+    const auto placement = send_for_json(s, {"GET", "/admin/v1/placement", {}, {}});
+    if (!placement) return raft::unexpected(placement.error());
+    if (has_caught_up(*placement, id)) return {};
+  }
+  return raft::unexpected(rejection_of(s, id).value_or(
+      failure{exit_unreachable, node_text(id) +
+                                    " is added but has not caught up yet. It must run with --join "
+                                    "and a new data directory; see troupectl member list"}));
+}
+
+outcome report_node_change(const session& s, std::uint64_t id, const std::string& text) {
+  return report(s, {{"node", id}, {"result", "done"}}, text);
+}
+
+}  // namespace
+
+std::string node_target(std::uint64_t id) {
+  return "/admin/v1/nodes/" + std::to_string(id);
+}
+
+raft::expected<json, failure> drain_node(session& s, std::uint64_t id, bool waits) {
+  const http_request read{"GET", node_target(id) + "/drain", {}, {}};
+  auto before = send_for_json(s, read);
+  if (!before) return before;
+  if (!may_pass_by_itself(before->at("obstacles"))) {
+    return raft::unexpected<failure>({exit_refused, node_text(id) + " cannot be drained: " +
+                                                        wait_summary(before->at("obstacles"))});
+  }
+  auto started = send_for_json(s, {"POST", read.target, {}, {}});
+  if (!started) return started;
+  return waits ? await_drain(s, id, read) : send_for_json(s, read);
+}
+
+outcome add_placed_node(session& s, std::uint64_t id, const std::string& address, bool waits) {
+  avoid_endpoints_of(s, id);
+  auto done = complete_node_change(s, "PUT", node_target(id), address);
+  if (done && waits) done = await_node(s, id);
+  if (!done) return done;
+  return report_node_change(
+      s, id, "added " + node_text(id) + "; to watch shards move to it: troupectl placement show");
+}
+
+outcome remove_placed_node(session& s, std::uint64_t id) {
+  avoid_endpoints_of(s, id);
+  // An interrupted removal may have taken the node out of the directory already.
+  const auto drained = drain_node(s, id, true);
+  if (!drained && drained.error().code != "unknown_peer") return raft::unexpected(drained.error());
+  if (auto done = complete_node_change(s, "DELETE", node_target(id), {}); !done) return done;
+  await_removal(s, id);
+  return report_node_change(s, id, "removed " + node_text(id));
+}
+
+outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address) {
+  avoid_endpoints_of(s, id);
+  auto done = complete_node_change(s, "POST", node_target(id) + "/replace", address);
+  if (done) done = await_node(s, id);
+  if (!done) return done;
+  return report_node_change(
+      s, id, node_text(id) + " is a member; to watch shards move to it: troupectl placement show");
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,25 @@
+// node_changes: drains, adds, removes and replaces a node while placement is enabled, and prints
+// the progress. Each can be interrupted and repeated. Independent of the command line.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "apps/ctl/commands.hpp"
+
+namespace troupe::apps {
+
+/// "/admin/v1/nodes/{id}"
+std::string node_target(std::uint64_t id);
+
+/// Changes nothing if the drain could not finish. With `waits`, waits however long the moves take,
+/// but gives up on an obstacle that outlasts the timeout. Returns the last state of the drain.
+raft::expected<nlohmann::json, failure> drain_node(session& s, std::uint64_t id, bool waits);
+
+/// With `waits`, until the node has caught up in the groups that are on every node.
+outcome add_placed_node(session& s, std::uint64_t id, const std::string& address, bool waits);
+outcome remove_placed_node(session& s, std::uint64_t id);
+/// An empty `address` means the previous one.
+outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address);
+
+}  // namespace troupe::apps
