@@ -126,3 +126,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate of {{ $labels.instance }} expires within two weeks"
+      # Only the directory's leader reports on placement; `max` hides a change of leader.
+      - alert: TroupeDirectoryWithoutLeader
+        expr: max(troupe_directory_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the directory has no leader: no group can be created, moved or repaired"
+      # Longer than the default --repair-after and the repair that follows it.
+      - alert: TroupeReplicaMissing
+        expr: max(troupe_placement_faulty_groups{fault="missing_replica"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} groups are missing a replica: see troupectl placement plan"
+      # Longer than a group waits between two moves.
+      - alert: TroupeZoneHoldsMajority
+        expr: max(troupe_placement_faulty_groups{fault="zone_majority"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} groups would not survive the loss of one zone: see troupectl placement plan"
+      - alert: TroupeMoveStuck
+        expr: max(troupe_placement_oldest_move_seconds) > 1800
+        labels: {severity: warning}
+        annotations:
+          summary: "a replica has been moving for over 30 minutes: see troupectl doctor"
+      - alert: TroupePlacementPaused
+        expr: max(troupe_placement_mode{mode="paused"}) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "placement is paused, so lost replicas are not replaced: run troupectl placement resume"

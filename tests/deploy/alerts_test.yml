@@ -127,3 +127,53 @@ tests:
           - exp_labels: {severity: warning, group: orders}
             exp_annotations:
               summary: "the newest processor version of group orders is not active: upgrade the remaining nodes"
+  - name: a repair and a change of the directory's leader raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'troupe_directory_leader{instance="a"}', values: "1x4 0x65"}
+      - {series: 'troupe_directory_leader{instance="b"}', values: "0x4 1x65"}
+      - {series: 'troupe_placement_faulty_groups{fault="missing_replica",instance="b"}', values: "0x4 12x8 0x55"}
+      - {series: 'troupe_placement_oldest_move_seconds{instance="b"}', values: "0x10 0+60x3 0x55"}
+      - {series: 'troupe_placement_mode{mode="running",instance="b"}', values: "1x70"}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: TroupeDirectoryWithoutLeader, exp_alerts: []}
+      - {eval_time: 13m, alertname: TroupeReplicaMissing, exp_alerts: []}
+      - {eval_time: 14m, alertname: TroupeMoveStuck, exp_alerts: []}
+      - {eval_time: 65m, alertname: TroupePlacementPaused, exp_alerts: []}
+  - name: faults of placement that last, across a change of the directory's leader
+    interval: 1m
+    input_series:
+      - {series: 'troupe_placement_faulty_groups{fault="missing_replica",instance="a"}', values: "12x9 stale"}
+      - {series: 'troupe_placement_faulty_groups{fault="missing_replica",instance="b"}', values: "_x10 12x60"}
+      - {series: 'troupe_placement_faulty_groups{fault="zone_majority",instance="b"}', values: "2x70"}
+      - {series: 'troupe_placement_oldest_move_seconds{instance="b"}', values: "0+60x70"}
+      - {series: 'troupe_placement_mode{mode="paused",instance="b"}', values: "1x70"}
+      - {series: 'troupe_directory_leader{instance="b"}', values: "1x66 0x4"}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: TroupeReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "12 groups are missing a replica: see troupectl placement plan"}
+      - eval_time: 31m
+        alertname: TroupeMoveStuck
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "a replica has been moving for over 30 minutes: see troupectl doctor"}
+      - eval_time: 65m
+        alertname: TroupeZoneHoldsMajority
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "2 groups would not survive the loss of one zone: see troupectl placement plan"
+      - eval_time: 65m
+        alertname: TroupePlacementPaused
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "placement is paused, so lost replicas are not replaced: run troupectl placement resume"
+      - eval_time: 70m
+        alertname: TroupeDirectoryWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "the directory has no leader: no group can be created, moved or repaired"}
