@@ -17,6 +17,7 @@
 #include "nacos/transfer/metadata_list.hpp"
 #include "nacos/transfer/zip_writer.hpp"
 #include "persistence/database/state_records.hpp"
+#include "persistence/replica_record.hpp"
 #include "persistence/segments/log_frames.hpp"
 #include "persistence/segments/log_records.hpp"
 #include "persistence/snapshot.hpp"
@@ -171,6 +172,14 @@ void write_log(const seeds& to) {
   append_run_entry(*entry(11), replaced);
   append_point(log_record::install, raft::group_id{8}, point, replaced);
   to.add("replaced", form::frame, replaced);
+  replica_record shard;
+  shard.app = "shop";
+  shard.created = placement::generation{term{2}, log_index{9}};
+  shard.initial.voters = {node_id{1}};
+  shard.tombstone.emplace();
+  std::string replica;
+  append_replica(group, shard, replica);
+  to.add("replica", form::frame, replica);
   std::string segment = encode_segment_header({1, 1});
   std::uint64_t batch = 0;
   for (const auto& body : {begun, copied, replaced}) {
