@@ -12,12 +12,15 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
+#include "groups/directory/node_membership.hpp"
 #include "groups/node.hpp"
 #include "groups/node_internals.hpp"
+#include "groups/placement/node_reports.hpp"
 #include "groups/requests/node_poll.hpp"
 #include "http/access/client_check.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
+#include "http/placement/placement_extension.hpp"
 #include "http/server.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/memory_share.hpp"
@@ -140,6 +143,25 @@ own_groups with_versions(
   return all;
 }
 
+http::placement_source placement_source_of(const std::shared_ptr<node>& running) {
+  http::placement_source from;
+  from.directory = running->inside().cluster;
+  from.collect_reports = [running](auto done) {
+    groups::collect_reports(running->inside(), *running->inside().others, std::move(done));
+  };
+  from.addresses = [running] { return running->inside().facts->nodes->addresses(); };
+  from.add_node = [running](auto id, auto address, auto done) {
+    groups::add_node(*running, id, std::move(address), std::move(done));
+  };
+  from.remove_node = [running](auto id, const auto& /*address*/, auto done) {
+    groups::remove_node(*running, id, std::move(done));
+  };
+  from.replace_node = [running](auto id, auto address, auto done) {
+    groups::replace_node(*running, id, std::move(address), std::move(done));
+  };
+  return from;
+}
+
 http::server_parts http_parts_of(const std::shared_ptr<node>& running,
                                  const apps::trouped_options& options,
                                  const apps::trouped_access& access, const actors::tls_ptr& tls) {
@@ -152,6 +174,10 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));
   };
+  parts.directory = running->inside().cluster;
+  if (parts.directory) {
+    parts.extensions.push_back(http::placement_extension(placement_source_of(running)));
+  }
   parts.extensions.push_back(http::actors_extension(
       {[running](const std::string& name) { return durable::find_app(*running, name); },
        [running] { return durable::apps_of(*running); }}));
