@@ -287,6 +287,11 @@ export const cluster = {
     ),
 };
 
+export const placement = {
+  show: () => json("GET", "/admin/v1/placement"),
+  plan: () => json("GET", "/admin/v1/placement/plan"),
+};
+
 export const namespaces = {
   /**
    * @returns {Promise<{id: string, name: string, description: string, configurations: number}[]>}
@@ -436,6 +441,7 @@ export const apps = {
     (await json("GET", "/admin/v1/apps")).apps.map((/** @type {any} */ app) => ({
       ...app,
       time_ms: undefined,
+      shards: undefined,
     })),
   /**
    * The actor types that clients can call or watch, from the app's OpenAPI document.

@@ -1,6 +1,6 @@
 // The console: routes the URL to a page, refreshes it, and remembers the namespace and theme.
 import { linkTo, readAddress } from "./address.js";
-import { namespaces, Rejection } from "./api.js";
+import { apps, namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { formatExact } from "./exact_json.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
@@ -19,6 +19,7 @@ import { namespacesPage } from "./pages/namespaces.js";
 import { nodesPage } from "./pages/nodes.js";
 import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
+import { shardsPage } from "./pages/shards.js";
 import { startPage } from "./pages/start.js";
 import { pathOf } from "./root.js";
 import { session } from "./session.js";
@@ -47,6 +48,7 @@ const PAGES = {
   config: configurationPage,
   namespaces: namespacesPage,
   keys: keysPage,
+  shards: shardsPage,
   groups: groupsPage,
   group: groupPage,
   nodes: nodesPage,
@@ -63,6 +65,7 @@ const SECTION = {
 const NAVIGATION = /** @type {const} */ ([
   "start",
   "apps",
+  "shards",
   "groups",
   "nodes",
   "keys",
@@ -72,7 +75,7 @@ const NAVIGATION = /** @type {const} */ ([
   "users",
 ]);
 /** Sections that are listed only for administrators. */
-const FOR_ADMINISTRATORS = new Set(["groups", "nodes", "keys", "users"]);
+const FOR_ADMINISTRATORS = new Set(["shards", "groups", "nodes", "keys", "users"]);
 /** Sections that exist only with the Nacos module. */
 const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 
@@ -80,9 +83,21 @@ const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 const exists = (name) =>
   Object.hasOwn(PAGES, name) && (modules.hasNacos || !OF_NACOS.has(SECTION[name] ?? name));
 
+let hasShards = false;
+
+/** Only apps have shards. */
+async function findShards() {
+  try {
+    hasShards = session.isAdministrator && (await apps.names()).length > 0;
+  } catch {
+    // The page itself shows the error.
+  }
+}
+
 /** @param {string} section */
 const isListed = (section) =>
   exists(section) &&
+  (section !== "shards" || hasShards) &&
   (section === "apps"
     ? session.mayUse()
     : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
@@ -342,11 +357,13 @@ if (location.hash.length < 3) {
   );
 }
 await session.begin();
-session.watch(() => {
+session.watch(async () => {
   showUser();
   showNamespaces();
+  await findShards();
   open();
 });
 showUser();
+await findShards();
 open();
 await showNamespaces();

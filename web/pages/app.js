@@ -37,6 +37,11 @@ const statusOf = (app, refresh) => [
     card(t("effects"), number(app.effects)),
     card(t("deadLetters"), number(app.dead_letters), app.dead_letters > 0),
     card(t("version"), number(app.version)),
+    app.shard_count > 1 &&
+      card(
+        t("shards.count"),
+        h("a", { href: linkTo("shards", [], { name: `${app.name}:` }) }, number(app.shard_count)),
+      ),
   ),
 ];
 

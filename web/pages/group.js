@@ -1,6 +1,6 @@
 // One Raft group: each member's progress, and leadership transfer.
 import { linkTo } from "../address.js";
-import { cluster } from "../api.js";
+import { cluster, placement } from "../api.js";
 import { confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, card, h, long, notice, number, table, tag } from "../page.js";
@@ -64,6 +64,39 @@ const versionCard = (version) =>
   card(t(version.pinned > 0 ? "group.versionPinned" : "group.version", version), version.active);
 
 /**
+ * The nodes that hold a shard which this node does not; null if there is no such shard.
+ * @param {string} name
+ */
+async function findElsewhere(name) {
+  const [{ groups }, nodes] = await Promise.all([placement.show(), cluster.nodes()]);
+  const shard = groups.find((/** @type {any} */ group) => group.name === name);
+  if (!shard?.app) return null;
+  const holders = nodes
+    .map((/** @type {any} */ node) => ({ id: Number(node.extendInfo.nodeId), at: node.address }))
+    .filter((/** @type {{id: number}} */ { id }) => shard.voters.includes(id));
+  return { holders, leader: shard.leader };
+}
+
+/**
+ * @param {string} name
+ * @param {{holders: {id: number, at: string}[], leader: number | null}} shard
+ */
+const holdersTable = (name, { holders, leader }) => [
+  notice(t("shards.elsewhere")),
+  table(
+    t("members"),
+    [t("node.head"), t("kind")],
+    holders.map(({ id, at }) => ({
+      cells: [
+        h("a", { href: `//${at}/console/${linkTo("group", [name])}` }, t("node", { id })),
+        id === leader ? tag("good", t("leader")) : t("voter"),
+      ],
+    })),
+    "",
+  ),
+];
+
+/**
  * @param {string[]} parts
  * @param {import("../page.js").Context} context
  * @returns {import("../page.js").Page}
@@ -82,10 +115,12 @@ export function groupPage([name], { refresh }) {
       record(data.groups);
       // Not awaited: without a leader a query blocks, and that is when the rest matters most.
       calls.refresh();
-      return allGroups(data).find((/** @type {any} */ group) => group.name === name) ?? null;
+      const local = allGroups(data).find((/** @type {any} */ group) => group.name === name);
+      return local ?? (data.placement ? findElsewhere(name) : null);
     },
     show: (group) => {
       if (group === null) return notice(t("group.none"));
+      if (group.holders) return holdersTable(name, group);
       const problems = problemsTable(problemsOf([group]));
       if (group.role === "unregistered") return problems;
       const graphs = graphsOf(name);

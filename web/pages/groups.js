@@ -62,11 +62,12 @@ export function groupsPage() {
       record(data.groups);
       return {
         node: data.node,
+        isPlaced: "placement" in data,
         groups: data.groups.map(shownOf),
         problems: problemsOf(allGroups(data)),
       };
     },
-    show: ({ node, groups, problems }) => {
+    show: ({ node, isPlaced, groups, problems }) => {
       const lost = groups.filter(hasLostLeader).length;
       const led = groups.filter((/** @type {any} */ g) => g.role === "leader").length;
       return [
@@ -80,6 +81,8 @@ export function groupsPage() {
           card(t("groups.led"), number(led)),
           card(t("thisNode"), node),
         ),
+        isPlaced &&
+          h("p", {}, `${t("shards.local")} `, h("a", { href: linkTo("shards") }, t("shards.all"))),
         problemsTable(problems),
         table(
           t("groups"),

@@ -1,6 +1,6 @@
 // The overview: cluster health, the user's permissions, and first steps on an empty cluster.
 import { linkTo } from "../address.js";
-import { accounts, cluster, services } from "../api.js";
+import { accounts, cluster, placement, services } from "../api.js";
 import { t } from "../language.js";
 import { modules } from "../modules.js";
 import { card, command, h, long, notice, number, table } from "../page.js";
@@ -24,6 +24,17 @@ function clusterCards({ nodes, lost, problems }) {
     card(t("groups.leaderless"), h("a", { href: linkTo("groups") }, number(lost)), lost > 0),
     card(t("groups.problems"), h("a", { href: linkTo("groups") }, number(problems)), problems > 0),
   ];
+}
+
+/**
+ * Includes the shards that this node does not hold.
+ * @param {any} data what GET /admin/v1/groups returns
+ * @returns {Promise<number>}
+ */
+async function countLeaderless(data) {
+  if (!data.placement) return data.groups.filter(hasLostLeader).length;
+  const { groups } = await placement.show();
+  return groups.filter((/** @type {any} */ group) => group.leader === null).length;
 }
 
 /** For a user without permissions: how an administrator can grant some. */
@@ -126,7 +137,7 @@ export function startPage(_, { namespace }) {
         version: state.troupe_version,
         nacos,
         nodes: nodes.map((/** @type {any} */ node) => node.state),
-        lost: groups.groups.filter(hasLostLeader).length,
+        lost: await countLeaderless(groups),
         problems: problemsOf(allGroups(groups)).length,
       };
     },
