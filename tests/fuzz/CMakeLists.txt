@@ -17,6 +17,7 @@ set(fuzz_target_sources
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
   ${root}/durable/protocol.cpp
+  ${root}/durable/shard_report.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp
   ${root}/nacos/state/configuration/release_audience.cpp
