@@ -4,6 +4,7 @@
 #include <mutex>
 #include <set>
 
+#include "groups/directory/cluster_directory.hpp"
 #include "tests/groups/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
