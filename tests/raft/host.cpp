@@ -57,6 +57,7 @@ restored_state disk::restore() const {
   s.snapshot = snapshot;
   s.last = last();
   s.applied = applied;
+  s.votes_only_from = votes_only_from;
   for (const auto& e : log) {
     if (s.terms.empty() || s.terms.back().second != e->term) {
       s.terms.emplace_back(e->index, e->term);

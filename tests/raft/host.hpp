@@ -20,6 +20,7 @@ struct disk {
   snapshot_point snapshot;
   entries log;  ///< behind the snapshot
   log_index applied;
+  log_position votes_only_from{};
 
   [[nodiscard]] log_index last() const { return snapshot.index + log.size(); }
   [[nodiscard]] const entry_ptr& at(log_index i) const {
