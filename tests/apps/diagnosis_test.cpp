@@ -240,4 +240,87 @@ TEST_CASE("doctor reports each fault of an app once, with its remedy") {
   }
 }
 
+namespace {
+
+/// healthy(), with placement: node 2 is a learner, and only node 1 holds the shard.
+examination placed() {
+  auto seen = healthy();
+  auto& groups = seen.nodes[0].groups;
+  for (auto& group : groups) group["members"][1]["voter"] = false;
+  groups.push_back(nlohmann::json::parse(R"({"name": "shop:0", "app": "shop", "role": "leader",
+      "commit": 5, "version": {"highest": 1, "pinned": 0},
+      "members": [{"id": 1, "address": "h:1", "voter": true, "active": true, "match": 5}]})"));
+  seen.placement = nlohmann::json::parse(R"({"mode": "running", "current": true,
+      "repair_after_ms": 300000,
+      "nodes": [{"id": 1, "zone": "a", "state": "up"}, {"id": 2, "zone": "b", "state": "up"}],
+      "apps": [{"name": "shop", "nodes": [1, 2], "highest_version": 2, "blocked_by": []}],
+      "groups": [{"name": "shop:0", "app": "shop", "leader": 1, "move": null, "faults": []}]})");
+  seen.plan = nlohmann::json::parse(R"({"waits": [
+      {"group": "shop:0", "reason": "cooldown", "message": "not yet"}]})");
+  return seen;
+}
+
+}  // namespace
+
+TEST_CASE("with placement, doctor accepts learners and nodes that do not hold a shard") {
+  auto seen = placed();
+  seen.placement["groups"][0]["move"] = {{"age_ms", 60'000}, {"to", {2}}};
+  seen.placement["groups"][0]["faults"] = {"missing_replica"};
+  CHECK(diagnose(seen).empty());
+  seen.placement["mode"] = "disabled";
+  CHECK_FALSE(diagnose(seen).empty());
+}
+
+TEST_CASE("doctor reports each fault of placement with its remedy") {
+  const auto [path, value, expected] = GENERATE(table<const char*, const char*, const char*>(
+      {{"/current", "false", "directory: the directory has no quorum"},
+       {"/mode", R"("paused")", "troupectl placement resume"},
+       {"/groups/0/leader", "null", "shards without a leader: shop:0"},
+       {"/groups/0/faults", R"(["missing_replica"])", "missing replica: shop:0"},
+       {"/groups/0/faults", R"(["zone_majority"])", "majority of the voters of shop:0"},
+       {"/groups/0/move", R"({"age_ms": 1900000, "to": [2]})", "group move shop:0 --cancel"},
+       {"/nodes/1/zone", R"("")", "restart node 2 with --zone"},
+       {"/apps/0/blocked_by", "[2]", "app shop: version 2 is not supported by node 2"}}));
+  auto seen = placed();
+  seen.placement[nlohmann::json::json_pointer(path)] = nlohmann::json::parse(value);
+  CHECK_THAT(only_finding(seen), Contains(expected));
+}
+
+TEST_CASE("doctor reports what only nodes and the planner know about shards") {
+  auto seen = placed();
+  auto app = nlohmann::json::parse(R"({"name": "shop", "stopped": false, "problem": null,
+      "dead_letters": 0, "cluster_time_ms": 90000000, "shards": [{"group": "shop:0",
+      "oldest_outgoing_ms": null, "channel_gaps": 1, "last_gap_ms": 5, "last_gap_from": 3}]})");
+  std::string expected;
+  SECTION("a replica that the directory does not know") {
+    seen.nodes[1].unknown.push_back({{"name", "old:1"}});
+    expected = "node 2 keeps replicas that the directory does not place there: old:1";
+  }
+  SECTION("a replica without a target") {
+    seen.plan["waits"][0].update({{"reason", "no_disk_space"}, {"message", "full; add a node"}});
+    expected = "cannot place shop:0: full; add a node";
+  }
+  SECTION("a recent gap in a channel") {
+    app["shards"][0]["last_gap_ms"] = 89'000'000U;
+    expected = "(to shop:0 from shard 3)";
+  }
+  SECTION("messages that another shard does not take") {
+    app["shards"][0]["oldest_outgoing_ms"] = 89'000'000U;
+    expected = "messages to other shards are late (from shop:0)";
+  }
+  seen.nodes[0].apps.push_back(app);
+  CHECK_THAT(only_finding(seen), Contains(expected));
+}
+
+TEST_CASE("doctor does not suggest removing a node while a shard has no examined leader") {
+  auto seen = placed();
+  for (auto& group : seen.nodes[0].groups) {
+    group["members"].push_back(
+        {{"id", 3}, {"address", "h:3"}, {"voter", false}, {"active", false}, {"match", 0U}});
+  }
+  CHECK_THAT(only_finding(seen), Contains("troupectl member remove 3"));
+  seen.nodes[0].groups.erase(2);
+  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+}
+
 }  // namespace diagnosis_test
