@@ -53,9 +53,11 @@ std::uint64_t apply_monitor::begin(const std::shared_ptr<apply_monitors>& node) 
     node_ = node.get();
     record([&](replica_facts& f) { f.difference = node->faults().difference(group_); });
   });
-  std::uint64_t start = 0;
+  // Of the process: a shard that leaves this node and comes back has a new monitor.
+  static std::atomic<std::uint64_t> starts{0};
+  const auto start = ++starts;
   update([&](replica_facts& f) {
-    start = ++f.start;
+    f.start = start;
     f.is_loading = true;
     f.supported = node->declared(group_);
     f.checkpoints = {};
