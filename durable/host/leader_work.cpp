@@ -56,7 +56,14 @@ std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_
 }
 
 void leader_work::start(effect_attempt effect) {
-  auto job = [to = inbox_, effect = std::move(effect)] {
+  // The driver counts on an attempt to start well within an hour (last_attempt_ms), but other
+  // shards may fill the pool for longer.
+  const auto latest_start = std::chrono::steady_clock::now() + std::chrono::minutes{30};
+  auto job = [to = inbox_, latest_start, effect = std::move(effect)] {
+    if (std::chrono::steady_clock::now() > latest_start) {
+      const error late{error_code::overloaded, "no effect thread was free", {}};
+      return to->put(to->attempts, effect.id, attempt_result{true, late});
+    }
     using std::chrono::milliseconds;
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
     const attempt current{effect.key, effect.number, now + milliseconds(effect.timeout_ms)};
