@@ -34,12 +34,12 @@ constexpr milliseconds between_changes{1'000};
 constexpr std::string_view plan_key = "restore plan 1";
 constexpr std::string_view last_key = "restored 1";
 
-std::string file_in(const std::string& directory) {
-  return directory + "/backup";
+std::string file_in(const std::string& path) {
+  return path + "/backup";
 }
 
-std::optional<std::string> last_restored(const std::string& directory) {
-  const auto sealed = persistence::read_file(directory + "/last");
+std::optional<std::string> last_restored(const std::string& path) {
+  const auto sealed = persistence::read_file(path + "/last");
   if (!sealed) return std::nullopt;
   const auto name = persistence::unseal(last_key, *sealed);
   return name ? std::optional<std::string>(*name) : std::nullopt;
@@ -131,8 +131,8 @@ raft::expected<bool, status> has_data(const state_copy& copy) {
 
 /// Reads a prepared snapshot back. These files become the state at the restored index, the only
 /// point at which no client can have written yet.
-status verify_prepared(const std::string& directory, const codec::content_sum& saved) {
-  auto all = persistence::snapshot_records::open(directory);
+status verify_prepared(const std::string& path, const codec::content_sum& saved) {
+  auto all = persistence::snapshot_records::open(path);
   if (!all) return all.error();
   codec::content_sum found;
   for (;;) {
@@ -142,7 +142,7 @@ status verify_prepared(const std::string& directory, const codec::content_sum& s
     if (!persistence::tells_of_cluster((*all)->manifest().group, **next)) found.add(**next);
   }
   if (found.hash() == saved.hash() && found.records() == saved.records()) return {};
-  return {persistence::status_code::corrupt, directory + " does not have the backup's hash"};
+  return {persistence::status_code::corrupt, path + " does not have the backup's hash"};
 }
 
 /// Merges the backup's records with the cluster's own, in key order.
@@ -192,10 +192,10 @@ std::string_view name_of(restore_state s) {
 }
 
 restorer::restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
-                   std::string directory, std::shared_ptr<placed_restore> placed)
+                   std::string path, std::shared_ptr<placed_restore> placed)
     : view_(std::move(view)),
       states_(std::move(states)),
-      directory_(directory.empty() ? states_->lasting_directory() : std::move(directory)),
+      directory_(path.empty() ? states_->lasting_directory() : std::move(path)),
       placed_(std::move(placed)) {
   std::error_code ignored;
   std::filesystem::remove_all(incoming(), ignored);
@@ -584,8 +584,8 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   const auto& exported = (*copy)->manifest;
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, saved.term),
                                    exported.point.peers};
-  const auto directory = states_->scratch_directory() + "/restored-" + wanted.name;
-  const auto made = persistence::snapshot_maker::begin(directory, exported.group, point);
+  const auto path = states_->scratch_directory() + "/restored-" + wanted.name;
+  const auto made = persistence::snapshot_maker::begin(path, exported.group, point);
   if (!made) {
     return made.error().message();
   }
@@ -609,10 +609,10 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (const auto finished = all.finish(); !finished.ok()) {
     return finished.message();
   }
-  if (const auto verified = verify_prepared(directory, from.sum()); !verified.ok()) {
+  if (const auto verified = verify_prepared(path, from.sum()); !verified.ok()) {
     return verified.message();
   }
-  return states_->replace(wanted.name, point, level, directory).message;
+  return states_->replace(wanted.name, point, level, path).message;
 }
 
 }  // namespace troupe::groups

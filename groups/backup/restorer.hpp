@@ -64,10 +64,10 @@ codec::backup_reader read_backup_file(const std::string& path);
 
 class restorer {
  public:
-  /// Resumes a restore that an earlier run left unfinished in `directory`, by default the lasting
-  /// one of `states`. Without `placed`, it restores only groups in which this node votes.
+  /// Resumes a restore that an earlier run left unfinished in `path`, by default the lasting
+  /// directory of `states`. Without `placed`, it restores only groups in which this node votes.
   restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
-           std::string directory = {}, std::shared_ptr<placed_restore> placed = nullptr);
+           std::string path = {}, std::shared_ptr<placed_restore> placed = nullptr);
   ~restorer();
   restorer(const restorer&) = delete;
   restorer& operator=(const restorer&) = delete;

@@ -33,7 +33,7 @@ class stored_view final : public state_view {
       if (!at.is_valid()) {
         return moment_->note(at.status());
       }
-      if (!visit(at.key().substr(state_prefix_bytes), at.value())) {
+      if (!visit(at.key().substr(prefix_.size()), at.value())) {
         return;
       }
     }

@@ -1,0 +1,129 @@
+"""Backup and restore of an app with several shards."""
+
+import contextlib
+import pathlib
+import signal
+import socket
+import unittest
+
+import bank
+from backup_test import restored
+from ctl import start_ctl
+from sharded_cluster import ShardedCluster
+from waiting import PATIENCE_S, wait_until
+
+
+class ShardedBackupTest(unittest.TestCase):
+    def begin(self, size, shards, is_placed=False):
+        cluster = self.enterContext(ShardedCluster(size, shards))
+        cluster.start()
+        if is_placed:
+            cluster.enable_placement()
+            cluster.wait_settled()
+        return cluster
+
+    def assert_rejected(self, cluster, *arguments, why, code=1, **how):
+        done = cluster.try_ctl(*arguments, **how)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertRegex(done.stderr.decode(), why)
+
+    def assert_exact(self, node, total):
+        sums = bank.audit(node)
+        self.assertEqual((sums["balance"], sums["received"], sums["out_of_order"]),
+                         (total, sums["sent"], 0))
+        self.assertEqual(bank.status(node)["channel_gaps"], 0)
+        return sums["sent"]
+
+    def start_restored(self, cluster, total):
+        shards = bank.status(cluster.nodes[0])["shards"]
+        self.assertTrue(all(shard["stopped"] for shard in shards), shards)
+        cluster.ctl("app", "start", "bank")
+        return self.assert_exact(cluster.nodes[0], total)
+
+    def test_a_backup_during_transfers_restores_exactly_into_a_cluster_of_another_size(self):
+        old = self.begin(3, shards=16)
+        file = pathlib.Path(old.directory) / "backup"
+        total = bank.open_accounts(old.nodes[0])
+        old.ctl("kv", "put", "key", "value")
+        with bank.transfers(old):
+            saved = old.ctl_json("backup", file)
+        self.assertEqual([(app["app"], app["shards"]) for app in saved["apps"]], [("bank", 16)])
+        self.assertGreater(saved["apps"][0]["held_ms"], 0)
+        self.assertNotIn("cluster:directory", [group["group"] for group in saved["groups"]])
+        self.assert_exact(old.nodes[0], total)
+        self.assert_rejected(old, "backup", "--group", "bank:3", file, why="use --group bank")
+        old.kill_all()
+
+        new = self.begin(4, shards=16, is_placed=True)
+        self.assert_rejected(new, "restore", "--group", "bank:3", file, why="use --group bank")
+        self.assertIn("every endpoint has these hashes", new.ctl("restore", file))
+        self.assertEqual(new.wait_converged()["mode"], "running")
+        self.assertGreater(self.start_restored(new, total), 0)
+        self.assertEqual(new.ctl("kv", "get", "key"), "value")
+        self.assert_rejected(new, "restore", "--group", "bank", file, why="has data already")
+
+    def test_a_restore_over_a_running_app_loses_and_repeats_no_message(self):
+        cluster = self.begin(4, shards=4, is_placed=True)
+        series = pathlib.Path(cluster.directory) / "series"
+        first, *_ = cluster.nodes
+        total = bank.open_accounts(first)
+        with bank.transfers(cluster):
+            for _ in range(2):
+                # This node has no replica of one shard.
+                cluster.ctl("backup", series, "--keep", 1, "--group", "bank", at=first.http_address)
+            file, = series.iterdir()
+            bank.call(first, "a0", "deposit", amount=1)
+            with start_ctl(first.http_address, "restore", "--replace", file) as run:
+                wait_until(lambda: restored(first) in ("restoring", "done"), "a restore")
+                run.kill()
+            first.kill()
+            first.start()
+            self.assertIn("troupectl app start bank",
+                          cluster.ctl("restore", "--group", "bank", file))
+        self.assertEqual(cluster.wait_converged()["mode"], "running")
+        self.start_restored(cluster, total)
+        bank.transfer_between_all(first)
+        self.assert_exact(first, total)
+
+    def test_a_restore_without_placement_needs_the_same_shard_count(self):
+        old = self.begin(1, shards=4)
+        file = pathlib.Path(old.directory) / "backup"
+        total = bank.open_accounts(old.nodes[0])
+        old.ctl("backup", file)
+        for shards in (1, 8):
+            self.assert_rejected(self.begin(1, shards), "restore", file,
+                                 why=f"shard count 4 in the backup, but {shards} in this cluster")
+        new = self.begin(3, shards=4)
+        new.ctl("restore", file)
+        self.start_restored(new, total)
+
+    def test_deliveries_resume_after_the_tool_is_killed_during_a_hold(self):
+        cluster = self.begin(1, shards=4)
+        node, = cluster.nodes
+        total = bank.open_accounts(node)
+        listener = self.enterContext(socket.create_server((node.http_host, 0)))
+        listener.settimeout(PATIENCE_S)
+        file = pathlib.Path(cluster.directory) / "backup"
+        with bank.transfers(cluster), start_ctl(f"{node.http_host}:{listener.getsockname()[1]}",
+                                                "backup", file) as run:
+            # Relays the tool's requests, up to the one that starts the hold.
+            while run.poll() is None:
+                with listener.accept()[0] as tool, socket.create_connection(
+                        (node.http_host, node.http_port), PATIENCE_S) as server:
+                    request = tool.recv(65536)
+                    server.sendall(request)
+                    if request.startswith(b"POST /admin/v1/apps/bank/views"):
+                        run.kill()
+                        run.wait()
+                        break
+                    server.shutdown(socket.SHUT_WR)
+                    with contextlib.closing(server.makefile("rb")) as response:
+                        tool.sendall(response.read())
+        self.assertEqual(run.returncode, -signal.SIGKILL)
+        bank.transfer_between_all(node)
+        self.assert_exact(node, total)
+        cluster.ctl("backup", file)
+
+
+if __name__ == "__main__":
+    unittest.main()

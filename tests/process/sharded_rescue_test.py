@@ -1,0 +1,109 @@
+"""Rescue of a cluster with shards, and of its directory."""
+
+import contextlib
+import json
+import pathlib
+import unittest
+
+import bank
+from cluster import KV
+from sharded_cluster import ShardedCluster
+from waiting import wait_until
+
+DIRECTORY = "cluster:directory"
+
+
+def post(node, target, body):
+    with contextlib.closing(node.client()) as client:
+        return client.request("POST", target, json.dumps(body))
+
+
+def rescue_view(node, group):
+    return node.get_json(f"/admin/v1/groups/{group}/rescue") or {}
+
+
+class ShardedRescueTest(unittest.TestCase):
+    def place(self, cluster, group, voters):
+        def is_placed():
+            shown = cluster.wait_converged()
+            if any(g["name"] == group and g["voters"] == voters for g in shown["groups"]):
+                return True
+            post(cluster.nodes[0], f"/admin/v1/groups/{group}/move", {"voters": voters})
+            return False
+
+        wait_until(is_placed, f"{group} on {voters}")
+
+    def node_ids(self, cluster):
+        return [node["id"] for node in (cluster.placement() or {"nodes": []})["nodes"]]
+
+    def test_a_tool_that_knows_only_the_listed_groups_leaves_a_working_directory(self):
+        cluster = self.enterContext(ShardedCluster(3, shards=2))
+        cluster.start()
+        left, *lost = cluster.nodes
+        total = bank.open_accounts(left)
+        bank.transfer_between_all(left)
+        wait_until(lambda: all(each["applied"] == cluster.leader_of(each["name"]).group(
+            each["name"])["last"] for each in left.get_json("/admin/v1/groups")["groups"])
+            and bank.status(left)["outgoing"] == 0, "the survivor has all writes")
+        for node in lost:
+            node.kill()
+        for group in [each["name"] for each in left.get_json("/admin/v1/groups")["groups"]]:
+            self.assertNotEqual(group, DIRECTORY)
+            wait_until(lambda: rescue_view(left, group).get("quorum") == "lost", "no quorum")
+            answer = post(left, f"/admin/v1/groups/{group}/rescue", rescue_view(left, group))
+            self.assertEqual(answer.status, 200, answer.body)
+        wait_until(lambda: self.node_ids(cluster) == [left.id], "a directory of the survivor")
+        cluster.join()
+        wait_until(lambda: self.node_ids(cluster) == [left.id, 4], "a directory of two nodes")
+        bank.transfer_between_all(left)
+        self.assertEqual(bank.audit(left)["balance"], total)
+
+    def test_messages_arrive_after_a_rescue_with_placement_and_the_gap_is_reported(self):
+        cluster = self.enterContext(ShardedCluster(6, shards=4))
+        cluster.start()
+        first, _, behind, *lost = cluster.nodes
+        file = pathlib.Path(cluster.directory) / "backup"
+        cluster.enable_placement()
+        cluster.ctl("placement", "pause")
+        # Shard 1 will be rolled back, 2 has no survivor, and 3 keeps its quorum.
+        for group, voters in {DIRECTORY: [1, 4, 5], KV: [2, 4, 5], "bank:0": [1, 2, 3],
+                              "bank:1": [3, 4, 5], "bank:2": [4, 5, 6],
+                              "bank:3": [1, 2, 6]}.items():
+            self.place(cluster, group, voters)
+        bank.open_accounts(first)
+        behind.kill()
+        bank.transfer_between_all(first)
+        bank.audit(first)
+        for node in lost:
+            node.kill()
+        behind.start()
+        wait_until(lambda: rescue_view(behind, DIRECTORY).get("reached") == [1, 2, 3], "links")
+
+        self.assertIn(b"add it to --endpoints",
+                      cluster.try_ctl("rescue", "--yes", at=first.http_address, timeout="1").stderr)
+        done = cluster.try_ctl("rescue", "--yes")
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertRegex(done.stderr.decode(), "except bank:2.*--recreate-empty")
+        cluster.ctl("kv", "put", "key", "value")
+        done = cluster.try_ctl("backup", file, timeout="2")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertFalse(file.exists())
+
+        self.assertEqual(cluster.ctl_json("rescue", "--yes", "--recreate-empty")["recreated"],
+                         ["bank:2"])
+        shown = cluster.wait_converged()
+        self.assertEqual((shown["mode"], self.node_ids(cluster)), ("paused", [1, 2, 3]))
+        self.assertIn("nothing to do", cluster.ctl("rescue"))
+        # The channels are idle, so only the backup can repair them.
+        cluster.ctl("backup", file)
+        before = bank.audit(first)
+        count = bank.transfer_between_all(first)
+        after = bank.audit(first)
+        self.assertEqual(after["received"] - before["received"], count)
+        self.assertGreater(bank.status(first)["channel_gaps"], 0)
+        cluster.ctl("placement", "resume")
+        cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 3] for g in now["groups"]))
+
+
+if __name__ == "__main__":
+    unittest.main()
