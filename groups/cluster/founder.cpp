@@ -79,8 +79,8 @@ codec::initial_members initial_members_of(const raft::configuration& peers) {
 }
 
 founder::founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored,
-                 raft::group_id directory)
-    : self_(self), storage_(storage), directory_(directory), state_(std::move(stored)) {
+                 raft::group_id directory_id)
+    : self_(self), storage_(storage), directory_(directory_id), state_(std::move(stored)) {
   state_.deciders.reset();
   for (auto& [id, record] : state_.groups) record.is_registered = false;
 }
@@ -202,9 +202,9 @@ void founder::learn(raft::group_id group, const codec::group_record& other) {
 // ---- deciding -----------------------------------------------------------------------------------
 
 raft::group_id founder::anchor() const {
-  const auto directory = state_.groups.find(directory_);
-  const bool has_directory = directory != state_.groups.end() && directory->second.is_registered &&
-                             directory->second.founded;
+  const auto record = state_.groups.find(directory_);
+  const bool has_directory =
+      record != state_.groups.end() && record->second.is_registered && record->second.founded;
   return has_directory ? directory_ : oldest();
 }
 

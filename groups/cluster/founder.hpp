@@ -85,9 +85,8 @@ enum class obstacle : std::uint8_t {
 
 class founder {
  public:
-  /// `directory` is the id of the directory's group.
   founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored,
-          raft::group_id directory = {});
+          raft::group_id directory_id = {});
 
   // ---- events on this node ----------------------------------------------------------------------
 

@@ -77,9 +77,9 @@ codec::address_book peer_table::book_of(const std::vector<node_id>& members) con
 }
 
 bool peer_table::has_group(node_id n) const {
-  const auto* directory = placement::lookup(configurations_, placement::directory_group);
-  if (directory != nullptr && directory->contains(n)) return true;
-  return source_ != node_source::directory && group_counts_.contains(n);
+  const auto* peers = placement::lookup(configurations_, placement::directory_group);
+  if (peers != nullptr && peers->contains(n)) return true;
+  return source_ != node_source::directory_only && group_counts_.contains(n);
 }
 
 /// The group's word counts over our own: whom we met first may have been the successor of a lost
@@ -124,19 +124,6 @@ void peer_table::learn_of(const codec::address_book& book, raft::group_id group)
   if (may_add_nodes(group)) learn_of(book);
 }
 
-void peer_table::follow(raft::group_id group, const codec::address_book& book) {
-  std::vector<node_id> members;
-  for (const auto& record : book) members.push_back(record.id);
-  bool is_news = false;
-  {
-    const std::lock_guard lock(guard_);
-    for (const auto& record : book) is_news = learn(record) || is_news;
-    const auto before = set_configuration(group, raft::make_configuration(std::move(members)));
-    is_news = drop_unless_in_a_group(before) || is_news;
-  }
-  if (is_news) notify(on_stored_);
-}
-
 void peer_table::follow(raft::group_id group, const raft::configuration& peers) {
   const bool may_add = may_add_nodes(group);
   bool is_news = false;
@@ -147,7 +134,12 @@ void peer_table::follow(raft::group_id group, const raft::configuration& peers) 
       for (const auto id : peers.members()) is_news = learn({id, {}, 0}) || is_news;
     }
     // A group on every node may have added a former member before the directory was loaded.
-    if (may_add || !is_shard(group)) is_news = drop_unless_in_a_group(before) || is_news;
+    const bool may_drop = may_add || !is_shard(group);
+    for (const auto id : before) {
+      if (!may_drop || peers.contains(id) || has_group(id)) continue;
+      nodes_[id].removed = true;
+      is_news = true;
+    }
   }
   if (is_news) notify(on_stored_);
 }
@@ -166,16 +158,6 @@ std::vector<node_id> peer_table::set_configuration(raft::group_id group,
   known = std::move(peers);
   ++groups_version_;
   return before;
-}
-
-bool peer_table::drop_unless_in_a_group(const std::vector<node_id>& former_members) {
-  bool is_news = false;
-  for (const auto id : former_members) {
-    if (has_group(id)) continue;
-    nodes_[id].removed = true;
-    is_news = true;
-  }
-  return is_news;
 }
 
 void peer_table::set_source(node_source source) {

@@ -54,9 +54,9 @@ struct founding_status {
 
 /// Which groups decide who belongs to the cluster.
 enum class node_source : std::uint8_t {
-  unknown,     ///< the directory is not loaded, or does not exist: all groups but shards
-  all_groups,  ///< placement is disabled
-  directory,   ///< placement is enabled
+  unknown,         ///< the directory is not loaded, or does not exist: all groups but shards
+  all_groups,      ///< placement is disabled
+  directory_only,  ///< placement is enabled
 };
 
 class peer_table {
@@ -86,10 +86,9 @@ class peer_table {
   [[nodiscard]] codec::address_book book_of(const std::vector<raft::node_id>& members) const;
   /// These nodes are, or may become, members of a group.
   void learn_of(const codec::address_book& book);
-  /// The members of a group as its newest committed configuration has them.
-  void follow(raft::group_id group, const codec::address_book& book);
-  /// The same two for a replica, as far as node_source allows its group to change the nodes.
+  /// The same, if node_source allows the group to add nodes.
   void learn_of(const codec::address_book& book, raft::group_id group);
+  /// The group's newest committed configuration. Adds and drops nodes as node_source allows.
   void follow(raft::group_id group, const raft::configuration& peers);
   void set_source(node_source source);
   [[nodiscard]] bool may_add_nodes(raft::group_id group) const;
@@ -193,8 +192,6 @@ class peer_table {
   bool learn_birth(const codec::address_book& in, const codec::member_record& told);
   [[nodiscard]] bool has_group(raft::node_id n) const;
   [[nodiscard]] bool is_shard(raft::group_id group) const;
-  /// True if that is a change. The caller holds the lock.
-  bool drop_unless_in_a_group(const std::vector<raft::node_id>& former_members);
   /// Returns the group's former members. The caller holds the lock.
   std::vector<raft::node_id> set_configuration(raft::group_id group, raft::configuration peers);
   void notify(const std::function<void()>& listener) const;

@@ -18,7 +18,7 @@ constexpr std::chrono::seconds member_change_timeout{5};
 node_source source_of(const placement::directory& state) {
   if (state.nodes.empty()) return node_source::unknown;
   return state.mode == placement::placement_mode::disabled ? node_source::all_groups
-                                                           : node_source::directory;
+                                                           : node_source::directory_only;
 }
 
 }  // namespace

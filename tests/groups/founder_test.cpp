@@ -20,6 +20,7 @@ using ids = std::vector<std::uint64_t>;
 
 constexpr group_id first{20};
 constexpr group_id added{10};
+constexpr group_id the_directory{1};
 
 std::vector<node_id> nodes_of(const ids& numbers) {
   return {numbers.begin(), numbers.end()};
@@ -35,7 +36,8 @@ class founders {
   void start(std::uint64_t id, const ids& listed, codec::founding_state stored = {}) {
     const auto storage = stored.groups.empty() ? ++last_storage_ : storage_ids_.at(node_id{id});
     storage_ids_[node_id{id}] = storage;
-    nodes_.insert_or_assign(id, groups::founder(node_id{id}, storage, std::move(stored)));
+    nodes_.insert_or_assign(
+        id, groups::founder(node_id{id}, storage, std::move(stored), the_directory));
     inputs[id] = {nodes_of(listed), false, {}, {}};
     at(id).registered(first);
   }
@@ -272,6 +274,51 @@ TEST_CASE("of two founding entries for one group the first counts, until the gro
   CHECK(apply(entry(0, {1})) == entry(0, {1}));
   CHECK(apply(entry(0, {1, 2})) == entry(0, {1}));
   CHECK(apply(entry(1, {1, 2})) == entry(1, {1, 2}));
+}
+
+TEST_CASE("a group that has founded the directory ignores later founding entries") {
+  persistence::memory_state state(voters({1}));
+  const auto batch = state.begin();
+  for (const auto group : {the_directory, added}) {
+    codec::founding_state entry;
+    entry.groups[group].founded = codec::founding{groups::initial_members_of(voters({1}))};
+    persistence::record_foundings(batch->own(), codec::encode_founding_state(entry));
+  }
+  const auto recorded = persistence::foundings_in(batch->own()).groups;
+  CHECK(recorded.contains(the_directory));
+  CHECK_FALSE(recorded.contains(added));
+}
+
+TEST_CASE("a new cluster founds the directory with its first groups, unless a node is skipped") {
+  const bool is_skipped = GENERATE(false, true);
+  const auto running = is_skipped ? ids{1, 2} : ids{1, 2, 3};
+  founders c;
+  for (const auto id : running) {
+    c.start(id, {1, 2, 3});
+    c.at(id).registered(the_directory);
+    c.at(id).unreachable(node_id{3});
+    c.inputs[id].may_skip = is_skipped;
+  }
+  c.exchange(running);
+  CHECK(c.initial(1) == voters({1, 2, 3}));
+  CHECK(c.initial(1, the_directory) == (is_skipped ? voters({}) : voters({1, 2, 3})));
+}
+
+TEST_CASE("an existing cluster founds the directory only at level 2, and makes it the anchor") {
+  founders c;
+  c.found_cluster({1, 2, 3});
+  c.set_anchor({1, 2, 3}, {1, 2, 3}, 5);
+  for (const auto id : ids{1, 2, 3}) c.at(id).registered(the_directory);
+  c.exchange({1, 2, 3});
+  CHECK_FALSE(groups::durable_part(c.at(1).state()).groups.contains(the_directory));
+
+  c.set_anchor({1, 2}, {1, 2, 3}, 5, true);
+  c.at(1).unreachable(node_id{3});
+  c.exchange({1, 2});
+  c.at(1).committed(c.step(1));
+  CHECK(c.initial(1, the_directory) == voters({1, 2, 3}));
+  CHECK(c.at(1).anchor() == the_directory);
+  CHECK(c.at(1).oldest() == first);
 }
 
 TEST_CASE("a removed group is founded again with the current members") {

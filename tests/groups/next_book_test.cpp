@@ -11,6 +11,14 @@ using raft::node_id;
 
 namespace {
 
+/// As a replica does when it applies a configuration.
+void follow(groups::peer_table& table, raft::group_id group, const codec::address_book& book) {
+  raft::configuration peers;
+  for (const auto& record : book) peers.voters.push_back(record.id);
+  table.learn_of(book, group);
+  table.follow(group, peers);
+}
+
 const raft::group_id orders{7};
 const codec::address_book first_two{{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}};
 
@@ -22,9 +30,9 @@ groups::peer_table roster_of_two() {
 void see_third_come_and_go(groups::peer_table& r, std::uint64_t added_us) {
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", added_us});
-  r.follow(orders, all);
+  follow(r, orders, all);
   r.meet(node_id{3}, 33, "h:3");
-  r.follow(orders, first_two);
+  follow(r, orders, first_two);
 }
 
 codec::membership_request add_third() {
@@ -56,7 +64,7 @@ TEST_CASE("a node that was never added gets the current time") {
 
 TEST_CASE("a node that was only listed and connected is added with whichever directory it has") {
   groups::peer_table r({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}, {node_id{3}, "h:3"}}, {});
-  r.follow(orders, first_two);
+  follow(r, orders, first_two);
   r.meet(node_id{3}, 33, "h:3");
   const auto book = groups::book_after(add_third(), {node_id{1}, node_id{2}, node_id{3}}, r, 50);
   REQUIRE(book);
@@ -82,7 +90,7 @@ TEST_CASE("a node learns a storage ID from the address book and rejects any othe
   auto leader = roster_of_two();
   auto all = first_two;
   all.push_back({node_id{3}, "h:3", 50});
-  leader.follow(orders, all);
+  follow(leader, orders, all);
   REQUIRE(leader.meet(node_id{3}, 33, "h:3") == std::nullopt);
   auto told = leader.book_of({node_id{1}, node_id{2}, node_id{3}});
   groups::tell_births(told, leader, node_id{1}, 11);

@@ -21,6 +21,14 @@ groups::peer_table roster_of_three(const codec::known_nodes& remembered = {}) {
   return {{{node_id{1}, "h:1"}, {node_id{2}, "h:2"}, {node_id{3}, "h:3"}}, remembered};
 }
 
+/// As a replica does when it applies a configuration.
+void follow(groups::peer_table& table, raft::group_id group, const codec::address_book& book) {
+  raft::configuration peers;
+  for (const auto& record : book) peers.voters.push_back(record.id);
+  table.learn_of(book, group);
+  table.follow(group, peers);
+}
+
 }  // namespace
 
 TEST_CASE("a node that comes back with another data directory is known as wiped") {
@@ -35,32 +43,32 @@ TEST_CASE("a node that comes back with another data directory is known as wiped"
     CHECK(again.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
   }
   SECTION("until it is added again") {
-    r.follow(orders, founders());
-    r.follow(orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}});
+    follow(r, orders, founders());
+    follow(r, orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}});
     CHECK(r.meet(node_id{3}, 33, "h:3") == rejection_reason::not_member);
-    r.follow(orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}, {node_id{3}, "h:4", 50}});
+    follow(r, orders, {{node_id{1}, "h:1", 0}, {node_id{2}, "h:2", 0}, {node_id{3}, "h:4", 50}});
     CHECK(r.meet(node_id{3}, 34, "h:4") == std::nullopt);
     CHECK(r.address_of(node_id{3}) == "h:4");
     SECTION("which an older book does not undo") {
-      r.follow(stock, founders());
+      follow(r, stock, founders());
       CHECK(r.meet(node_id{3}, 34, "h:4") == std::nullopt);
       CHECK(r.meet(node_id{3}, 33, "h:3") == rejection_reason::lost_data);
     }
   }
   SECTION("nor does a book that lists it as before forgive it") {
-    r.follow(orders, {{node_id{1}, "h:1", 0}});
-    r.follow(orders, founders());
+    follow(r, orders, {{node_id{1}, "h:1", 0}});
+    follow(r, orders, founders());
     CHECK(r.meet(node_id{3}, 34, "h:3") == rejection_reason::lost_data);
   }
 }
 
 TEST_CASE("a node belongs to the cluster while any group has it") {
   auto r = roster_of_three();
-  r.follow(orders, founders());
-  r.follow(stock, founders());
-  r.follow(orders, {{node_id{1}, "h:1", 0}});
+  follow(r, orders, founders());
+  follow(r, stock, founders());
+  follow(r, orders, {{node_id{1}, "h:1", 0}});
   CHECK(r.contains(node_id{2}));
-  r.follow(stock, {{node_id{1}, "h:1", 0}});
+  follow(r, stock, {{node_id{1}, "h:1", 0}});
   CHECK(!r.contains(node_id{2}));
   CHECK(r.addresses().size() == 1);
   CHECK(!roster_of_three(r.remembered()).contains(node_id{2}));

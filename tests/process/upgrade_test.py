@@ -13,6 +13,7 @@ from waiting import wait_until
 
 RELEASED = released_programs()
 NEWEST_LEVEL = 2
+DIRECTORY = "cluster:directory"
 
 
 def newest_level_of(server):
@@ -24,6 +25,14 @@ def newest_level_of(server):
 
 def levels_on(node):
     return {group.get("level", 0) for group in node.get_json("/admin/v1/groups")["groups"]}
+
+
+def has_adopted(node):
+    listed = [group["name"] for group in node.get_json("/admin/v1/groups")["groups"]]
+    assert DIRECTORY not in listed
+    shown = node.get_json("/admin/v1/placement") or {"groups": []}
+    recorded = {group["name"]: group["voters"] for group in shown["groups"]}
+    return all(recorded.get(name) == [1, 2, 3] for name in listed)
 
 
 @unittest.skipUnless(RELEASED, "there are no programs of released versions")
@@ -48,6 +57,7 @@ class UpgradeTest(unittest.TestCase):
             # Halfway, and back. While one old node runs, the level stays even without the flag.
             self.replace(first, None, held, puts)
             self.replace(second, None, [], puts)
+            self.assertEqual(second.group(DIRECTORY)["last"], 0)
             for node in (second, first):
                 self.replace(node, released, [], puts)
             # With the flag, a rollback stays possible after the last node.
@@ -58,6 +68,7 @@ class UpgradeTest(unittest.TestCase):
             for node in (third, first, second):
                 self.replace(node, None, [], puts)
             self.wait_for_level(cluster, NEWEST_LEVEL)
+            wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
             self.wait_for_writes(puts)
             puts.stop()
             for node in cluster.nodes:

@@ -1,0 +1,238 @@
+// How the directory starts, and how nodes join and leave it, on real nodes.
+#include "groups/cluster/founding_file.hpp"
+#include "groups/directory/directory_keeper.hpp"
+#include "groups/directory/node_membership.hpp"
+#include "placed_cluster.hpp"
+
+namespace directory_members_test {
+
+using namespace troupe;
+using namespace troupe::testing;
+using placement::directory_group;
+using raft::change_kind;
+using raft::node_id;
+
+namespace {
+
+const std::string directory_name(codec::directory_group_name);
+constexpr auto ids = placed_cluster::ids;
+
+using operation = std::function<void(std::function<void(error)>)>;
+
+/// Repeats `start` while that may help.
+error_code outcome_of(const operation& start) {
+  error last;
+  eventually([&] {
+    const auto done = std::make_shared<std::promise<error>>();
+    start([done](error why) { done->set_value(std::move(why)); });
+    last = done->get_future().get();
+    return last.code != error_code::change_pending && last.code != error_code::not_caught_up &&
+           last.code != error_code::outcome_unknown && !is_retriable(last.code);
+  });
+  UNSCOPED_INFO(last.message);
+  return last.code;
+}
+
+void change(node& via, std::vector<codec::wanted_change> changes,
+            const std::string& group = "counter") {
+  const codec::membership_request wanted{raft::joint_transition::automatic, std::move(changes)};
+  const auto code = outcome_of([&](auto done) { via.change_members(group, wanted, done); });
+  // An attempt whose outcome was unknown may have removed the node already.
+  REQUIRE((code == error_code::ok || code == error_code::unknown_peer));
+}
+
+void add_voter(cluster& c, node& via, node_id id, const std::string& group = "counter") {
+  change(via, {{change_kind::add_learner, id, c.members().at(id)}}, group);
+  change(via, {{change_kind::add_voter, id, {}}}, group);
+}
+
+/// Until exactly these nodes have registered, and are the voters in the records of `groups` groups.
+void await_records(node& on, const placement::node_list& voters, std::size_t groups = 2) {
+  REQUIRE(eventually([&] {
+    const auto state = on.inside().cluster->snapshot();
+    return state->nodes.size() == voters.size() && state->groups.size() == groups &&
+           std::ranges::all_of(state->nodes,
+                               [](const auto& each) { return each.second.has_registered(); }) &&
+           std::ranges::all_of(state->groups, [&](const auto& each) {
+             return each.second.desired == raft::make_configuration(voters);
+           });
+  }));
+}
+
+void await_ready(node& on) {
+  REQUIRE(eventually([&] { return cluster::reasons_of(on).empty(); }));
+}
+
+void await_sum(node& on, const std::string& sum, const std::string& group = "counter") {
+  REQUIRE(eventually([&] { return text_of(on.group(group).query("sum").get()) == sum; }));
+}
+
+void restart(cluster& c, std::uint64_t id) {
+  c.stop(node_id{id});
+  c.start(node_id{id});
+}
+
+const groups::peer_table& table_of(node& on) {
+  return *on.inside().facts->nodes;
+}
+
+void add_shop(node& on) {
+  auto make_replica = [queries = on.inside().queries](std::uint32_t shard, raft::group_id id) {
+    const auto name = codec::shard_group_name("shop", shard, 2);
+    return groups::group_spec{name, id,
+                              groups::host_maker(std::make_shared<counter>(name), queries)};
+  };
+  REQUIRE(on.inside().add_app({"shop", 2, {1, 1}, make_replica, nullptr}).code == error_code::ok);
+}
+
+}  // namespace
+
+TEST_CASE("a new cluster founds a hidden directory, which records its nodes and founds groups") {
+  cluster c(3, {"counter"}, [](node_options& o) { o.zone = "zone-" + to_string(o.id); });
+  await_records(c.at(1), ids({1, 2, 3}));
+  const auto second = c.at(1).inside().cluster->snapshot()->nodes.at(node_id{2}).description;
+  CHECK(second.storage_id == c.at(2).inside().facts->birth);
+  CHECK(second.zone == "zone-2");
+  CHECK(second.supported.contains("counter"));
+  CHECK(cluster::status_of(c.at(1)).groups.size() == 1);
+  CHECK(c.at(1).add(std::make_shared<counter>(directory_name)).code ==
+        error_code::invalid_argument);
+  REQUIRE(eventually([&] { return table_of(c.at(1)).cluster_id().group == directory_group; }));
+
+  c.stop(node_id{3});
+  for (const auto id : {1U, 2U}) c.at(id).add(std::make_shared<counter>("later"));
+  await_records(c.at(1), ids({1, 2, 3}), 3);
+}
+
+TEST_CASE("one directory is founded at level 2, although a node dies or joins meanwhile") {
+  const bool does_die = GENERATE(true, false);
+  bool is_held = true;
+  cluster c(3, {"counter"}, [&](node_options& o) {
+    if (is_held && o.id == node_id{3}) o.level_max = codec::group_level::second;
+  });
+  REQUIRE(c.at(1).group("counter").propose("7").get());
+  const auto has_level = [&](codec::group_level level) {
+    return eventually([&] { return cluster::group_of(c.at(1)).level == level; });
+  };
+  REQUIRE(has_level(codec::group_level::second));
+  for (auto& [id, each] : c.nodes()) {
+    await_ready(*each);
+    CHECK_FALSE(each->inside().log->groups_with_history().contains(directory_group));
+    CHECK(groups::read_foundings(each->inside().foundings_path).value().groups.size() == 1);
+  }
+
+  is_held = false;
+  restart(c, 3);
+  REQUIRE(has_level(codec::group_level::third));
+  if (does_die) {
+    c.stop(node_id{3});
+  } else {
+    add_voter(c, c.at(1), c.start_another());
+  }
+  change(c.at(1), {{change_kind::remove, node_id{3}, {}}});
+  c.stop(node_id{3});
+  for (auto& [id, each] : c.nodes()) {
+    await_records(*each, does_die ? ids({1, 2}) : ids({1, 2, 4}));
+    await_sum(*each, "7");
+    REQUIRE(eventually([&, &on = *each] {
+      const auto own = table_of(on).cluster_id();
+      return own.group == directory_group && own == table_of(c.at(1)).cluster_id();
+    }));
+  }
+}
+
+TEST_CASE("the directory keeps its quorum when all nodes are replaced and stopped at once") {
+  cluster c(2);
+  await_records(c.at(1), ids({1, 2}));
+  const auto third = c.start_another();
+  const auto fourth = c.start_another();
+  for (const auto id : {third, fourth}) add_voter(c, c.at(1), id);
+  change(c.at(3), {{change_kind::remove, node_id{1}, {}}, {change_kind::remove, node_id{2}, {}}});
+  c.stop(node_id{1});
+  c.stop(node_id{2});
+  await_records(c.at(4), ids({3, 4}));
+}
+
+TEST_CASE("a directory without a quorum holds up neither readiness nor a membership change") {
+  cluster c(3);
+  await_records(c.at(1), ids({1, 2, 3}));
+  for (auto& [id, each] : c.nodes()) each->inside().upkeep->stop();
+  for (const auto id : ids({1, 2})) {
+    change(c.at(3), {{change_kind::add_learner, id, {}}}, directory_name);
+  }
+  c.stop(node_id{3});
+  for (const auto id : {1U, 2U}) restart(c, id);
+  await_ready(c.at(1));
+  change(c.at(1), {{change_kind::remove, node_id{3}, {}}});
+
+  c.start(node_id{3});
+  await_records(c.at(1), ids({1, 2}));
+  REQUIRE(eventually([&] { return !table_of(c.at(1)).contains(node_id{3}); }));
+}
+
+TEST_CASE("a removed group loses its record, and its name can be used again") {
+  cluster c(1);
+  c.at(1).add(std::make_shared<counter>("old"));
+  await_records(c.at(1), ids({1}), 3);
+  restart(c, 1);
+  c.at(1).finish_adding();
+  REQUIRE(outcome_of([&](auto done) { c.at(1).remove_group("old", done); }) == error_code::ok);
+  REQUIRE(eventually([&] { return c.at(1).inside().cluster->snapshot()->groups.size() == 2; }));
+  c.at(1).add(std::make_shared<counter>("old"));
+  await_records(c.at(1), ids({1}), 3);
+}
+
+TEST_CASE("a program that has only an app replaces a disk shard by shard") {
+  const std::vector<std::string> shards{"shop:0", "shop:1"};
+  cluster c(3, {});
+  for (auto& [id, each] : c.nodes()) add_shop(*each);
+  await_ready(c.at(1));
+  REQUIRE(c.at(1).group("shop:1").propose("7").get());
+  const node_id lost{3};
+  c.stop(lost);
+  c.wipe(lost);
+  for (const auto& name : shards) change(c.at(1), {{change_kind::remove, lost, {}}}, name);
+  for (auto& [id, each] : c.nodes()) {
+    REQUIRE(eventually([&, &on = *each] { return !table_of(on).contains(lost); }));
+  }
+  c.start(lost);
+  add_shop(c.at(3));
+  for (const auto& name : shards) add_voter(c, c.at(1), lost, name);
+  await_records(c.at(3), ids({1, 2, 3}), 3);
+  c.stop(node_id{1});
+  await_sum(c.at(3), "7", "shop:1");
+}
+
+TEST_CASE("with placement enabled nodes are added, replaced and removed as a whole") {
+  placed_cluster c({.nodes = 3});
+  c.command(placement::set_paused{false});
+  REQUIRE(c.at(1).group(placed_cluster::app).propose("7").get());
+  const auto add = [&](node_id id, const std::string& address) {
+    return outcome_of([&](auto done) { groups::add_node(c.at(1), id, address, done); });
+  };
+  const auto joins = c.start_another();
+  c.stop(joins);
+  CHECK(add(joins, "nowhere") == error_code::invalid_argument);
+  REQUIRE(add(joins, c.members().at(joins)) == error_code::ok);
+  CHECK(add(joins, c.members().at(joins)) == error_code::ok);
+  c.restart(joins);
+  await_ready(c.at(4));
+
+  REQUIRE(outcome_of([&](auto done) { groups::remove_node(c.at(1), node_id{2}, done); }) ==
+          error_code::ok);
+  c.stop(node_id{2});
+  CHECK_FALSE(table_of(c.at(1)).contains(node_id{2}));
+  c.await_placement(placed_cluster::app, ids({1, 3, 4}));
+
+  const node_id lost{3};
+  c.stop(lost);
+  c.wipe(lost);
+  REQUIRE(eventually([&] { return !table_of(c.at(1)).is_connected(lost); }));
+  REQUIRE(outcome_of([&](auto done) { groups::replace_node(c.at(1), lost, {}, done); }) ==
+          error_code::ok);
+  c.restart(lost);
+  c.await_placement(placed_cluster::app, ids({1, 3, 4}));
+  await_sum(c.at(3), "7", placed_cluster::app);
+}
+
+}  // namespace directory_members_test
