@@ -1,6 +1,9 @@
 // The stages that restore redundancy.
 #include <algorithm>
 #include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
 
 #include "placement/directory/move_limits.hpp"
 #include "placement/planner/stages.hpp"
@@ -65,22 +68,21 @@ void cancel_stuck_moves(load_table& table, plan& out) {
 }
 
 void plan_repairs(load_table& table, plan& out) {
+  std::vector<std::pair<move_reason, group_load*>> needed;
+  for (auto& group : table.groups()) {
+    const auto reason = repair_reason(table, *group.record);
+    if (reason && !group.is_planned) needed.emplace_back(*reason, &group);
+  }
   if (is_half_down(table.state())) {
-    if (std::ranges::any_of(table.nodes(), &node_load::must_be_vacated)) {
-      out.waits.push_back({wait_reason::half_down, {}, {}});
-    }
+    if (!needed.empty()) out.waits.push_back({wait_reason::half_down, {}, {}});
     return;
   }
-  for (const auto reason :
-       {move_reason::missing_voter, move_reason::node_lost, move_reason::node_draining}) {
-    // The groups that are on every node go first: the directory is one of them.
-    for (const bool shards : {false, true}) {
-      for (auto& group : table.groups()) {
-        if (group.is_planned || group.record->is_shard() != shards) continue;
-        if (repair_reason(table, *group.record) == reason) repair(table, group, reason, out);
-      }
-    }
-  }
+  // For each reason, the groups that are on every node go first: the directory is one of them.
+  std::ranges::stable_sort(needed, {}, [](const auto& each) {
+    const auto& [reason, group] = each;
+    return std::tuple{reason != move_reason::missing_voter, reason, group->record->is_shard()};
+  });
+  for (const auto& [reason, group] : needed) repair(table, *group, reason, out);
 }
 
 }  // namespace troupe::placement
