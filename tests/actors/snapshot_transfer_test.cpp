@@ -228,6 +228,45 @@ TEST_CASE("a snapshot that fails to install or export logs the reason once, not 
   CHECK(std::count(text.begin(), text.end(), '\n') == 2);
 }
 
+TEST_CASE("senders that share a pace keep to one rate together") {
+  actors::byte_pace pace;
+  const auto now = actors::clock::now();
+  CHECK(pace.sent(1'000, 1'000, now) == now + 1s);
+  CHECK(pace.sent(500, 1'000, now) == now + 1500ms);
+  CHECK(pace.sent(500, 1'000, now + 1min) == now + 1min + 500ms);
+}
+
+TEST_CASE("an export beyond the limit waits until an earlier one has been deleted") {
+  const persistence::scratch_directory directory;
+  test_system t;
+  actors::snapshotter_options options;
+  options.states = *persistence::state_store::open({directory.path() + "/state"});
+  options.directory = directory.path() + "/outgoing";
+  options.exports_max = 2;
+  std::vector<actors::exported> held;
+  const auto member = caf::actor_cast<actors::member_actor>(t.keep(
+      t.system->spawn([&held](caf::typed_actor<caf::reacts_to<actors::exported>>::pointer)
+                          -> caf::typed_actor<caf::reacts_to<actors::exported>>::behavior_type {
+        return {[&held](actors::exported& e) { held.push_back(std::move(e)); }};
+      })));
+  const auto snapshotter = t.keep(actors::spawn_snapshotter(*t.system, options));
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    const auto state =
+        *options.states->open_group(raft::group_id{id}, raft::make_configuration({here}));
+    REQUIRE(state->begin()->commit({raft::log_index{1}, raft::term{1}, {}}).ok());
+    actors::send(snapshotter, actors::export_job{raft::group_id{id}, member});
+  }
+  t.run();
+  REQUIRE(held.size() == 2);
+  REQUIRE(held[0].snapshot);
+  held[0] = {};
+  t.run();
+  REQUIRE(held.size() == 3);
+  CHECK(held[2].snapshot->manifest.group == raft::group_id{3});
+  held.clear();
+  t.run();
+}
+
 TEST_CASE("a snapshot that fails to send logs the group, the follower and the reason") {
   sender_rig r;
   const captured_log log;

@@ -29,7 +29,7 @@ class nondeterministic : public counter {
   }
 };
 
-/// Node 1 of three, whose replica has applied entry 7.
+/// Node 1 of six. Its group is on three of them, and its replica has applied entry 7.
 struct checker_rig {
   explicit checker_rig(codec::group_level level) {
     auto known = std::make_shared<groups::node_facts>();
@@ -37,14 +37,13 @@ struct checker_rig {
     known->nodes = std::make_shared<groups::peer_table>(
         std::map<raft::node_id, std::string>{{raft::node_id{1}, "node:1"},
                                              {raft::node_id{2}, "node:2"},
-                                             {raft::node_id{3}, "node:3"}},
+                                             {raft::node_id{3}, "node:3"},
+                                             {raft::node_id{4}, "node:4"},
+                                             {raft::node_id{5}, "node:5"},
+                                             {raft::node_id{6}, "node:6"}},
         codec::known_nodes{});
-    for (std::uint64_t n : {2, 3}) links->put(raft::node_id{n}, spawn_link(t, link));
-    entry->agreed(level);
-    entry->monitor()->record([](actors::replica_facts& f) {
-      f.members = raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
-    });
-    directory->put(entry);
+    for (std::uint64_t n = 2; n <= 6; ++n) links->put(raft::node_id{n}, spawn_link(t, link));
+    add(entry, level);
     const auto snapshotter = t.keep(t.system->spawn(
         [](actors::snapshotter_actor::pointer) -> actors::snapshotter_actor::behavior_type {
           return {[](const actors::export_job&) {}, [](const actors::install_job&) {},
@@ -59,6 +58,14 @@ struct checker_rig {
         }));
     t.keep(groups::spawn_content_checker(*t.system,
                                          {known, directory, links, snapshotter, *t.ticker}));
+  }
+
+  void add(const groups::group_entry_ptr& group, codec::group_level level) const {
+    group->agreed(level);
+    group->monitor()->record([](actors::replica_facts& f) {
+      f.members = raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+    });
+    directory->put(group);
   }
 
   std::shared_ptr<told_link> link = std::make_shared<told_link>();
@@ -118,6 +125,18 @@ TEST_CASE("no hash is requested below the feature level that supports the reques
   REQUIRE(now.link->requests.size() == 2);
   CHECK(now.link->requests[0].request.group == "#content");
   CHECK(now.link->requests[0].request.data.view() == "g");
+}
+
+TEST_CASE("of many groups, five are compared each second") {
+  checker_rig r(codec::group_level::second);
+  for (std::uint64_t id = 2; id < 100; ++id) {
+    r.add(std::make_shared<groups::group_entry>("g" + std::to_string(id), raft::group_id{id}),
+          codec::group_level::second);
+  }
+  r.t.pass(15s);
+  const auto compared = r.link->requests.size() / 2;
+  CHECK(compared >= 45);
+  CHECK(compared <= 51);
 }
 
 TEST_CASE("a replica that was found wrong stays so until a majority agrees with it") {

@@ -7,6 +7,7 @@
 #include "codec/group_name.hpp"
 #include "groups/member/leader_preference.hpp"
 #include "tests/actors/actor_fixture.hpp"
+#include "told_directory.hpp"
 
 namespace leader_balancer_test {
 
@@ -217,6 +218,19 @@ TEST_CASE("a node that is to lead last takes nothing from others") {
   r.start();
   r.t.pass(600s);
   CHECK(r.looks() == 0);
+}
+
+TEST_CASE("once placement is enabled, the balancer leaves the leaders to the planner") {
+  const auto mode =
+      GENERATE(placement::placement_mode::disabled, placement::placement_mode::paused);
+  const auto cluster = std::make_shared<told_directory>();
+  cluster->state.mode = mode;
+  balancer_rig r;
+  r.options.cluster = cluster;
+  r.add(3, true);
+  r.start();
+  r.t.pass(1min);
+  CHECK((r.transfers() > 0) == (mode == placement::placement_mode::disabled));
 }
 
 }  // namespace leader_balancer_test

@@ -22,6 +22,16 @@ void add_ones(node& n, int count) {
   for (auto& a : answers) REQUIRE(a.get());
 }
 
+/// Entries of 64 KiB.
+void add_large(node& n, const std::string& group, int count) {
+  const auto one = "1" + std::string(64U << 10U, ' ');
+  for (int i = 0; i < count; ++i) REQUIRE(n.group(group).propose(one).get());
+}
+
+std::uint64_t log_bytes(node& n, const std::string& group) {
+  return n.inside().log->bytes(codec::group_id_of(group));
+}
+
 }  // namespace
 
 TEST_CASE("a log is cut while it is used, and the node starts again from what is left") {
@@ -33,6 +43,22 @@ TEST_CASE("a log is cut while it is used, and the node starts again from what is
   c.start(raft::node_id{1});
   c.await_leader();
   CHECK(text_of(c.at(1).group("counter").query("sum").get()) == "1000");
+}
+
+TEST_CASE("a log of few large entries is cut at the group's limit in bytes") {
+  cluster c(1, {"counter"}, [](node_options& o) { o.log_bytes_max = 1U << 20U; });
+  c.await_leader();
+  add_large(c.at(1), "counter", 40);
+  CHECK(eventually([&] { return log_bytes(c.at(1), "counter") <= 1U << 20U; }));
+}
+
+TEST_CASE("the log of an idle group is cut when all logs together exceed the node's limit") {
+  cluster c(1, {"idle", "busy"}, [](node_options& o) { o.node_log_bytes_max = 2U << 20U; });
+  c.await_leader("idle");
+  add_large(c.at(1), "idle", 28);
+  REQUIRE(log_bytes(c.at(1), "idle") > 1U << 20U);
+  add_large(c.at(1), "busy", 6);
+  CHECK(eventually([&] { return log_bytes(c.at(1), "idle") <= 1U << 19U; }));
 }
 
 TEST_CASE("a snapshot that an operator asks for cuts the log, and all that was applied stays") {
