@@ -5,6 +5,7 @@
 #include <future>
 #include <mutex>
 #include <thread>
+#include <utility>
 
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
@@ -22,8 +23,13 @@ raft::node_id successor(const raft::core_status& s) {
   if (s.soft.role != raft::role::leader) return {};
   const raft::progress_status* best = nullptr;
   for (const auto& p : s.progress) {
-    if (p.learner || p.id == s.self || !p.recently_active) continue;
-    if (best == nullptr || best->match < p.match) best = &p;
+    // `recently_active` is cleared once per election timeout. A lost link ends replication.
+    const bool responds = p.recently_active || p.state == raft::progress_state::replicate;
+    if (p.learner || p.id == s.self || !responds) continue;
+    if (best == nullptr ||
+        std::pair(best->recently_active, best->match) < std::pair(p.recently_active, p.match)) {
+      best = &p;
+    }
   }
   return best == nullptr ? raft::node_id{} : best->id;
 }
