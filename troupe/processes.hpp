@@ -17,6 +17,10 @@ namespace troupe::testing {
 
 struct processes_options {
   int nodes = 3;  ///< 1 to 9
+  int zones = 1;  ///< at most `nodes`
+  /// 3 or 5 enables placement, so each shard has that many replicas, spread over the zones. With 0,
+  /// every node holds every shard.
+  int replicas = 0;
   /// Chooses the faults of random_faults(). Real timing differs between runs all the same.
   random_seed seed{};
   std::vector<std::string> flags{};  ///< for every node, such as {"--log-level", "debug"}
@@ -25,12 +29,12 @@ struct processes_options {
 class processes final : public test_cluster {
  public:
   /// `program` is the path of an executable that calls server::run(), and `group` the name of its
-  /// app or processor. Returns when all nodes are ready.
+  /// app or processor. Returns when all nodes are ready and the replicas are placed.
   processes(const std::string& program, std::string group, const processes_options& options = {});
   /// Kills the nodes and deletes their directories. They are also killed if this thread ends.
   ~processes() override;
 
-  [[nodiscard]] troupe::group group() override;
+  [[nodiscard]] int shards() const override;
   /// Throws failure, with the end of its log, if a node has exited by itself. That node is then
   /// down.
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;
@@ -47,7 +51,8 @@ class processes final : public test_cluster {
 
  private:
   [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
-  [[nodiscard]] int current_leader() override;
+  [[nodiscard]] troupe::group shard_group(int shard) override;
+  [[nodiscard]] int current_leader(int shard) override;
   [[nodiscard]] bool is_running(int node) override;
   void start_node(int node) override;
   void kill_node(int node) override;
@@ -56,6 +61,8 @@ class processes final : public test_cluster {
   void check_program(const std::string& program) const;
   /// `health` is "live" or "ready".
   void wait_until_node_is(int node, const std::string& health);
+  void find_shards(const std::string& program);
+  void enable_placement(int replicas);
 
   struct parts;
   std::unique_ptr<parts> parts_;

@@ -23,22 +23,27 @@
 namespace troupe::durable {
 class shard;
 class simulated_cluster;
-struct checkpoint;
 struct commit_summary;
+struct simulated_backup;
+struct simulated_program;
 }  // namespace troupe::durable
 
 namespace troupe::testing {
 
 struct simulation_options {
   int nodes = 3;  ///< 1 to 9
+  int zones = 1;  ///< at most `nodes`
+  /// 3 or 5 enables placement, so each shard has that many replicas, spread over the zones. With 0,
+  /// every node holds every shard.
+  int replicas = 0;
   random_seed seed{};
   /// Sometimes runs an effect twice and proposes a driver's command twice, as overlapping leaders
   /// would.
   bool repeats = true;
   /// Internal: replaces the shard, to change its limits or to plant a bug.
-  std::function<std::shared_ptr<durable::shard>(
-      std::shared_ptr<const durable::app_definition>,
-      std::function<void(const durable::commit_summary&)>)>
+  std::function<std::shared_ptr<durable::shard>(std::shared_ptr<const durable::app_definition>,
+                                                std::function<void(const durable::commit_summary&)>,
+                                                std::uint32_t index)>
       make_shard{};
 };
 
@@ -52,15 +57,17 @@ struct recorded_effect {
 
 class simulation final : public test_cluster {
  public:
-  /// Both return when a leader is elected.
+  /// Both return when every shard has a leader.
   explicit simulation(const app& tested, const simulation_options& options = {});
   /// For a plain processor. `make` must return a new object whenever a node starts.
   explicit simulation(std::function<std::shared_ptr<processor>()> make,
                       const simulation_options& options = {});
   ~simulation() override;
 
-  [[nodiscard]] troupe::group group() override;
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;
+  [[nodiscard]] int shards() const override;
+  /// The nodes that hold the shard. Replicas never move in a simulation.
+  [[nodiscard]] std::vector<int> replicas_of(int shard) const;
 
   /// The true time. It starts at the same date in every simulation.
   [[nodiscard]] time_point now() const;
@@ -97,18 +104,22 @@ class simulation final : public test_cluster {
   /// Upgrades the nodes one after the other.
   void rolling_upgrade(const app& next);
 
-  using backup_ptr = std::shared_ptr<const durable::checkpoint>;
-  /// A copy of the leader's state.
+  using backup_ptr = std::shared_ptr<const durable::simulated_backup>;
+  /// A consistent copy of all shards, which need a leader. Runs the simulation.
   [[nodiscard]] backup_ptr backup();
   /// Replaces all nodes by a new cluster with this state. An app is then stopped until start_app().
   void restore(const backup_ptr& from);
   void start_app();
+  /// Restarts the shard from the state of one running replica, as `troupectl rescue` does. Whatever
+  /// that replica has not applied is lost.
+  void rescue(int shard, int survivor);
 
   /// Internal.
   [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
+  [[nodiscard]] troupe::group shard_group(int shard) override;
 
  private:
-  [[nodiscard]] int current_leader() override;
+  [[nodiscard]] int current_leader(int shard) override;
   [[nodiscard]] bool is_running(int node) override;
   void start_node(int node) override;
   void kill_node(int node) override;
@@ -118,6 +129,11 @@ class simulation final : public test_cluster {
   [[nodiscard]] std::vector<recorded_effect<std::string>> encoded_effects(
       const std::string& name) const;
   void add_stub(durable::effect_definition added);
+  void create_cluster(const std::string& name, const durable::simulated_program& program);
+  void start_all();
+  void command_shard(int shard, const durable::shard_command& command);
+  /// Null if the shards' states do not belong together.
+  [[nodiscard]] backup_ptr try_backup();
 
   simulation_options options_;
   std::shared_ptr<durable::simulated_cluster> cluster_;

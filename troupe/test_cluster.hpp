@@ -32,14 +32,14 @@ struct random_seed {
 
 /// The work that an app has not finished.
 struct pending_work {
-  std::uint64_t messages = 0;
+  std::uint64_t messages = 0;  ///< one for another shard counts until shortly after it is handled
   std::uint64_t timers = 0;
   std::uint64_t effects = 0;
   std::uint64_t dead_letters = 0;
 };
 
-/// One app or processor on nodes that are numbered from 1. Use it from one thread, and not from a
-/// callback. Any method may throw failure.
+/// One app or processor. Nodes and zones are numbered from 1, shards from 0. Use it from one
+/// thread, and not from a callback. Any method may throw failure.
 class test_cluster {
  public:
   using duration = std::chrono::milliseconds;
@@ -75,11 +75,11 @@ class test_cluster {
     return await(actor.wait_until(query, std::move(is_done), timeout), timeout + grace);
   }
   /// For a plain processor: its group, and awaited requests to it.
-  [[nodiscard]] virtual troupe::group group() = 0;
+  [[nodiscard]] troupe::group group() { return shard_group(0); }
   result propose(std::string command, const propose_options& options = {});
   result query(std::string request, const query_options& options = {});
 
-  /// Needs a leader.
+  /// The sum over the shards, which all need a leader.
   [[nodiscard]] pending_work pending();
   /// Runs until the app has no queued message and no unfinished effect; false after `timeout`.
   [[nodiscard]] bool drain(duration timeout = std::chrono::minutes{1});
@@ -90,17 +90,34 @@ class test_cluster {
   /// Returns false if `is_done` is still false after `timeout`.
   virtual bool run_until(const std::function<bool()>& is_done, duration timeout) = 0;
 
-  // Faults.
+  // Nodes, zones and shards.
 
   [[nodiscard]] int nodes() const { return nodes_; }
-  /// The running node that leads in the highest term. Waits up to a minute for an election.
-  [[nodiscard]] int leader();
+  /// Node 1 is in zone 1, node 2 in zone 2, and so on in turn.
+  [[nodiscard]] int zone_of(int node) const;
+  [[nodiscard]] std::vector<int> nodes_in_zone(int zone) const;
+  /// 1 for a plain processor.
+  [[nodiscard]] virtual int shards() const = 0;
   template <class Actor>
-  [[nodiscard]] int leader_of(const troupe::ref<Actor>& /*actor*/) {
-    return leader();
+  [[nodiscard]] int shard_of(const troupe::ref<Actor>& actor) const {
+    const auto count = static_cast<std::uint32_t>(shards());
+    return static_cast<int>(durable::shard_of(Actor::troupe_name(), actor.key(), count));
   }
+  /// The running node that leads the shard in the highest term. Waits up to a minute for an
+  /// election.
+  [[nodiscard]] int leader(int shard = 0);
+  template <class Actor>
+  [[nodiscard]] int leader_of(const troupe::ref<Actor>& actor) {
+    return leader(shard_of(actor));
+  }
+  /// Internal: needs a leader.
+  [[nodiscard]] durable::shard_status status_of(int shard);
+
+  // Faults.
+
   /// Ends the node without warning. It keeps its data. Does nothing if the node is down.
   void kill(int node);
+  void kill_zone(int zone);
   /// Kills the node if it is running, and starts it.
   void restart(int node);
   /// Cuts the links between the two sides, in addition to those that are already cut.
@@ -114,18 +131,20 @@ class test_cluster {
   void heal();
 
  protected:
-  test_cluster(int nodes, random_seed seed);
+  test_cluster(int nodes, int zones, int replicas, random_seed seed);
 
   [[noreturn]] void fail(const std::string& what) const;
   void check_node(int node) const;
+  void check_shard(int shard) const;
 
- private:
   /// Added to a request's own timeout.
   static constexpr duration grace = std::chrono::minutes{1};
 
+ private:
+  [[nodiscard]] virtual troupe::group shard_group(int shard) = 0;
   [[nodiscard]] virtual std::shared_ptr<durable::app_client> app_client() = 0;
   /// 0 if there is none.
-  [[nodiscard]] virtual int current_leader() = 0;
+  [[nodiscard]] virtual int current_leader(int shard) = 0;
   [[nodiscard]] virtual bool is_running(int node) = 0;
   virtual void start_node(int node) = 0;
   virtual void kill_node(int node) = 0;
@@ -136,6 +155,7 @@ class test_cluster {
   void inject_fault();
 
   int nodes_;
+  int zones_;
   std::uint64_t seed_;
   raft::chance random_;
 };

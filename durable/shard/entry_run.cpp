@@ -5,7 +5,6 @@
 #include <iterator>
 
 #include "codec/checksum.hpp"
-#include "codec/group_name.hpp"
 #include "durable/shard/call_record.hpp"
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
@@ -14,14 +13,13 @@
 namespace troupe::durable {
 namespace {
 
-std::string id_of_entry(const app_definition& app, const shard_place& place, const command& entry,
-                        const leader_stamp& stamp) {
+std::string id_of_entry(std::string_view group, const command& entry, const leader_stamp& stamp) {
   std::string id;
-  id.reserve(4 * sizeof(std::uint64_t) + app.name.size());
+  id.reserve(4 * sizeof(std::uint64_t) + group.size());
   for (const auto part : {stamp.origin, entry.term.value(), entry.index.value(), stamp.time_ms}) {
     append_number(id, part);
   }
-  id.append(codec::shard_group_name(app.name, place.index, place.count));
+  id.append(group);
   return id;
 }
 
@@ -33,14 +31,15 @@ error full_queue(const std::string& what, std::uint64_t limit, bool is_call) {
 
 }  // namespace
 
-entry_run::entry_run(const app_definition& app, const schema& active, shard_write& w,
-                     const command& entry, const leader_stamp& stamp, bool is_skipped)
+entry_run::entry_run(const app_definition& app, std::string_view group, const schema& active,
+                     shard_write& w, const command& entry, const leader_stamp& stamp,
+                     bool is_skipped)
     : active_(active),
       w_(w),
       entry_(entry),
       stamp_(stamp),
       is_skipped_(is_skipped),
-      entry_id_(id_of_entry(app, w.record.status.place, entry, stamp)),
+      entry_id_(id_of_entry(group, entry, stamp)),
       scope_{app, w.batch, w.record, w.limits, entry_id_},
       messages_(w),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {

@@ -13,8 +13,8 @@ namespace troupe::durable {
 class entry_run {
  public:
   /// The arguments must outlive it. If `is_skipped`, each handler fails without running.
-  entry_run(const app_definition& app, const schema& active, shard_write& w, const command& entry,
-            const leader_stamp& stamp, bool is_skipped);
+  entry_run(const app_definition& app, std::string_view group, const schema& active, shard_write& w,
+            const command& entry, const leader_stamp& stamp, bool is_skipped);
 
   reply operator()(const call_command& call);
   /// The caller has checked the schema.

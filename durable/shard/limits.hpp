@@ -42,8 +42,8 @@ struct shard_limits {
   /// A longer response of a lane is stored apart, and counts against large_response_bytes_max.
   std::uint64_t inline_response_bytes_max = 512;
 
-  /// Memory for the rows of recently used actors. Unlike the others, it may differ between
-  /// replicas.
+  /// Memory for the rows of recently used actors, divided among an app's shards. Unlike the others,
+  /// it may differ between replicas.
   std::uint64_t cache_bytes_max = 24 * mib;
 };
 

@@ -84,15 +84,12 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       on_commit_(std::move(on_commit)),
       limits_(limits),
       place_{index, app_->shard_count},
-      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max)),
+      group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
+      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max / app_->shard_count)),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
 shard::~shard() = default;
-
-std::string shard::group() const {
-  return codec::shard_group_name(app_->name, place_.index, place_.count);
-}
 
 reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
@@ -123,7 +120,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     }
   }
 
-  entry_run current(*app_, *applied_->active, w, entry, sent->stamp, is_skipped);
+  entry_run current(*app_, group_, *applied_->active, w, entry, sent->stamp, is_skipped);
   auto response = std::visit(current, sent->command);
   if (!response.success || !current.has_written()) return response;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);

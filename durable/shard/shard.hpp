@@ -32,7 +32,7 @@ class shard : public processor {
                  shard_limits limits = {}, std::uint32_t index = 0);
   ~shard() override;
 
-  [[nodiscard]] std::string group() const override;
+  [[nodiscard]] std::string group() const override { return group_; }
   /// While incompatibility() is set, throws an exception that derives from std::bad_alloc. The node
   /// then holds the entry back, as it does when it is out of memory, and reports the reason.
   reply apply(const command& entry, state_batch& batch) override;
@@ -73,6 +73,7 @@ class shard : public processor {
   const listener on_commit_;
   const shard_limits limits_;
   const shard_place place_;
+  const std::string group_;
   std::function<std::uint64_t()> query_clock_;
   const std::unique_ptr<shard_cache> cache_;
   commit_summary uncommitted_;

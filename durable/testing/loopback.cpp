@@ -19,6 +19,26 @@ sockaddr_in loopback_address(std::uint16_t port) {
   return address;
 }
 
+std::string loopback_exchange(std::uint16_t port, const std::string& target,
+                              const std::string& json) {
+  const auto server = loopback_socket::connect(port);
+  const auto request =
+      target + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n" +
+      "Content-Type: application/json\r\nContent-Length: " + std::to_string(json.size()) +
+      "\r\n\r\n" + json;
+  if (!server || send(server.descriptor(), request.data(), request.size(), MSG_NOSIGNAL) < 0) {
+    return {};
+  }
+  std::string received;
+  std::array<char, 4096> chunk{};
+  for (ssize_t size = 0; (size = recv(server.descriptor(), chunk.data(), chunk.size(), 0)) > 0;) {
+    received.append(chunk.data(), static_cast<std::size_t>(size));
+  }
+  const auto head_end = received.find("\r\n\r\n");
+  if (!received.starts_with("HTTP/1.1 200") || head_end == std::string::npos) return {};
+  return received.substr(head_end + 4);
+}
+
 }  // namespace
 
 loopback_socket::~loopback_socket() {
@@ -60,19 +80,11 @@ std::string loopback_socket::address() const {
 }
 
 std::string loopback_get(std::uint16_t port, const std::string& path) {
-  const auto server = loopback_socket::connect(port);
-  const auto request = "GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
-  if (!server || send(server.descriptor(), request.data(), request.size(), MSG_NOSIGNAL) < 0) {
-    return {};
-  }
-  std::string received;
-  std::array<char, 4096> chunk{};
-  for (ssize_t size = 0; (size = recv(server.descriptor(), chunk.data(), chunk.size(), 0)) > 0;) {
-    received.append(chunk.data(), static_cast<std::size_t>(size));
-  }
-  const auto head_end = received.find("\r\n\r\n");
-  if (!received.starts_with("HTTP/1.1 200") || head_end == std::string::npos) return {};
-  return received.substr(head_end + 4);
+  return loopback_exchange(port, "GET " + path, {});
+}
+
+std::string loopback_post(std::uint16_t port, const std::string& path, const std::string& json) {
+  return loopback_exchange(port, "POST " + path, json);
 }
 
 }  // namespace troupe::durable

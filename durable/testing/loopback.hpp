@@ -39,5 +39,6 @@ class loopback_socket {
 
 /// The body of a 200 response; empty after any other result.
 std::string loopback_get(std::uint16_t port, const std::string& path);
+std::string loopback_post(std::uint16_t port, const std::string& path, const std::string& json);
 
 }  // namespace troupe::durable

@@ -9,6 +9,7 @@
 #include <optional>
 #include <thread>
 
+#include "codec/group_name.hpp"
 #include "durable/testing/link_relay.hpp"
 #include "durable/testing/node_process.hpp"
 #include "troupe/client.hpp"
@@ -61,8 +62,18 @@ struct server_node {
 /// Destroyed from the bottom up: the client first, the directory last.
 struct processes::parts {
   server_node& node(int id) { return nodes[id - 1]; }
+  /// Not an object unless the request succeeds.
+  nlohmann::json get(int id, const std::string& path) {
+    return nlohmann::json::parse(durable::loopback_get(node(id).http_port.port(), path), nullptr,
+                                 false);
+  }
+  [[nodiscard]] std::string group_of(int shard) const {
+    return codec::shard_group_name(group, shard, shard_count);
+  }
 
   std::string group;
+  std::uint32_t shard_count = 1;
+  bool has_zones = false;
   std::vector<std::string> flags;
   temporary_directory directory;
   std::deque<server_node> nodes;
@@ -73,9 +84,11 @@ struct processes::parts {
 
 processes::processes(const std::string& program, std::string group,
                      const processes_options& options)
-    : test_cluster(options.nodes, options.seed), parts_(std::make_unique<parts>()) {
+    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
+      parts_(std::make_unique<parts>()) {
   check_program(program);
   parts_->group = std::move(group);
+  parts_->has_zones = options.zones > 1;
   std::vector<std::uint16_t> ports;
   for (int id = 1; id <= nodes(); ++id) {
     const auto path = parts_->directory.path() + "/node-" + std::to_string(id);
@@ -93,10 +106,8 @@ processes::processes(const std::string& program, std::string group,
   parts_->flags.insert(parts_->flags.end(), {"--members", members});
   heal();
   for (int id = 1; id <= nodes(); ++id) wait_until_node_is(id, "ready");
-  const auto path = "/admin/v1/groups/" + parts_->group;
-  if (durable::loopback_get(parts_->node(1).http_port.port(), path).empty()) {
-    fail(program + " has no app or processor named " + parts_->group);
-  }
+  find_shards(program);
+  if (options.replicas != 0) enable_placement(options.replicas);
 
   auto connected = client::connect(std::move(connecting));
   if (!connected) fail(connected.error().message);
@@ -109,8 +120,42 @@ void processes::check_program(const std::string& program) const {
   if (access(program.c_str(), X_OK) != 0) fail(program + " is not an executable file");
 }
 
-troupe::group processes::group() {
-  return parts_->connection->group(parts_->group);
+void processes::find_shards(const std::string& program) {
+  if (parts_->get(1, "/admin/v1/groups/" + parts_->group).is_object()) return;
+  const auto placed = parts_->get(1, "/admin/v1/placement?consistency=local");
+  if (placed.is_object()) {
+    for (const auto& app : placed.at("apps")) {
+      if (app.at("name") != parts_->group) continue;
+      parts_->shard_count = app.at("shards").get<std::uint32_t>();
+      return;
+    }
+  }
+  fail(program + " has no app or processor named " + parts_->group);
+}
+
+void processes::enable_placement(int replicas) {
+  const auto wait_until = [&](const std::function<bool()>& is_done, const std::string& what) {
+    if (!run_until(is_done, 5 * node_timeout)) fail(what + parts_->node(1).last_output());
+  };
+  const auto body = nlohmann::json{{"replicas", replicas}}.dump();
+  const auto port = parts_->node(1).http_port.port();
+  wait_until(
+      [&] { return !durable::loopback_post(port, "/admin/v1/placement/enable", body).empty(); },
+      "node 1 does not enable placement");
+  wait_until(
+      [&] {
+        const auto plan = parts_->get(1, "/admin/v1/placement/plan");
+        return plan.is_object() && plan.value("settled", false);
+      },
+      "the replicas are still moving, as node 1 sees it");
+}
+
+int processes::shards() const {
+  return static_cast<int>(parts_->shard_count);
+}
+
+troupe::group processes::shard_group(int shard) {
+  return parts_->connection->group(parts_->group_of(shard));
 }
 
 std::shared_ptr<durable::app_client> processes::app_client() {
@@ -182,13 +227,11 @@ std::string processes::output(int node) const {
   return parts_->node(node).process.output();
 }
 
-int processes::current_leader() {
+int processes::current_leader(int shard) {
   int found = 0;
   std::uint64_t highest = 0;
   for (int id = 1; id <= nodes(); ++id) {
-    const auto body = durable::loopback_get(parts_->node(id).http_port.port(),
-                                            "/admin/v1/groups/" + parts_->group);
-    const auto status = nlohmann::json::parse(body, nullptr, false);
+    const auto status = parts_->get(id, "/admin/v1/groups/" + parts_->group_of(shard));
     if (!status.is_object() || status.value("role", "") != "leader") continue;
     if (const auto term = status.value("term", std::uint64_t{0}); term > highest) {
       found = id;
@@ -208,6 +251,9 @@ void processes::start_node(int node) {
   command.insert(command.end(), {"--node-id", std::to_string(node), "--data-dir", started.data});
   command.insert(command.end(), {"--listen", started.peer_port.address()});
   command.insert(command.end(), {"--http", started.http_port.address()});
+  if (parts_->has_zones) {
+    command.insert(command.end(), {"--zone", "zone-" + std::to_string(zone_of(node))});
+  }
   command.insert(command.end(), parts_->flags.begin(), parts_->flags.end());
   started.is_stopping = false;
   started.process.start(std::move(command));

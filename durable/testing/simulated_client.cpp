@@ -14,9 +14,12 @@ namespace {
 class client_request : public std::enable_shared_from_this<client_request> {
  public:
   /// A command has no `level`.
-  client_request(simulated_cluster& cluster, raft::bytes data, std::optional<consistency> level,
-                 std::optional<raft::term> expected_term, completion done)
+  client_request(simulated_cluster& cluster, int from, std::uint32_t shard, raft::bytes data,
+                 std::optional<consistency> level, std::optional<raft::term> expected_term,
+                 completion done)
       : cluster_(cluster),
+        from_(from),
+        shard_(shard),
         data_(std::move(data)),
         level_(level),
         expected_term_(expected_term),
@@ -42,25 +45,26 @@ class client_request : public std::enable_shared_from_this<client_request> {
   /// A command goes to any node that believes that it leads, so deposed leaders get some.
   void send() {
     std::vector<int> candidates;
-    for (int id = 1; id <= cluster_.size(); ++id) {
-      const auto& node = cluster_.node(id);
-      if (level_ ? node.is_running() : !node.led_term().is_none()) candidates.push_back(id);
+    for (const auto& [id, member] : cluster_.members(shard_)) {
+      if (from_ != 0 && !cluster_.is_connected(from_, id)) continue;
+      if (level_ ? member.is_running() : !member.led_term().is_none()) candidates.push_back(id);
     }
     if (candidates.empty()) return retry();
     const int id = candidates[cluster_.events().random() % candidates.size()];
     is_in_flight_ = true;
-    later(cluster_.latency(), [id](client_request& r) { r.arrive(r.cluster_.node(id)); });
+    later(cluster_.latency(),
+          [id](client_request& r) { r.arrive(r.cluster_.members(r.shard_).at(id)); });
   }
 
-  void arrive(simulated_node& node) {
+  void arrive(simulated_member& member) {
     auto respond = [self = shared_from_this()](result r) {
       self->later(self->cluster_.latency(),
                   [r = std::move(r)](client_request& same) { same.receive(r); });
     };
     if (level_) {
-      node.query(data_, *level_, std::move(respond));
+      member.query(data_, *level_, std::move(respond));
     } else {
-      node.propose(data_, expected_term_, std::move(respond));
+      member.propose(data_, expected_term_, std::move(respond));
     }
   }
 
@@ -88,6 +92,8 @@ class client_request : public std::enable_shared_from_this<client_request> {
   }
 
   simulated_cluster& cluster_;
+  int from_;
+  std::uint32_t shard_;
   raft::bytes data_;
   std::optional<consistency> level_;
   std::optional<raft::term> expected_term_;
@@ -99,24 +105,32 @@ result simulation_ended() {
   return raft::unexpected(error{error_code::shutting_down, "the simulation has ended", {}});
 }
 
+result no_such_group(const std::string& group) {
+  return raft::unexpected(error{error_code::unknown_group, "there is no group " + group, {}});
+}
+
 }  // namespace
 
-void simulated_client::propose(const std::string& /*group*/, raft::bytes command,
+void simulated_client::propose(const std::string& group, raft::bytes command,
                                const propose_options& options, completion done) {
   const auto cluster = cluster_.lock();
   if (!cluster) return done(simulation_ended());
   if (options.in_session) cluster->fail("a simulation does not support sessions");
-  std::make_shared<client_request>(*cluster, std::move(command), std::nullopt,
+  const auto shard = cluster->find_shard(group);
+  if (!shard) return done(no_such_group(group));
+  std::make_shared<client_request>(*cluster, node_, *shard, std::move(command), std::nullopt,
                                    options.expected_term, std::move(done))
       ->start(options.timeout);
 }
 
-void simulated_client::query(const std::string& /*group*/, raft::bytes request,
+void simulated_client::query(const std::string& group, raft::bytes request,
                              const query_options& options, completion done) {
   const auto cluster = cluster_.lock();
   if (!cluster) return done(simulation_ended());
-  std::make_shared<client_request>(*cluster, std::move(request), options.consistency, std::nullopt,
-                                   std::move(done))
+  const auto shard = cluster->find_shard(group);
+  if (!shard) return done(no_such_group(group));
+  std::make_shared<client_request>(*cluster, node_, *shard, std::move(request), options.consistency,
+                                   std::nullopt, std::move(done))
       ->start(options.timeout);
 }
 

@@ -13,9 +13,10 @@ class simulated_cluster;
 
 class simulated_client final : public group_backend {
  public:
-  /// Requests fail with shutting_down once the cluster is gone.
-  explicit simulated_client(std::weak_ptr<simulated_cluster> cluster)
-      : cluster_(std::move(cluster)) {}
+  /// Requests fail with shutting_down once the cluster is gone. A client on a node reaches only
+  /// the nodes that are connected to it; the test's client, on node 0, reaches all.
+  simulated_client(std::weak_ptr<simulated_cluster> cluster, int node)
+      : cluster_(std::move(cluster)), node_(node) {}
 
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
                completion done) override;
@@ -24,6 +25,7 @@ class simulated_client final : public group_backend {
 
  private:
   std::weak_ptr<simulated_cluster> cluster_;
+  int node_;
 };
 
 }  // namespace troupe::durable

@@ -3,36 +3,62 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/group_name.hpp"
 #include "durable/testing/simulated_client.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::durable {
 
-simulated_cluster::simulated_cluster(std::string group, const simulated_program& program,
+simulated_cluster::simulated_cluster(std::string name, const simulated_program& program,
+                                     const shard_layout& layout,
                                      const testing::simulation_options& options)
-    : group_(std::move(group)),
+    : name_(std::move(name)),
       seed_(options.seed.value),
       repeats_(options.repeats),
-      voter_count_(options.nodes),
       events_(std::make_shared<event_queue>(seed_)),
+      nodes_(options.nodes, simulated_node{program}),
       links_(static_cast<std::size_t>(options.nodes) * options.nodes),
       active_version_(program.app ? program.app->version : 1) {
-  const auto empty =
-      std::make_shared<const checkpoint>(checkpoint{{{}, {}, voters()}, active_version_, {}});
-  for (int id = 1; id <= options.nodes; ++id) nodes_.emplace_back(*this, id, program, empty);
+  const auto count = static_cast<std::uint32_t>(layout.size());
+  for (std::uint32_t index = 0; index < count; ++index) {
+    shards_by_name_[codec::shard_group_name(name_, index, count)] = index;
+    auto& shard = shards_.emplace_back();
+    shard.voters = raft::make_configuration(layout[index]);
+    const auto empty =
+        std::make_shared<const checkpoint>(checkpoint{{{}, {}, shard.voters}, active_version_, {}});
+    for (const auto voter : layout[index]) {
+      const auto id = static_cast<int>(voter.value());
+      shard.members.try_emplace(id, *this, id, index, empty);
+    }
+  }
 }
 
 simulated_cluster::~simulated_cluster() {
   events_->close();
 }
 
-raft::configuration simulated_cluster::voters() const {
-  std::vector<raft::node_id> ids;
-  for (int id = 1; id <= voter_count_; ++id) ids.emplace_back(id);
-  return raft::make_configuration(std::move(ids));
+troupe::group simulated_cluster::app_group() {
+  return {name_, std::make_shared<simulated_client>(weak_from_this(), 0)};
 }
 
-troupe::group simulated_cluster::group() {
-  return {group_, std::make_shared<simulated_client>(weak_from_this())};
+troupe::group simulated_cluster::group(std::uint32_t shard, int from) {
+  return {codec::shard_group_name(name_, shard, shard_count()),
+          std::make_shared<simulated_client>(weak_from_this(), from)};
+}
+
+std::optional<std::uint32_t> simulated_cluster::find_shard(const std::string& group) const {
+  const auto found = shards_by_name_.find(group);
+  if (found == shards_by_name_.end()) return std::nullopt;
+  return found->second;
+}
+
+std::vector<simulated_member*> simulated_cluster::members_on(int id) {
+  std::vector<simulated_member*> found;
+  for (auto& shard : shards_) {
+    const auto member = shard.members.find(id);
+    if (member != shard.members.end()) found.push_back(&member->second);
+  }
+  return found;
 }
 
 time_point simulated_cluster::now() const {
@@ -64,31 +90,55 @@ bool simulated_cluster::run_until(const std::function<bool()>& is_done, duration
 }
 
 void simulated_cluster::start(int id) {
-  if (const auto& app = node(id).program().app) {
+  if (const auto& app = node(id).program.app) {
     auto highest = app->version;
-    for (const auto& other : nodes_) highest = std::min(highest, other.program().app->version);
+    for (const auto& other : nodes_) highest = std::min(highest, other.program.app->version);
     active_version_ = std::max(active_version_, highest);
   }
   for (int peer = 1; peer <= size(); ++peer) {
     if (peer != id) reset_link(id, peer, 100);
   }
-  node(id).start();
+  node(id).is_running = true;
+  for (auto* member : members_on(id)) member->start();
 }
 
 void simulated_cluster::kill(int id) {
-  node(id).kill();
+  node(id).is_running = false;
+  for (auto* member : members_on(id)) member->kill();
   for (int peer = 1; peer <= size(); ++peer) {
     if (peer != id) reset_link(id, peer, 10);
   }
 }
 
-void simulated_cluster::restore(const checkpoint& backup) {
-  const auto initial = std::make_shared<const checkpoint>(
-      checkpoint{{backup.point.index, backup.point.term, voters()}, backup.version, backup.keys});
-  for (auto& each : nodes_) each.replace_disk(initial);
-  comparison_ = {};
+void simulated_cluster::replace_state(shard_group& shard, checkpoint state) {
+  state.point = {state.point.index, state.point.term, shard.voters};
+  const auto initial = std::make_shared<const checkpoint>(std::move(state));
+  for (auto& [id, member] : shard.members) member.replace_disk(initial);
+  shard.comparison = {};
+}
+
+void simulated_cluster::restore(const simulated_backup& backup) {
   origin_ = events_->random();
-  active_version_ = backup.version;
+  active_version_ = 1;
+  for (std::size_t index = 0; index < shards_.size(); ++index) {
+    replace_state(shards_[index], *backup.shards[index]);
+    active_version_ = std::max(active_version_, backup.shards[index]->version);
+  }
+}
+
+void simulated_cluster::rescue(std::uint32_t shard, int survivor) {
+  auto state = *members(shard).at(survivor).save();
+  state.point.term = raft::term{state.point.term.value() + raft::rescue_term_leap};
+  for (auto& [id, member] : members(shard)) {
+    if (member.is_running()) member.kill();
+    for (const auto& [peer, other] : members(shard)) {
+      if (peer < id) reset_link(id, peer, 100);
+    }
+  }
+  replace_state(shards_[shard], std::move(state));
+  for (auto& [id, member] : members(shard)) {
+    if (node(id).is_running) member.start();
+  }
 }
 
 void simulated_cluster::set_link(int id, int peer, bool is_cut) {
@@ -101,31 +151,34 @@ void simulated_cluster::set_link(int id, int peer, bool is_cut) {
 void simulated_cluster::reset_link(int id, int peer, std::uint32_t delay_ms_max) {
   for (const auto& ends : {std::pair(id, peer), std::pair(peer, id)}) {
     ++link_between(ends.first, ends.second).connection;
-    events_->after(events_->random_delay(delay_ms_max),
-                   [this, ends] { node(ends.first).link_changed(ends.second); });
+    events_->after(events_->random_delay(delay_ms_max), [this, ends] {
+      for (auto* member : members_on(ends.first)) {
+        if (members(member->shard()).contains(ends.second)) member->link_changed(ends.second);
+      }
+    });
   }
 }
 
 bool simulated_cluster::is_connected(int id, int peer) {
-  return !link_between(id, peer).is_cut && node(id).is_running() && node(peer).is_running();
+  return !link_between(id, peer).is_cut && node(id).is_running && node(peer).is_running;
 }
 
 simulated_cluster::duration simulated_cluster::latency() {
   return events_->random_delay(is_unreliable_ && events_->one_in(50) ? 200 : 3);
 }
 
-void simulated_cluster::send(raft::message m, const checkpoint_ptr& snapshot) {
+void simulated_cluster::send(std::uint32_t shard, raft::message m, const checkpoint_ptr& snapshot) {
   const auto from = static_cast<int>(m.from.value());
   const auto to = static_cast<int>(m.to.value());
   const bool is_snapshot = std::holds_alternative<raft::install_snapshot>(m.body);
   if (!is_connected(from, to) && !is_snapshot) return;
   auto& used = link_between(from, to);
   used.last_arrival = std::max(used.last_arrival, events_->now() + latency());
-  auto arrive = [this, from, to, connection = used.connection, m = std::move(m),
+  auto arrive = [this, shard, from, to, connection = used.connection, m = std::move(m),
                  state = is_snapshot ? snapshot : nullptr]() mutable {
     const bool arrives = is_connected(from, to) && link_between(from, to).connection == connection;
-    if (arrives) node(to).receive(std::move(m), state);
-    if (state) node(from).snapshot_sent(raft::node_id(to), arrives);
+    if (arrives) members(shard).at(to).receive(std::move(m), state);
+    if (state) members(shard).at(from).snapshot_sent(raft::node_id(to), arrives);
   };
   events_->after(used.last_arrival - events_->now(), std::move(arrive));
 }

@@ -1,5 +1,5 @@
-// simulated_cluster: the nodes of a simulation, the links between them, and what they share: time,
-// the active version, recorded effects and the comparison of replicas.
+// simulated_cluster: the nodes and groups of a simulation, the links between the nodes, and what
+// they share: time, the active version, recorded effects and the comparison of replicas.
 //
 // A link behaves like a TCP connection: it keeps the order, and loses messages only when it breaks.
 #pragma once
@@ -8,23 +8,33 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "durable/testing/effect_recorder.hpp"
 #include "durable/testing/event_queue.hpp"
 #include "durable/testing/replica_comparison.hpp"
-#include "durable/testing/simulated_node.hpp"
+#include "durable/testing/shard_layout.hpp"
+#include "durable/testing/simulated_member.hpp"
 
 namespace troupe::durable {
 
+struct simulated_node {
+  simulated_program program;  ///< change it only while the node is down
+  std::chrono::milliseconds clock_offset{};
+  bool is_running = false;
+};
+
+/// A plain processor's group counts as the only shard.
 class simulated_cluster : public std::enable_shared_from_this<simulated_cluster> {
  public:
   using duration = std::chrono::milliseconds;
 
   /// The nodes are down at first.
-  simulated_cluster(std::string group, const simulated_program& program,
+  simulated_cluster(std::string name, const simulated_program& program, const shard_layout& layout,
                     const testing::simulation_options& options);
   ~simulated_cluster();
   simulated_cluster(const simulated_cluster&) = delete;
@@ -39,8 +49,11 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   /// Whether responses to the client are sometimes lost, and messages sometimes slow.
   void set_unreliable(bool is_unreliable) { is_unreliable_ = is_unreliable; }
   /// Needs all nodes to be down.
-  void restore(const checkpoint& backup);
-  [[nodiscard]] troupe::group group();
+  void restore(const simulated_backup& backup);
+  /// Restarts all replicas of the shard from the state of this one, which is running.
+  void rescue(std::uint32_t shard, int survivor);
+  /// Is named like the app, and its backend reaches every shard.
+  [[nodiscard]] troupe::group app_group();
   [[nodiscard]] std::shared_ptr<scheduler> timing() const { return events_; }
 
   // Also for the nodes.
@@ -48,20 +61,33 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   /// Throws testing::failure, as does every later run_until().
   [[noreturn]] void fail(const std::string& what);
   /// `snapshot` travels with the message if that is an install_snapshot.
-  void send(raft::message m, const checkpoint_ptr& snapshot);
+  void send(std::uint32_t shard, raft::message m, const checkpoint_ptr& snapshot);
+  /// For a client on node `from`, or for the test.
+  [[nodiscard]] troupe::group group(std::uint32_t shard, int from = 0);
+  [[nodiscard]] std::optional<std::uint32_t> find_shard(const std::string& group) const;
   [[nodiscard]] bool is_connected(int id, int peer);
   [[nodiscard]] duration latency();
   [[nodiscard]] bool loses_response() { return is_unreliable_ && events_->one_in(20); }
 
   [[nodiscard]] int size() const { return static_cast<int>(nodes_.size()); }
   [[nodiscard]] simulated_node& node(int id) { return nodes_[id - 1]; }
+  [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] std::uint32_t shard_count() const {
+    return static_cast<std::uint32_t>(shards_.size());
+  }
+  /// By node.
+  [[nodiscard]] std::map<int, simulated_member>& members(std::uint32_t shard) {
+    return shards_[shard].members;
+  }
   [[nodiscard]] time_point now() const;
   [[nodiscard]] bool repeats() const { return repeats_; }
   [[nodiscard]] std::uint64_t origin() const { return origin_; }
   [[nodiscard]] std::uint32_t active_version() const { return active_version_; }
   [[nodiscard]] event_queue& events() { return *events_; }
   [[nodiscard]] effect_recorder& effects() { return effects_; }
-  [[nodiscard]] replica_comparison& comparison() { return comparison_; }
+  [[nodiscard]] replica_comparison& comparison(std::uint32_t shard) {
+    return shards_[shard].comparison;
+  }
 
  private:
   /// One direction.
@@ -71,20 +97,29 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
     duration last_arrival{};
   };
 
+  struct shard_group {
+    raft::configuration voters;
+    std::map<int, simulated_member> members{};
+    replica_comparison comparison{};
+  };
+
   link& link_between(int from, int to) { return links_[(from - 1) * size() + to - 1]; }
   /// Drops the messages in flight. Both nodes notice within `delay_ms_max`.
   void reset_link(int id, int peer, std::uint32_t delay_ms_max);
-  [[nodiscard]] raft::configuration voters() const;
+  /// The node's members of all groups.
+  [[nodiscard]] std::vector<simulated_member*> members_on(int id);
+  /// The members must be down.
+  static void replace_state(shard_group& shard, checkpoint state);
 
-  std::string group_;
+  std::string name_;
   std::uint64_t seed_;
   bool repeats_;
-  int voter_count_;
   std::shared_ptr<event_queue> events_;
-  std::deque<simulated_node> nodes_;
+  std::vector<simulated_node> nodes_;
+  std::deque<shard_group> shards_;
+  std::map<std::string, std::uint32_t> shards_by_name_;
   std::vector<link> links_;
   effect_recorder effects_;
-  replica_comparison comparison_;
   std::uint64_t origin_ = 1;
   std::uint32_t active_version_;
   bool is_unreliable_ = false;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <vector>
 
 #include "persistence/memory_state.hpp"
 #include "raft/output.hpp"
@@ -12,13 +13,17 @@
 
 namespace troupe::durable {
 
-/// A replica's whole state. Also serves as a snapshot and as a backup.
+/// A replica's whole state. Also serves as a snapshot.
 struct checkpoint {
   raft::snapshot_point point;
   std::uint32_t version = 1;  ///< the active processor version
   persistence::memory_keys keys;
 };
 using checkpoint_ptr = std::shared_ptr<const checkpoint>;
+
+struct simulated_backup {
+  std::vector<checkpoint_ptr> shards;
+};
 
 class simulated_disk {
  public:

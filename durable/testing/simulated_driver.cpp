@@ -6,10 +6,10 @@
 
 namespace troupe::durable {
 
-simulated_driver::simulated_driver(simulated_cluster& cluster, simulated_node& node,
+simulated_driver::simulated_driver(simulated_cluster& cluster, simulated_member& member,
                                    std::shared_ptr<const app_definition> app)
     : cluster_(cluster),
-      node_(node),
+      member_(member),
       app_(std::move(app)),
       driver_(app_, {.origin = cluster.origin()}) {}
 
@@ -28,17 +28,18 @@ void simulated_driver::later(std::chrono::milliseconds delay,
     const auto self = weak.lock();
     if (!self) return;
     input(*self);
-    self->node_.wake();
+    self->member_.wake();
   });
 }
 
 void simulated_driver::submit(driver_request request) {
   auto& events = cluster_.events();
   const raft::bytes bytes(std::move(request.bytes));
+  const auto to = request.to_shard.value_or(member_.shard());
   if (!request.is_query && cluster_.repeats() && events.one_in(16)) {
     // Like a deposed leader whose proposal is forwarded to its successor.
-    events.after(events.random_delay(3000), [&cluster = cluster_, bytes] {
-      cluster.group().propose(bytes, {}, [](const result&) {});
+    events.after(events.random_delay(3000), [&cluster = cluster_, bytes, to] {
+      cluster.group(to).propose(bytes, {}, [](const result&) {});
     });
   }
   const completion done = [weak = weak_from_this(), id = request.id](result r) {
@@ -47,11 +48,14 @@ void simulated_driver::submit(driver_request request) {
     self->later({}, [id, r = std::move(r)](simulated_driver& d) { d.driver_.completed(id, r); });
   };
   // The delay also keeps a driver that is always busy from stopping virtual time.
-  later(std::chrono::milliseconds{1}, [bytes, done, is_query = request.is_query](auto& d) {
+  later(std::chrono::milliseconds{1}, [bytes, done, to, is_query = request.is_query](auto& d) {
     if (is_query) {
-      d.node_.query(bytes, consistency::local, done);
+      d.member_.query(bytes, consistency::local, done);
+    } else if (to != d.member_.shard()) {
+      d.cluster_.group(to, d.member_.id())
+          .propose(bytes, {.timeout = std::chrono::seconds{3}, .expected_term = {}}, done);
     } else {
-      d.node_.propose(bytes, std::nullopt, done);
+      d.member_.propose(bytes, std::nullopt, done);
     }
   });
 }

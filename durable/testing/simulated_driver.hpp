@@ -9,12 +9,12 @@
 namespace troupe::durable {
 
 class simulated_cluster;
-class simulated_node;
+class simulated_member;
 
-/// Its node destroys it when the term ends. Results that arrive later are dropped.
+/// Its member destroys it when the term ends. Results that arrive later are dropped.
 class simulated_driver : public std::enable_shared_from_this<simulated_driver> {
  public:
-  simulated_driver(simulated_cluster& cluster, simulated_node& node,
+  simulated_driver(simulated_cluster& cluster, simulated_member& member,
                    std::shared_ptr<const app_definition> app);
 
   /// Returns the cluster time at which to call it again, or never_ms.
@@ -23,11 +23,11 @@ class simulated_driver : public std::enable_shared_from_this<simulated_driver> {
  private:
   void submit(driver_request request);
   void start(effect_attempt effect);
-  /// Calls `input` after `delay` if this driver still exists, and then lets the node react.
+  /// Calls `input` after `delay` if this driver still exists, and then lets the member react.
   void later(std::chrono::milliseconds delay, std::function<void(simulated_driver&)> input);
 
   simulated_cluster& cluster_;
-  simulated_node& node_;
+  simulated_member& member_;
   std::shared_ptr<const app_definition> app_;
   driver driver_;
 };

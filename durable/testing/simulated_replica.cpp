@@ -34,13 +34,14 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data) {
   return raft::bytes(std::move(bytes));
 }
 
-simulated_replica::simulated_replica(simulated_cluster& cluster, int node,
+simulated_replica::simulated_replica(simulated_cluster& cluster, int node, std::uint32_t index,
                                      const simulated_program& program,
                                      std::function<std::uint64_t()> cluster_time_ms)
     : cluster_(cluster),
       node_(node),
+      index_(index),
       is_app_(program.app != nullptr),
-      processor_(program.make([this](const commit_summary& s) { summary_ = s; })) {
+      processor_(program.make([this](const commit_summary& s) { summary_ = s; }, index)) {
   if (auto* const hosted = dynamic_cast<shard*>(processor_.get())) {
     hosted->set_query_clock(std::move(cluster_time_ms));
   }
@@ -81,7 +82,8 @@ std::vector<result> simulated_replica::apply(const raft::entries& committed) {
     if (const auto held = write->read_status(); !held.ok()) {
       cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());
     }
-    const auto difference = cluster_.comparison().compare(node_, entry, replied, recorded.hash());
+    const auto difference =
+        cluster_.comparison(index_).compare(node_, entry, replied, recorded.hash());
     if (!difference.empty()) {
       commit(*write, *e);  // for the summary, which names the handlers
       cluster_.fail(difference + ": " + describe(entry) + " is not deterministic");

@@ -22,7 +22,7 @@ class simulated_cluster;
 /// What a node runs.
 struct simulated_program {
   std::shared_ptr<const app_definition> app;  ///< null for a plain processor
-  std::function<std::shared_ptr<processor>(shard::listener)> make;
+  std::function<std::shared_ptr<processor>(shard::listener, std::uint32_t index)> make;
 };
 
 /// The data of a simulated log entry. It carries the active version, for which real groups have
@@ -31,7 +31,8 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data);
 
 class simulated_replica : public std::enable_shared_from_this<simulated_replica> {
  public:
-  simulated_replica(simulated_cluster& cluster, int node, const simulated_program& program,
+  simulated_replica(simulated_cluster& cluster, int node, std::uint32_t index,
+                    const simulated_program& program,
                     std::function<std::uint64_t()> cluster_time_ms);
 
   /// Replaces the state.
@@ -67,6 +68,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
 
   simulated_cluster& cluster_;
   int node_;
+  std::uint32_t index_;  ///< of the shard
   bool is_app_;
   commit_summary summary_;
   std::shared_ptr<processor> processor_;

@@ -1,5 +1,7 @@
 #include "troupe/simulation.hpp"
 
+#include "durable/api/shard_map.hpp"
+#include "durable/shard/channel_check.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 
 namespace troupe::testing {
@@ -7,41 +9,74 @@ namespace {
 
 durable::simulated_program program_of(const std::shared_ptr<const durable::app_definition>& tested,
                                       const simulation_options& options) {
-  return {tested, [tested, make = options.make_shard](durable::shard::listener on_commit) {
-            return make ? make(tested, std::move(on_commit))
-                        : std::make_shared<durable::shard>(tested, std::move(on_commit));
+  return {tested, [tested, make = options.make_shard](durable::shard::listener on_commit,
+                                                      std::uint32_t index) {
+            return make ? make(tested, std::move(on_commit), index)
+                        : std::make_shared<durable::shard>(tested, std::move(on_commit),
+                                                           durable::shard_limits{}, index);
           }};
 }
 
 }  // namespace
 
 simulation::simulation(const app& tested, const simulation_options& options)
-    : test_cluster(options.nodes, options.seed), options_(options) {
+    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
+      options_(options) {
   const auto definition = tested.definition();
   if (!definition) fail(definition.error().message);
-  cluster_ = std::make_shared<durable::simulated_cluster>(
-      tested.name(), program_of(*definition, options), options);
-  client_ = std::make_shared<durable::app_client>(cluster_->group(), cluster_->timing());
-  heal();
-  static_cast<void>(leader());
+  create_cluster(tested.name(), program_of(*definition, options));
+  const auto timing = cluster_->timing();
+  client_ = std::make_shared<durable::app_client>(
+      cluster_->app_group(), timing,
+      std::make_shared<durable::shard_map>([timing] { return timing->random(); },
+                                           cluster_->shard_count()));
+  start_all();
 }
 
 simulation::simulation(std::function<std::shared_ptr<processor>()> make,
                        const simulation_options& options)
-    : test_cluster(options.nodes, options.seed), options_(options) {
+    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
+      options_(options) {
   const auto sample = make ? make() : nullptr;
   if (!sample || sample == make()) fail("`make` must return a new processor each time");
-  const durable::simulated_program program{
-      nullptr, [make = std::move(make)](const durable::shard::listener&) { return make(); }};
-  cluster_ = std::make_shared<durable::simulated_cluster>(sample->group(), program, options);
-  heal();
-  static_cast<void>(leader());
+  if (options.replicas != 0) fail("a plain processor is on every node; leave `replicas` at 0");
+  create_cluster(sample->group(),
+                 {nullptr, [make = std::move(make)](const auto& /*on_commit*/, auto /*index*/) {
+                    return make();
+                  }});
+  start_all();
 }
 
 simulation::~simulation() = default;
 
-troupe::group simulation::group() {
-  return cluster_->group();
+void simulation::create_cluster(const std::string& name,
+                                const durable::simulated_program& program) {
+  std::vector<int> zones;
+  for (int node = 1; node <= nodes(); ++node) zones.push_back(zone_of(node));
+  const auto layout =
+      durable::lay_out_shards(program.app ? program.app->shard_count : 1, zones, options_.replicas);
+  if (!layout) fail(layout.error().message);
+  cluster_ = std::make_shared<durable::simulated_cluster>(name, program, *layout, options_);
+}
+
+void simulation::start_all() {
+  heal();
+  for (int shard = 0; shard < shards(); ++shard) static_cast<void>(leader(shard));
+}
+
+troupe::group simulation::shard_group(int shard) {
+  return cluster_->group(shard);
+}
+
+int simulation::shards() const {
+  return static_cast<int>(cluster_->shard_count());
+}
+
+std::vector<int> simulation::replicas_of(int shard) const {
+  check_shard(shard);
+  std::vector<int> found;
+  for (const auto& [node, member] : cluster_->members(shard)) found.push_back(node);
+  return found;
 }
 
 bool simulation::run_until(const std::function<bool()>& is_done, duration timeout) {
@@ -54,22 +89,24 @@ time_point simulation::now() const {
 
 void simulation::set_clock_offset(int node, duration offset) {
   check_node(node);
-  cluster_->node(node).set_clock_offset(offset);
+  cluster_->node(node).clock_offset = offset;
 }
 
 void simulation::upgrade(int node, const app& next) {
   check_node(node);
-  if (!client_ || next.name() != group().name()) {
-    fail("the app " + next.name() + " cannot replace " + group().name());
+  if (!client_ || next.name() != cluster_->name()) {
+    fail("the app " + next.name() + " cannot replace " + cluster_->name());
   }
   const auto definition = next.definition();
   if (!definition) fail(definition.error().message);
+  if ((*definition)->shard_count != cluster_->shard_count())
+    fail("the number of shards cannot change");
   const auto active = cluster_->active_version();
   if (active < (*definition)->oldest_version || active > (*definition)->version) {
     fail("the app does not support the active version, " + std::to_string(active));
   }
   kill(node);
-  cluster_->node(node).set_program(program_of(*definition, options_));
+  cluster_->node(node).program = program_of(*definition, options_);
   start_node(node);
 }
 
@@ -80,25 +117,81 @@ void simulation::rolling_upgrade(const app& next) {
   }
 }
 
+void simulation::command_shard(int shard, const durable::shard_command& command) {
+  // Each of these commands may be repeated.
+  for (const auto deadline = now() + grace;;) {
+    const auto done = await(shard_group(shard).propose(durable::encode(command)));
+    if (done) return;
+    if (done.error().code > error_code::outcome_unknown || now() >= deadline) {
+      fail(shard_group(shard).name() + " rejects a command: " + done.error().message);
+    }
+    run_for(std::chrono::milliseconds{100});
+  }
+}
+
+simulation::backup_ptr simulation::try_backup() {
+  const bool has_channels = shards() > 1;
+  auto saved = std::make_shared<durable::simulated_backup>();
+  std::vector<durable::channels_reply> channels;
+  for (int shard = 0; has_channels && shard < shards(); ++shard) {
+    command_shard(shard, durable::hold_command{});
+  }
+  for (int shard = 0; shard < shards(); ++shard) {
+    // As on a real node, a read comes first, so the shards are saved at different times.
+    if (has_channels) static_cast<void>(status_of(shard));
+    // A new leader may not have applied every acknowledged command yet.
+    const auto is_ready = [&] {
+      const int node = current_leader(shard);
+      return node != 0 && cluster_->members(shard).at(node).is_ready_leader();
+    };
+    if (!run_until(is_ready, grace)) fail("a backup needs a leader that can commit");
+    auto& source = cluster_->members(shard).at(current_leader(shard));
+    saved->shards.push_back(source.save());
+    if (!has_channels) return saved;
+    source.query(
+        raft::bytes(durable::encode(durable::channels_query{})), consistency::local,
+        [&](const result& read) {
+          channels.push_back(
+              durable::decode_reply<durable::channels_reply>(read.value().data.view()).value());
+        });
+  }
+  for (int shard = 0; shard < shards(); ++shard) command_shard(shard, durable::release_command{});
+  const auto broken = durable::broken_channels(channels);
+  for (const auto& [from, to] : broken) {
+    command_shard(static_cast<int>(from), durable::resync_command{to});
+  }
+  return broken.empty() ? saved : nullptr;
+}
+
 simulation::backup_ptr simulation::backup() {
-  // A new leader may not have applied every acknowledged command yet.
-  const auto is_ready = [&] { return cluster_->node(leader()).is_ready_leader(); };
-  if (!run_until(is_ready, std::chrono::minutes{1})) fail("the leader cannot commit");
-  return cluster_->node(leader()).save();
+  for (int attempt = 1; attempt <= 10; ++attempt) {
+    if (auto saved = try_backup()) return saved;
+    run_for(std::chrono::milliseconds{50} * attempt);
+  }
+  fail("in ten backups, the shards disagreed on which messages were received");
 }
 
 void simulation::restore(const backup_ptr& from) {
   if (!from) fail("the backup is null");
+  if (std::ssize(from->shards) != shards()) fail("the backup has another number of shards");
   for (int node = 1; node <= nodes(); ++node) kill(node);
   cluster_->restore(*from);
-  heal();
-  static_cast<void>(leader());
+  start_all();
 }
 
 void simulation::start_app() {
   if (!client_) fail("the group " + group().name() + " is not an app");
-  const auto started = propose(durable::encode(durable::start_command{}));
-  if (!started) fail("cannot start the app: " + started.error().message);
+  for (int shard = 0; shard < shards(); ++shard) command_shard(shard, durable::start_command{});
+}
+
+void simulation::rescue(int shard, int survivor) {
+  check_shard(shard);
+  check_node(survivor);
+  if (!cluster_->members(shard).contains(survivor) || !is_running(survivor)) {
+    fail("node " + std::to_string(survivor) + " is down or does not hold shard " +
+         std::to_string(shard));
+  }
+  cluster_->rescue(shard, survivor);
 }
 
 std::shared_ptr<durable::app_client> simulation::app_client() {
@@ -106,11 +199,11 @@ std::shared_ptr<durable::app_client> simulation::app_client() {
   return client_;
 }
 
-int simulation::current_leader() {
+int simulation::current_leader(int shard) {
   int found = 0;
   raft::term highest;
-  for (int node = 1; node <= nodes(); ++node) {
-    if (const auto term = cluster_->node(node).led_term(); term > highest) {
+  for (const auto& [node, member] : cluster_->members(shard)) {
+    if (const auto term = member.led_term(); term > highest) {
       found = node;
       highest = term;
     }
@@ -119,7 +212,7 @@ int simulation::current_leader() {
 }
 
 bool simulation::is_running(int node) {
-  return cluster_->node(node).is_running();
+  return cluster_->node(node).is_running;
 }
 
 void simulation::start_node(int node) {

@@ -1,13 +1,15 @@
 // Commands, queries, replies and cursors of durable actors. Each decoder gets every input.
 #include "durable/protocol.hpp"
+#include "durable/shard_report.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;
 
 namespace {
 
-/// A work item takes about 500 bytes, and vectors grow by doubling.
-constexpr fuzz::memory_limit limit{256, 16'384};
+/// A channel's message takes 4 bytes of input and about 550 of memory, and vectors grow by
+/// doubling.
+constexpr fuzz::memory_limit limit{512, 16'384};
 
 template <class Decode, class Encode>
 bool check(std::string_view bytes, Decode decode, Encode encode) {
@@ -44,7 +46,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   fuzz::demand(!(is_command || is_query) || durable::operation_of(bytes).has_value(),
                "a request has an operation");
   check(bytes, durable::parse_cursor, [](const auto& cursor) { return to_string(cursor); });
+  check(bytes, durable::decode_reports, durable::encode_reports);
   check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
-                durable::actors_reply, durable::inspect_reply, durable::work_reply>(bytes);
+                durable::actors_reply, durable::inspect_reply, durable::work_reply,
+                durable::receive_reply, durable::acknowledge_reply, durable::channels_reply,
+                durable::batches_reply>(bytes);
   return 0;
 }

@@ -49,7 +49,7 @@ class store_as_shard final : public durable::shard, private durable::store_liste
 struct rig {
   explicit rig(std::uint64_t seed)
       : sim(app("kv").actors<unused>(),
-            {.seed = seed, .make_shard = [](auto definition, auto on_commit) {
+            {.seed = seed, .make_shard = [](auto definition, auto on_commit, auto /*index*/) {
                return std::make_shared<store_as_shard>(std::move(definition), std::move(on_commit));
              }}) {
     const auto start = sim.await(client.current_cursor());

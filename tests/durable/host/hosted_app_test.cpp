@@ -228,7 +228,8 @@ TEST_CASE("a native client cannot forge its caller, a stamp or a driver operatio
 
   for (const durable::shard_command& forged : std::vector<durable::shard_command>{
            durable::declare_command{}, durable::deliver_command{}, durable::tick_command{},
-           durable::effect_done_command{}}) {
+           durable::effect_done_command{}, durable::receive_command{},
+           durable::acknowledge_command{}}) {
     const auto r = shard.propose(encode(forged), proposal).get();
     REQUIRE_FALSE(r);
     CHECK(r.error().message == "only the app's leader may propose this operation");

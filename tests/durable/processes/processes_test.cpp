@@ -1,6 +1,8 @@
-// Real processes of the shop, as a user's test sees them. SHOP_PROGRAM is its path.
+// Real processes of the shop, as a user's test sees them. SHOP_PROGRAM is its path, and
+// BANK_PROGRAM that of a bank with four shards.
 #include <catch2/catch.hpp>
 
+#include "examples/bank/bank.hpp"
 #include "examples/shop/shop.hpp"
 #include "troupe/testing.hpp"
 
@@ -28,6 +30,21 @@ TEST_CASE("real processes serve through a partition, a kill and a rolling upgrad
   REQUIRE(real.drain());
   CHECK(*real.call(nuts, show{}, one_minute) == 2);
   CHECK_THAT(real.output(1) + real.output(2) + real.output(3), Catch::Contains("receipt o-1"));
+}
+
+TEST_CASE("real processes with placed shards serve after the loss of a zone") {
+  troupe::testing::processes real(BANK_PROGRAM, "bank", {.nodes = 4, .zones = 3, .replicas = 3});
+  const call_options one_minute{.timeout = 1min};
+  const auto account = [&](int i) { return real.ref<bank::account>(std::to_string(i)); };
+  REQUIRE(real.shards() == 4);
+  // Half of the nodes, so no shard would have a majority without placement.
+  real.kill_zone(1);
+  for (int i = 1; i <= 8; ++i) {
+    REQUIRE(real.call(account(i), bank::transfer{"0", i}, one_minute));
+    CHECK(real.zone_of(real.leader_of(account(i))) != 1);
+  }
+  REQUIRE(real.drain());
+  CHECK(*real.call(account(0), bank::deposit{1}, one_minute) == 37);
 }
 
 TEST_CASE("a cluster of processes says why it cannot start") {

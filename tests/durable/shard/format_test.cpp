@@ -35,10 +35,14 @@ raft::expected<std::string, error> recode_reply(std::string_view bytes) {
 raft::expected<std::string, error> recode(const std::string& name, std::string_view bytes) {
   if (name == "call_reply") return recode_reply<call_reply>(bytes);
   if (name == "poll_reply") return recode_reply<poll_reply>(bytes);
-  if (name == "status") return recode_reply<shard_status>(bytes);
+  if (name == "status" || name == "shard_status") return recode_reply<shard_status>(bytes);
   if (name == "actors_reply") return recode_reply<actors_reply>(bytes);
   if (name == "inspect_reply") return recode_reply<inspect_reply>(bytes);
   if (name == "work_reply") return recode_reply<work_reply>(bytes);
+  if (name == "receive_reply") return recode_reply<receive_reply>(bytes);
+  if (name == "acknowledge_reply") return recode_reply<acknowledge_reply>(bytes);
+  if (name == "channels_reply") return recode_reply<channels_reply>(bytes);
+  if (name == "batches_reply") return recode_reply<batches_reply>(bytes);
   if (const auto query = decode_query(bytes)) return encode(*query);
   const auto sent = decode_command(bytes);
   if (!sent) return raft::unexpected(sent.error());
@@ -62,6 +66,7 @@ TEST_CASE("a truncated or extended command or query or reply is rejected") {
     CAPTURE(sample.name);
     CHECK_FALSE(recode(sample.name, sample.bytes + '\0').has_value());
     for (std::size_t size = 0; size < sample.bytes.size(); ++size) {
+      if (size + sample.optional_bytes == sample.bytes.size()) continue;
       if (recode(sample.name, sample.bytes.substr(0, size))) FAIL("accepted " << size << " bytes");
     }
   }
@@ -70,7 +75,7 @@ TEST_CASE("a truncated or extended command or query or reply is rejected") {
 TEST_CASE("only known operations are recognised and only commands are stamped") {
   CHECK(operation_of(encode(tick_command{})) == operation::tick);
   CHECK(operation_of(encode(status_query{})) == operation::get_status);
-  for (const auto* header : {"\x01\x09", "\x01\x48", "\x02\x01"}) {
+  for (const auto* header : {"\x01\x0e", "\x01\x4a", "\x02\x01"}) {
     CHECK_FALSE(operation_of(header + std::string(16, '\0')));
   }
   const auto query = encode(inspect_query{{"type", std::string(20, 'k')}});

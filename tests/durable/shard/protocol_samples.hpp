@@ -12,7 +12,8 @@ namespace troupe::durable::shard_test {
 struct protocol_sample {
   std::string name;
   std::string bytes;
-  std::string golden;  ///< spaces are ignored
+  std::string golden;              ///< spaces are ignored
+  std::size_t optional_bytes = 0;  ///< at the end; the rest is valid without them
 };
 
 inline std::vector<protocol_sample> protocol_samples() {
@@ -29,6 +30,19 @@ inline std::vector<protocol_sample> protocol_samples() {
                        refused,          true};
   const std::string item_hex =
       "dc0012 03 01 02 a174a16b a173a172 a16e c40170 00a0 a177 a166 03 04 45a165 c3";
+  auto declare_shard =
+      command("declare_shard", declare_command{"\x80", {1, 4}}, "02", "c40180 0104");
+  declare_shard.optional_bytes = 2;
+  const shard_status sharded{.next_tick_ms = 0,
+                             .place = {9, 16},
+                             .outgoing = {1, 2},
+                             .oldest_outgoing_ms = 3,
+                             .outgoing_added = 4,
+                             .destinations = 0x0105,
+                             .held_until_ms = 5,
+                             .gaps = 6,
+                             .last_gap_ms = 7,
+                             .last_gap_from = 8};
   return {
       command("call", call_command{actor, "n", "\x80", "u", "i", {"0123456789abcdef", 2, 300}},
               "01",
@@ -41,6 +55,13 @@ inline std::vector<protocol_sample> protocol_samples() {
       command("resolve", resolve_command{9, true}, "06", "09 c3"),
       command("reset_time", reset_time_command{}, "07", ""),
       command("start", start_command{}, "08", ""),
+      declare_shard,
+      command("receive", receive_command{{1, 4}, 2, 3, 4, 5, {{7, 6, item}, {8, 7, {}}}}, "09",
+              ("0104 02 03 04 05 92 930706 91" + item_hex + "930807 90").c_str()),
+      command("acknowledge", acknowledge_command{{{1, 2}}}, "0a", "91 920102"),
+      command("hold", hold_command{}, "0b", ""),
+      command("release", release_command{}, "0c", ""),
+      command("resync", resync_command{3}, "0d", "03"),
       {"query", encode(actor_query{actor, "n", "\x80", "u"}), "0140 a174a16b a16e c40180 a175"},
       {"poll", encode(poll_query{actor, event_cursor{1, 2, 3}, 4, 5, 6}),
        "0141 a174a16b 91 93010203 9104 05 06"},
@@ -50,6 +71,8 @@ inline std::vector<protocol_sample> protocol_samples() {
       {"inspect", encode(inspect_query{actor}), "0145 a174a16b"},
       {"list_effects", encode(effects_query{1, 2}), "0146 01 02"},
       {"list_dead_letters", encode(dead_letters_query{1, 2}), "0147 01 02"},
+      {"list_channels", encode(channels_query{}), "0148"},
+      {"read_batches", encode(batches_query{{{1, 2}}}), "0149 91 920102"},
       {"call_reply", encode_reply(call_reply{false, refused, "v", {1, 2, 3}, 4, 5}),
        "c2 45a165 c40176 010203 04 05"},
       {"poll_reply", encode_reply(poll_reply{false, {{"v", {1, 2, 3}}}, {1, 2, 4}, 5}),
@@ -78,6 +101,15 @@ inline std::vector<protocol_sample> protocol_samples() {
       {"inspect_reply", encode_reply(inspect_reply{true, "\x80", 1, {item}, false}),
        "c3 c40180 01 91" + item_hex + "c2"},
       {"work_reply", encode_reply(work_reply{{item}, 5, true}), "91" + item_hex + "05 c3"},
+      {"shard_status", encode_reply(sharded),
+       "010000010000010000000000 0000 0000 0000 0000 0000 00 0910 0102 03 04 c4020501 05 06 07 08",
+       14},
+      {"receive_reply", encode_reply(receive_reply{1}), "01"},
+      {"acknowledge_reply", encode_reply(acknowledge_reply{true}), "c3"},
+      {"channels_reply", encode_reply(channels_reply{{0, 2}, {{1, 2, 3, 4, {5, 6}, 7, 8, 9}}}),
+       "0002 91 99 010203040506070809"},
+      {"batches_reply", encode_reply(batches_reply{1, {{2, "c", 3, {4, 5}}}}),
+       "01 91 95 02 c40163 03 0405"},
   };
 }
 

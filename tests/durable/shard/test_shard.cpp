@@ -38,16 +38,17 @@ class counting_batch final : public state_batch {
 }  // namespace
 
 test_shard::test_shard(shard_limits limits, std::shared_ptr<const app_definition> app,
-                       bool declares)
-    : limits_(limits) {
-  const declare_command declare{encode_schema(app->schema)};
+                       bool declares, std::uint32_t shard_index)
+    : limits_(limits), shard_index_(shard_index) {
+  const declare_command declare{encode_schema(app->schema), {shard_index, app->shard_count}};
   restart(std::move(app));
   if (declares && !apply(declare).success) throw std::runtime_error("declare failed");
 }
 
 void test_shard::restart(std::shared_ptr<const app_definition> app) {
   processor = std::make_unique<shard>(
-      std::move(app), [this](const commit_summary& latest) { summary = latest; }, limits_);
+      std::move(app), [this](const commit_summary& latest) { summary = latest; }, limits_,
+      shard_index_);
   processor->loaded(*state.view());
 }
 

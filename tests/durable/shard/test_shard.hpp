@@ -18,8 +18,8 @@ class test_shard {
  public:
   /// Declares the schema, unless told not to.
   explicit test_shard(shard_limits limits = {},
-                      std::shared_ptr<const app_definition> app = probe_app(),
-                      bool declares = true);
+                      std::shared_ptr<const app_definition> app = probe_app(), bool declares = true,
+                      std::uint32_t shard_index = 0);
 
   /// Starts this program on the same state.
   void restart(std::shared_ptr<const app_definition> app);
@@ -69,6 +69,7 @@ class test_shard {
 
  private:
   shard_limits limits_;
+  std::uint32_t shard_index_;
 };
 
 /// Gives `to` the state and the log position of `from`, as a backup or a lagging replica has them.

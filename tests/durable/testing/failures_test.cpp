@@ -110,7 +110,7 @@ TEST_CASE("actors that message each other without end starve no others and fill 
     REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}, {.timeout = 50ms}));
     const int before = std::exchange(hits, *sim.call(sim.ref<player>("b"), ring::count{}));
     CHECK(hits > before);
-    CHECK(sim.backup()->keys.size() <
+    CHECK(sim.backup()->shards[0]->keys.size() <
           (limits.message_bytes_hard + limits.dead_letter_bytes_max) / row_overhead_bytes);
   }
   CHECK(hits > 250);

@@ -12,9 +12,9 @@ namespace {
 
 /// Whether one of the first seeds finds this violation in a faulty shard.
 template <class Shard>
-bool finds(const std::string& violation) {
+bool finds(const std::string& violation, int shards = 1) {
   for (int seed = 1; seed <= 5; ++seed) {
-    const auto found = check_ring(with_limits<Shard>(seed, small_limits())).violations;
+    const auto found = check_ring(with_limits<Shard>(seed, small_limits()), shards).violations;
     if (found.contains(violation)) return true;
   }
   return false;
@@ -136,6 +136,48 @@ struct returns_only_the_last_event : shard {
   }
 };
 
+/// Changes each batch from another shard before it is handled.
+template <void (*Change)(receive_command&, const command&)>
+struct changes_batches : shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    auto sent = decode_command(entry.data.view()).value();
+    auto* received = std::get_if<receive_command>(&sent.command);
+    if (received == nullptr) return shard::apply(entry, batch);
+    const auto last = received->messages.back().sequence;
+    Change(*received, entry);
+    auto bytes = encode(sent.command);
+    set_stamp(bytes, sent.stamp);
+    shard::apply({entry.index, entry.term, raft::bytes(bytes), false, entry.version}, batch);
+    return reply::ok(encode_reply(receive_reply{last}));
+  }
+};
+
+void treat_as_new(receive_command& batch, const command& entry) {
+  auto sequence = entry.index.value() * page_items_max;
+  for (auto& message : batch.messages) message.sequence = ++sequence;
+  batch.received = 0;
+}
+
+void swap_ends(receive_command& batch, const command& /*entry*/) {
+  std::swap(batch.messages.front().item, batch.messages.back().item);
+}
+
+void drop_rarely(receive_command& batch, const command& entry) {
+  if (is_hit(entry, operation::receive)) batch.messages.pop_back();
+}
+
+void check_sharded_seed(int seed) {
+  CAPTURE(seed);
+  auto options = with_limits(seed, seed % 3 == 0 ? shard_limits{} : small_limits());
+  options.nodes = std::array{3, 6, 5, 4}[seed % 4];
+  options.zones = 3;
+  options.replicas = 3;
+  const auto checked = check_ring(options, seed % 2 == 0 ? 2 : 4);
+  CHECK(checked.violations == std::set<std::string>{});
+  CHECK(checked.steps == 48);
+}
+
 void check_seed(int seed) {
   CAPTURE(seed);
   auto options = with_limits(seed, seed % 4 == 0 ? shard_limits{} : small_limits());
@@ -153,6 +195,20 @@ TEST_CASE("actors keep all their guarantees under random faults") {
 
 TEST_CASE("actors keep all their guarantees with 1,000 more seeds", "[.long]") {
   check_seed(GENERATE(range(9, 1009)));
+}
+
+TEST_CASE("actors keep all their guarantees across shards under random faults") {
+  check_sharded_seed(GENERATE(range(1, 7)));
+}
+
+TEST_CASE("actors keep all their guarantees across shards with 500 more seeds", "[.long]") {
+  check_sharded_seed(GENERATE(range(7, 507)));
+}
+
+TEST_CASE("the ring check finds a shard that repeats or reorders or loses another's messages") {
+  CHECK(finds<changes_batches<treat_as_new>>("messages: repeated", 2));
+  CHECK(finds<changes_batches<swap_ends>>("responses: out of order", 2));
+  CHECK(finds<changes_batches<drop_rarely>>("responses: lost", 2));
 }
 
 TEST_CASE("the same seed gives the same simulation, and another seed another") {

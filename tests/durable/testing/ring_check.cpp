@@ -12,9 +12,12 @@ using namespace std::chrono_literals;
 
 class ring_run {
  public:
-  explicit ring_run(const troupe::testing::simulation_options& options)
-      : sim_(ring::ring_app(), options) {
+  ring_run(const troupe::testing::simulation_options& options, int shards)
+      : sim_(ring::ring_app().shards(shards), options) {
     sim_.stub<ring::job>(&ring::run_job);
+    for (int n = 1; shards > 1 && sim_.shard_of(member(0)) == sim_.shard_of(member(1)); ++n) {
+      keys_[1] = std::to_string(n);
+    }
   }
 
   ring_result run() {
@@ -33,6 +36,9 @@ class ring_run {
     expect(left.timers == 0 && left.dead_letters == 0, "queues: do not drain");
     for (int i = 0; i < size; ++i) check_outcome(i);
     expect(std::ssize(sim_.effects<ring::job>()) == result_.steps, "effects: keys are not stable");
+    for (int shard = 0; shard < sim_.shards(); ++shard) {
+      expect(sim_.status_of(shard).gaps == 0, "channels: report a gap");
+    }
     return result_;
   }
 
@@ -49,7 +55,7 @@ class ring_run {
     subscription watching;
   };
 
-  static std::string key(int i) { return std::to_string(i % size); }
+  [[nodiscard]] const std::string& key(int i) const { return keys_[i % size]; }
   ref<ring::member> member(int i) { return sim_.ref<ring::member>(key(i)); }
 
   void expect(bool holds, const std::string& violation) {
@@ -145,6 +151,7 @@ class ring_run {
     expect(!is_ordered || std::ranges::is_sorted(numbers), what + ": out of order");
   }
 
+  std::array<std::string, size> keys_{"0", "1"};
   ring_result result_;
   int in_flight_ = 0;
   troupe::testing::simulation sim_;
@@ -153,8 +160,8 @@ class ring_run {
 
 }  // namespace
 
-ring_result check_ring(const troupe::testing::simulation_options& options) {
-  return ring_run(options).run();
+ring_result check_ring(const troupe::testing::simulation_options& options, int shards) {
+  return ring_run(options, shards).run();
 }
 
 }  // namespace troupe::durable::scenarios

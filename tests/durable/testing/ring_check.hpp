@@ -18,6 +18,7 @@ struct ring_result {
   std::string trace;
 };
 
-ring_result check_ring(const troupe::testing::simulation_options& options);
+/// With several shards, every message crosses between two of them.
+ring_result check_ring(const troupe::testing::simulation_options& options, int shards = 1);
 
 }  // namespace troupe::durable::scenarios

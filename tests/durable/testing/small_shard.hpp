@@ -18,8 +18,8 @@ inline shard_limits small_limits() {
 /// `Shard` is shard or a subclass with its constructor.
 template <class Shard = shard>
 troupe::testing::simulation_options with_limits(std::uint64_t seed, const shard_limits& limits) {
-  return {.seed = seed, .make_shard = [limits](auto app, auto on_commit) {
-            return std::make_shared<Shard>(std::move(app), std::move(on_commit), limits);
+  return {.seed = seed, .make_shard = [limits](auto app, auto on_commit, auto index) {
+            return std::make_shared<Shard>(std::move(app), std::move(on_commit), limits, index);
           }};
 }
 

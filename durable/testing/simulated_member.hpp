@@ -1,5 +1,5 @@
-// simulated_node: one node of a simulation over all its restarts. Hosts the Raft core and connects
-// it to a disk, a replica and, on the leader of an app, a driver.
+// simulated_member: one node's member of one group, over all restarts. Hosts the Raft core and
+// connects it to a disk, a replica and, on the leader of a shard, a driver.
 //
 // A completion may be called inside any method, and must only add an event.
 #pragma once
@@ -18,26 +18,24 @@
 
 namespace troupe::durable {
 
-class simulated_node {
+class simulated_member {
  public:
   using duration = std::chrono::milliseconds;
 
-  simulated_node(simulated_cluster& cluster, int id, simulated_program program,
-                 checkpoint_ptr initial);
+  simulated_member(simulated_cluster& cluster, int id, std::uint32_t shard, checkpoint_ptr initial);
 
   void start();
   void kill();
-  /// These two need a node that is down.
-  void set_program(simulated_program program) { program_ = std::move(program); }
+  /// Needs a member that is down.
   void replace_disk(checkpoint_ptr initial) { disk_ = simulated_disk(std::move(initial)); }
-  void set_clock_offset(duration offset) { clock_offset_ = offset; }
 
   [[nodiscard]] bool is_running() const { return core_.has_value(); }
   /// The term in which the node believes that it leads, or none.
   [[nodiscard]] raft::term led_term() const;
   /// Whether it leads and has applied an entry of its term.
   [[nodiscard]] bool is_ready_leader() const;
-  [[nodiscard]] const simulated_program& program() const { return program_; }
+  [[nodiscard]] int id() const { return id_; }
+  [[nodiscard]] std::uint32_t shard() const { return shard_; }
   [[nodiscard]] checkpoint_ptr save() const { return replica_->save(); }
 
   // Inputs. A node that is down ignores them, or fails the request with unreachable.
@@ -59,6 +57,7 @@ class simulated_node {
     completion done;
   };
 
+  [[nodiscard]] const simulated_program& program() const;
   /// Gives the core the ticks that have passed. False if the node is down.
   bool advance();
   void handle(raft::output out);
@@ -72,9 +71,8 @@ class simulated_node {
 
   simulated_cluster& cluster_;
   int id_;
-  simulated_program program_;
+  std::uint32_t shard_;
   simulated_disk disk_;
-  duration clock_offset_{};
   std::uint64_t last_read_id_ = 0;
 
   // Lost in a crash.

@@ -1,4 +1,4 @@
-#include "durable/testing/simulated_node.hpp"
+#include "durable/testing/simulated_member.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -31,18 +31,22 @@ raft::unexpected<error> failed_with(const raft::refusal& refused) {
 
 }  // namespace
 
-simulated_node::simulated_node(simulated_cluster& cluster, int id, simulated_program program,
-                               checkpoint_ptr initial)
-    : cluster_(cluster), id_(id), program_(std::move(program)), disk_(std::move(initial)) {}
+simulated_member::simulated_member(simulated_cluster& cluster, int id, std::uint32_t shard,
+                                   checkpoint_ptr initial)
+    : cluster_(cluster), id_(id), shard_(shard), disk_(std::move(initial)) {}
 
-void simulated_node::start() {
+const simulated_program& simulated_member::program() const {
+  return cluster_.node(id_).program;
+}
+
+void simulated_member::start() {
   raft::core_options options;
   options.self = raft::node_id(id_);
   options.election_timeout_ticks = 100;
   options.heartbeat_ticks = 10;
   options.quiesce_after_ticks = 50;
   options.seed = cluster_.events().random();
-  replica_ = std::make_shared<simulated_replica>(cluster_, id_, program_,
+  replica_ = std::make_shared<simulated_replica>(cluster_, id_, shard_, program(),
                                                  [this] { return cluster_time_ms(); });
   replica_->load(*disk_.state());
   core_.emplace(options, disk_.restore());
@@ -52,7 +56,7 @@ void simulated_node::start() {
   wake();
 }
 
-void simulated_node::kill() {
+void simulated_member::kill() {
   driver_.reset();
   fail_proposals("the node failed");
   const auto lost = failed_with(error_code::unreachable, "the node failed");
@@ -63,19 +67,19 @@ void simulated_node::kill() {
   core_.reset();
 }
 
-raft::term simulated_node::led_term() const {
+raft::term simulated_member::led_term() const {
   return core_ && core_->soft().role == raft::role::leader ? core_->soft().term : raft::term{};
 }
 
-bool simulated_node::is_ready_leader() const {
+bool simulated_member::is_ready_leader() const {
   return !led_term().is_none() && replica_->applied().term == led_term();
 }
 
-void simulated_node::propose(const raft::bytes& data, std::optional<raft::term> expected_term,
-                             completion done) {
+void simulated_member::propose(const raft::bytes& data, std::optional<raft::term> expected_term,
+                               completion done) {
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
   std::string stamped(data.view());
-  if (program_.app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
+  if (program().app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
   const auto entry = versioned_command(cluster_.active_version(), stamped);
   if (const auto placed = core_->propose({&entry, 1}, expected_term)) {
     proposals_.emplace(placed->first, proposal{placed->term, std::move(done)});
@@ -85,7 +89,7 @@ void simulated_node::propose(const raft::bytes& data, std::optional<raft::term> 
   wake_after({});  // requests of the same millisecond share a batch
 }
 
-void simulated_node::query(raft::bytes request, consistency level, completion done) {
+void simulated_member::query(raft::bytes request, consistency level, completion done) {
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
   if (level == consistency::local) {
     replica_->serve(std::move(request), std::move(done));
@@ -98,26 +102,26 @@ void simulated_node::query(raft::bytes request, consistency level, completion do
   wake_after({});
 }
 
-void simulated_node::receive(raft::message m, checkpoint_ptr snapshot) {
+void simulated_member::receive(raft::message m, checkpoint_ptr snapshot) {
   if (!advance()) return;
   received_ = std::move(snapshot);
   core_->step(std::move(m));
   wake();
 }
 
-void simulated_node::snapshot_sent(raft::node_id to, bool has_arrived) {
+void simulated_member::snapshot_sent(raft::node_id to, bool has_arrived) {
   if (!advance()) return;
   core_->snapshot_finished(to, has_arrived);
   wake();
 }
 
-void simulated_node::link_changed(int peer) {
+void simulated_member::link_changed(int peer) {
   if (!advance()) return;
   core_->unreachable(raft::node_id(peer));
   wake();
 }
 
-bool simulated_node::advance() {
+bool simulated_member::advance() {
   if (!core_) return false;
   const auto ticks = (cluster_.events().now() - ticked_) / tick_length;
   if (ticks > 0) core_->tick(static_cast<std::uint32_t>(ticks));
@@ -125,7 +129,7 @@ bool simulated_node::advance() {
   return true;
 }
 
-void simulated_node::wake() {
+void simulated_member::wake() {
   if (!advance()) return;
   while (core_->has_output()) handle(core_->take_output());
   const auto until_tick =
@@ -133,7 +137,7 @@ void simulated_node::wake() {
   wake_after(std::min(until_tick, step_driver()));
 }
 
-void simulated_node::wake_after(duration delay) {
+void simulated_member::wake_after(duration delay) {
   const auto due = cluster_.events().now() + delay;
   if (due >= wake_at_) return;
   wake_at_ = due;
@@ -144,16 +148,16 @@ void simulated_node::wake_after(duration delay) {
   });
 }
 
-void simulated_node::handle(raft::output out) {
+void simulated_member::handle(raft::output out) {
   if (out.differs_at) cluster_.fail("the logs differ at entry " + to_string(*out.differs_at));
-  for (auto& m : out.messages) cluster_.send(std::move(m), disk_.state());
+  for (auto& m : out.messages) cluster_.send(shard_, std::move(m), disk_.state());
   if (out.write) {
     disk_.write(*out.write, received_);
     if (out.write->snapshot) {
       fail_proposals("a snapshot replaced the log");
       replica_->load(*disk_.state());
     }
-    for (auto& m : out.write->replies) cluster_.send(std::move(m), disk_.state());
+    for (auto& m : out.write->replies) cluster_.send(shard_, std::move(m), disk_.state());
     core_->log_stable(out.write->sequence);
   }
   for (const auto& wanted : out.fetches) core_->fetched(wanted, disk_.read(wanted));
@@ -177,12 +181,12 @@ void simulated_node::handle(raft::output out) {
   replica_->set_role(core_->soft(), is_ready);
   if (!is_ready) {
     driver_.reset();
-  } else if (program_.app && !driver_) {
-    driver_ = std::make_shared<simulated_driver>(cluster_, *this, program_.app);
+  } else if (program().app && !driver_) {
+    driver_ = std::make_shared<simulated_driver>(cluster_, *this, program().app);
   }
 }
 
-void simulated_node::apply(const raft::entries& committed) {
+void simulated_member::apply(const raft::entries& committed) {
   const auto results = replica_->apply(committed);
   core_->applied(committed.back()->index);
   for (std::size_t i = 0; i < committed.size(); ++i) {
@@ -201,13 +205,13 @@ void simulated_node::apply(const raft::entries& committed) {
   }
 }
 
-void simulated_node::fail_proposals(const char* why) {
+void simulated_member::fail_proposals(const char* why) {
   for (const auto& [index, waiting] : std::exchange(proposals_, {})) {
     waiting.done(failed_with(error_code::outcome_unknown, why));
   }
 }
 
-void simulated_node::serve_reads() {
+void simulated_member::serve_reads() {
   while (!confirmed_reads_.empty() &&
          confirmed_reads_.begin()->first <= replica_->applied().index) {
     auto ready = std::move(confirmed_reads_.extract(confirmed_reads_.begin()).mapped());
@@ -215,8 +219,8 @@ void simulated_node::serve_reads() {
   }
 }
 
-simulated_node::duration simulated_node::step_driver() {
-  if (!program_.app) return clock_interval;
+simulated_member::duration simulated_member::step_driver() {
+  if (!program().app) return clock_interval;
   const auto until_reading = clock_read_at_ + clock_interval - cluster_.events().now();
   if (!driver_ && until_reading > duration{}) return until_reading;
   const auto now_ms = cluster_time_ms();
@@ -225,14 +229,15 @@ simulated_node::duration simulated_node::step_driver() {
   return duration(std::min<std::uint64_t>(wake_ms - now_ms, clock_interval.count()));
 }
 
-std::uint64_t simulated_node::cluster_time_ms() {
+std::uint64_t simulated_member::cluster_time_ms() {
   clock_read_at_ = cluster_.events().now();
-  clock_inputs inputs{.voters = static_cast<std::size_t>(cluster_.size()),
+  const auto& voters = cluster_.members(shard_);
+  clock_inputs inputs{.voters = voters.size(),
                       .monotonic_ms = static_cast<std::uint64_t>(clock_read_at_.count()),
                       .shard_ms = replica_->status().now_ms};
-  for (int peer = 1; peer <= cluster_.size(); ++peer) {
+  for (const auto& [peer, member] : voters) {
     if (peer != id_ && !cluster_.is_connected(id_, peer)) continue;
-    const auto wall = cluster_.now() + cluster_.node(peer).clock_offset_;
+    const auto wall = cluster_.now() + cluster_.node(peer).clock_offset;
     inputs.wall_ms.push_back(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
   }
   return clock_.read(std::move(inputs)).time_ms;

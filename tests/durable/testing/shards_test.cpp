@@ -1,0 +1,297 @@
+// Scripted failures of apps with several shards.
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <set>
+
+#include "examples/bank/bank.hpp"
+#include "tests/durable/testing/ring_app.hpp"
+#include "tests/durable/testing/small_shard.hpp"
+
+namespace troupe::durable::scenarios {
+namespace {
+
+using namespace std::chrono_literals;
+using troupe::testing::simulation;
+using troupe::testing::simulation_options;
+
+template <class Actor>
+ref<Actor> actor_in(simulation& sim, int shard) {
+  for (int n = 0;; ++n) {
+    auto actor = sim.ref<Actor>(std::to_string(n));
+    if (sim.shard_of(actor) == shard) return actor;
+  }
+}
+
+/// A bank with one account of 1,000 in each shard.
+struct sharded_bank {
+  sharded_bank(int shards, const simulation_options& options)
+      : sim(bank::app().shards(shards), options) {
+    for (int i = 0; i < shards; ++i) {
+      accounts.push_back(actor_in<bank::account>(sim, i));
+      REQUIRE(sim.call(accounts[i], bank::deposit{1000}));
+    }
+  }
+
+  outcome<bank::cents> transfer(int from, int to, bank::cents amount = 1) {
+    return sim.call(accounts[from], bank::transfer{accounts[to].key(), amount});
+  }
+  bank::cents balance(int i) { return sim.call(accounts[i], bank::show{}).value(); }
+  bank::cents total() {
+    bank::cents sum = 0;
+    for (int i = 0; i < sim.shards(); ++i) sum += balance(i);
+    return sum;
+  }
+  /// One transfer after the other, in turn to each other account, until `is_busy` is false.
+  void keep_transferring(int from, int turn = 0) {
+    const int to = (from + 1 + turn % (sim.shards() - 1)) % sim.shards();
+    accounts[from].call(bank::transfer{accounts[to].key(), 1 + turn % 7}, {},
+                        [=, this](const auto&) {
+                          if (is_busy) keep_transferring(from, turn + 1);
+                        });
+  }
+
+  bool is_busy = true;
+  simulation sim;
+  std::vector<ref<bank::account>> accounts;
+};
+
+/// How many of three backups, taken during transfers, restore another total than the true one.
+template <class Shard>
+int inexact_backups(int shards, int seed, bool has_faults) {
+  sharded_bank b(shards, with_limits<Shard>(seed, {}));
+  for (int i = 0; i < shards; ++i) b.keep_transferring(i);
+  std::vector<simulation::backup_ptr> copies;
+  for (int i = 0; i < 3; ++i) {
+    if (has_faults) b.sim.random_faults(200ms);
+    b.sim.heal();
+    b.sim.run_for(50ms);
+    copies.push_back(b.sim.backup());
+  }
+  b.is_busy = false;
+  b.sim.run_for(15s);
+  REQUIRE(b.sim.drain());
+  CHECK(b.total() == bank::cents{1000} * shards);
+  return static_cast<int>(std::ranges::count_if(copies, [&](const auto& copy) {
+    b.sim.restore(copy);
+    b.sim.start_app();
+    REQUIRE(b.sim.drain());
+    std::uint64_t gaps = 0;
+    for (int i = 0; i < shards; ++i) gaps += b.sim.status_of(i).gaps;
+    return b.total() != bank::cents{1000} * shards || gaps != 0;
+  }));
+}
+
+struct ignores_holds : shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    if (operation_of(entry.data.view()) == operation::hold) return reply::ok();
+    return shard::apply(entry, batch);
+  }
+};
+
+/// So that the condition always seems to hold.
+struct ignores_holds_and_hides_channels : ignores_holds {
+  using ignores_holds::ignores_holds;
+  [[nodiscard]] reply query(std::string_view request, const state_view& view) const override {
+    if (operation_of(request) != operation::list_channels) return shard::query(request, view);
+    return reply::ok(encode_reply(channels_reply{}));
+  }
+};
+
+struct volley {
+  std::string other;
+  int copies = 1;
+  int left = 0;
+  TROUPE_FIELDS(volley, other, copies, left)
+};
+
+struct flooder {
+  int hits = 0;
+  TROUPE_FIELDS(flooder, hits)
+  using api = list<volley, ring::count>;
+
+  void on(context& c, const volley& m) {
+    ++hits;
+    for (int i = 0; m.left > 0 && i < m.copies; ++i) {
+      c.send<flooder>(m.other, volley{c.key(), 1, m.left - 1});
+    }
+  }
+  int on(const context& /*c*/, ring::count /*m*/) const { return hits; }
+};
+
+}  // namespace
+
+TEST_CASE("messages cross shards once and in order if either leader fails during the delivery") {
+  const bool is_killed = GENERATE(true, false);
+  const int failing = GENERATE(0, 1);
+  const int offset_ms = GENERATE(0, 4, 8);
+  CAPTURE(is_killed, failing, offset_ms);
+  simulation sim(ring::ring_app().shards(2), with_limits(offset_ms, small_limits()));
+  sim.stub<ring::job>(&ring::run_job);
+  const auto sender = actor_in<ring::member>(sim, 0);
+  const auto receiver = actor_in<ring::member>(sim, 1);
+  REQUIRE(sim.call(sender, ring::step{receiver.key()}));
+  int acknowledged = 1;
+  for (int i = 1; i < 8; ++i) {
+    sender.call(ring::step{receiver.key()}, {}, [&](const auto& r) { acknowledged += r ? 1 : 0; });
+  }
+  REQUIRE(sim.run_until([&] { return acknowledged == 8; }, 5s));
+  sim.run_for(1ms * offset_ms);
+  is_killed ? sim.kill(sim.leader(failing)) : sim.isolate(sim.leader(failing));
+  sim.run_for(3s);
+  sim.heal();
+  REQUIRE(sim.drain());
+  const std::vector all{1, 2, 3, 4, 5, 6, 7, 8};
+  CHECK(*sim.call(receiver, ring::recall{"messages"}) == all);
+  CHECK(*sim.call(sender, ring::recall{"responses"}) == all);
+}
+
+TEST_CASE("two shards that flood each other lose nothing and do not deadlock") {
+  simulation sim(app("flood").actors<flooder>().shards(2),
+                 with_limits(1, {.entry_handlers_max = 8, .message_bytes_soft = 1'000}));
+  const auto a = actor_in<flooder>(sim, 0);
+  const auto b = actor_in<flooder>(sim, 1);
+  int accepted = 0;
+  int rejected = 0;
+  const auto count = [&](const auto& r) {
+    ++(r ? accepted : rejected);
+    CHECK((r || r.error().code == error_code::overloaded));
+  };
+  for (int i = 0; i < 10; ++i) {
+    a.call(volley{b.key(), 30, 5}, {}, count);
+    b.call(volley{a.key(), 30, 5}, {}, count);
+    sim.run_for(100ms);
+  }
+  REQUIRE(sim.run_until([&] { return accepted + rejected == 20; }, 1min));
+  REQUIRE(sim.drain());
+  CHECK(rejected > 0);
+  CHECK(accepted >= 2);
+  CHECK(*sim.call(a, ring::count{}) + *sim.call(b, ring::count{}) == accepted * (1 + 30 * 5));
+}
+
+TEST_CASE("a shard that is down for two days loses nothing and delays no other") {
+  auto options = with_limits(1, {.message_bytes_soft = 1'000});
+  options.nodes = 9;
+  options.replicas = 3;
+  sharded_bank b(4, options);
+  // Four shards of three replicas on nine nodes: some shard shares no node with two others.
+  const auto is_apart = [&](int down, int other) {
+    const auto nodes = b.sim.replicas_of(down);
+    const auto others = b.sim.replicas_of(other);
+    return std::ranges::find_first_of(nodes, others) == nodes.end();
+  };
+  REQUIRE((is_apart(1, 0) && is_apart(1, 2)));
+  for (const int node : b.sim.replicas_of(1)) b.sim.kill(node);
+
+  int queued = 0;
+  for (int hours = 2; hours <= 48; hours += 2) {
+    for (int node = 1; node <= 9; ++node) b.sim.set_clock_offset(node, 1h * hours);
+    b.sim.run_for(1s);
+    const auto sent = b.transfer(0, 1);
+    queued += sent ? 1 : 0;
+    CHECK((sent || sent.error().code == error_code::overloaded));
+    REQUIRE(b.transfer(0, 2));
+    const auto has_arrived = [hours](bank::cents balance) { return balance == 1000 + hours / 2; };
+    REQUIRE(b.sim.wait_until(b.accounts[2], bank::show{}, has_arrived, 200ms));
+  }
+  CHECK((queued > 5 && queued < 24));
+  const auto status = b.sim.status_of(0);
+  CHECK(std::chrono::milliseconds(status.now_ms - status.oldest_outgoing_ms) >= 46h);
+  b.sim.heal();
+  REQUIRE(b.sim.drain());
+  CHECK(b.balance(1) == 1000 + queued);
+  CHECK(b.total() == 4000);
+}
+
+TEST_CASE("every shard survives the loss of a zone") {
+  sharded_bank b(8, {.nodes = 7, .zones = 3, .replicas = 3});
+  for (int shard = 0; shard < 8; ++shard) {
+    std::multiset<int> zones;
+    for (const int node : b.sim.replicas_of(shard)) zones.insert(b.sim.zone_of(node));
+    CHECK(zones == std::multiset{1, 2, 3});
+  }
+  CHECK(b.sim.nodes_in_zone(1) == std::vector{1, 4, 7});
+  b.sim.kill_zone(1);
+  for (int i = 0; i < 8; ++i) {
+    REQUIRE(b.transfer(i, (i + 1) % 8, 1 + i));
+    CHECK(b.sim.zone_of(b.sim.leader_of(b.accounts[i])) != 1);
+  }
+  REQUIRE(b.sim.drain());
+  CHECK(b.balance(0) == 1007);
+  CHECK(b.total() == 8000);
+}
+
+TEST_CASE("idle shards write nothing") {
+  sharded_bank b(2, {.repeats = false});
+  REQUIRE(b.transfer(0, 1));
+  REQUIRE(b.sim.drain());
+  const auto positions = [&] { return b.sim.status_of(0).position + b.sim.status_of(1).position; };
+  const auto before = positions();
+  b.sim.run_for(1min);
+  CHECK(positions() == before);
+}
+
+TEST_CASE("backups of several shards during transfers and faults restore the exact total") {
+  CHECK(inexact_backups<shard>(4, GENERATE(1, 2), true) == 0);
+}
+
+TEST_CASE("a backup of shards that ignore the hold either fails or is exact") {
+  int inexact = 0;
+  try {
+    inexact = inexact_backups<ignores_holds>(2, 1, false);
+  } catch (const troupe::testing::failure& e) {
+    CHECK_THAT(e.what(), Catch::Contains("disagreed"));
+  }
+  CHECK(inexact == 0);
+}
+
+TEST_CASE("the backup check finds a backup that violates the channel condition") {
+  CHECK(inexact_backups<ignores_holds_and_hides_channels>(2, 1, false) > 0);
+}
+
+TEST_CASE("deliveries resume if a backup never releases its hold") {
+  sharded_bank b(2, {});
+  const auto client = b.sim.shard_group(1);
+  REQUIRE(b.sim.await(client.propose(encode(hold_command{}))));
+  REQUIRE(b.transfer(0, 1));
+  b.sim.run_for(9s);
+  CHECK(b.balance(1) == 1000);
+  b.sim.run_for(4s);
+  CHECK(b.balance(1) == 1001);
+}
+
+TEST_CASE("after a rescue of the sender or the receiver later messages arrive and a gap shows") {
+  const int rescued = GENERATE(0, 1);
+  const bool is_idle = GENERATE(false, true);
+  CAPTURE(rescued, is_idle);
+  sharded_bank b(2, {.repeats = false});
+  REQUIRE(b.transfer(0, 1, 1));
+  REQUIRE(b.sim.drain());
+  b.sim.run_for(1s);
+  b.sim.isolate(3);
+  b.sim.run_for(5s);
+  REQUIRE(b.transfer(0, 1, 10));
+  REQUIRE(b.sim.drain());
+  b.sim.rescue(rescued, 3);
+  b.sim.heal();
+  // A backup must not wait for traffic to repair the channel.
+  if (is_idle) static_cast<void>(b.sim.backup());
+  CHECK(b.sim.status_of(1).gaps == (is_idle ? 1 : 0));
+  REQUIRE(b.transfer(0, 1, 100));
+  REQUIRE(b.sim.drain());
+  CHECK(b.balance(1) == (rescued == 0 ? 1111 : 1101));
+  CHECK(b.sim.status_of(1).gaps == 1);
+}
+
+TEST_CASE("a simulation says what is wrong with its zones and replicas and shards") {
+  using Catch::Contains;
+  CHECK_THROWS_WITH(simulation(bank::app(), {.zones = 4}), Contains("zones is 4"));
+  CHECK_THROWS_WITH(simulation(bank::app(), {.replicas = 5}), Contains("replicas is 5"));
+  simulation sim(bank::app().shards(2));
+  CHECK_THROWS_WITH(sim.kill_zone(2), Contains("no zone 2"));
+  CHECK_THROWS_WITH(sim.leader(2), Contains("no shard 2"));
+  CHECK_THROWS_WITH(sim.upgrade(1, bank::app()), Contains("shards cannot change"));
+  CHECK_THROWS_WITH(sim.restore(simulation(bank::app()).backup()), Contains("number of shards"));
+}
+
+}  // namespace troupe::durable::scenarios
