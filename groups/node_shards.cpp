@@ -11,10 +11,11 @@
 namespace troupe {
 namespace {
 
-/// Initial voters are named with their storage IDs, so such a replica has lost nothing.
-groups::replica_start start_of_shard(const raft::configuration& initial) {
+/// Initial voters are named with their storage IDs, so such a replica has lost nothing, unless the
+/// data directory is a copy from before the shard's first entry.
+groups::replica_start start_of_shard(const raft::configuration& initial, bool is_copy) {
   if (initial.voters.empty()) return {};
-  return {.initial = initial, .may_have_lost_all = false, .joins_first_election = true};
+  return {.initial = initial, .may_have_lost_all = is_copy, .joins_first_election = true};
 }
 
 }  // namespace
@@ -38,7 +39,7 @@ error node::internals::add_app(groups::app_spec app) {
 void node::internals::start_replica_keeper() {
   class host : public groups::replica_host {
    public:
-    explicit host(internals& node) : node_(node) {}
+    host(internals& node, bool is_copy) : node_(node), is_copy_(is_copy) {}
 
     void read_directory(const std::function<void(const placement::directory&)>& reader) override {
       node_.cluster->read(reader);
@@ -55,7 +56,8 @@ void node::internals::start_replica_keeper() {
       const auto app = node_.apps->find(shard.app);
       node_.monitors->declare(id, {app->versions.first, app->versions.last});
       node_.nodes_->set_founding(
-          id, {.start = start_of_shard(shard.initial), .is_founded = true, .is_shard = true});
+          id,
+          {.start = start_of_shard(shard.initial, is_copy_), .is_founded = true, .is_shard = true});
       auto spec = app->make_replica(shard.shard, id);
       spec.name = shard.name();
       spec.id = id;
@@ -71,10 +73,12 @@ void node::internals::start_replica_keeper() {
 
    private:
     internals& node_;
+    const bool is_copy_;  ///< at the start: the mark ends when the copied groups have caught up
   };
+  const bool is_copy = nodes_->copied().origin != raft::log_origin::own;
   replicas = std::make_shared<groups::replica_keeper>(
       groups::shard_replicas::parts{facts->self, facts->birth, log, states,
-                                    std::make_shared<host>(*this)},
+                                    std::make_shared<host>(*this, is_copy)},
       cluster, fatal);
 }
 
