@@ -95,7 +95,10 @@ void add_progress(json& m, const raft::core_status& core, raft::node_id id) {
     m["match"] = p.match.value();
     m["next"] = p.next.value();
     m["state"] = name_of(p.state);
-    m["active"] = p.recently_active;
+    // A group quiesces only once all followers have agreed, but a quorum check in between resets
+    // the flag, and no heartbeat follows to set it.
+    m["active"] =
+        p.recently_active || (core.quiesced && p.state == raft::progress_state::replicate);
   }
 }
 

@@ -63,6 +63,16 @@ std::string complaint_about_change(running_server& s, const std::string& change)
 
 }  // namespace
 
+TEST_CASE("a follower that has agreed to quiesce is shown as active") {
+  running_server s;
+  auto g = leader_in_joint_phase();
+  g.core.progress[0].recently_active = false;
+  g.core.quiesced = GENERATE(false, true);
+  show(s, g);
+  const auto at = s.get(target).body.find(R"("state":"replicate","active":true)");
+  CHECK((at != std::string::npos) == g.core.quiesced);
+}
+
 TEST_CASE("members are listed with their roles and, on the leader, how far they are") {
   running_server s;
   show(s, leader_in_joint_phase());

@@ -53,9 +53,11 @@ void scrape(const std::function<std::string()>& ask, examined_node& into) {
 }
 
 /// Each quorum check resets the members' `active` flags until the next heartbeat, so a member
-/// counts as unresponsive only if every look shows it so.
+/// counts as unresponsive only if every look shows it so. A leader elected during the last looks
+/// has had no time to hear from its members.
 json groups_at_several_looks(const std::function<json()>& look) {
   std::set<std::pair<std::string, std::string>> responsive;
+  std::map<std::pair<std::string, std::string>, int> silent_looks;
   for (int looks = 1;; ++looks) {
     auto groups = look();
     bool has_unresponsive = false;
@@ -63,6 +65,10 @@ json groups_at_several_looks(const std::function<json()>& look) {
       for (auto& m : g.at("members")) {
         const std::pair member(cell(g.at("name")), cell(m.at("id")));
         if (m.at("active") == true) responsive.insert(member);
+        if (m.at("active") == false && ++silent_looks[member] < looks_max / 2 &&
+            looks == looks_max) {
+          responsive.insert(member);
+        }
         if (responsive.contains(member)) m["active"] = true;
         has_unresponsive = has_unresponsive || m.at("active") == false;
       }
