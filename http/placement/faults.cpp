@@ -9,7 +9,8 @@ namespace troupe::http {
 placement_faults::placement_faults(const placement::directory& state) : state_(&state) {
   std::set<std::string_view> zones;
   for (const auto& [id, node] : state.nodes) {
-    if (!node.is_down() && !node.is_draining) zones.insert(node.description.zone);
+    if (node.has_registered() && !node.is_down() && !node.is_draining)
+      zones.insert(node.description.zone);
   }
   usable_zones_ = zones.size();
 }
@@ -39,7 +40,7 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
 
 std::string_view state_of_node(const placement::directory& state,
                                const placement::node_record& node, std::uint64_t now_ms) {
-  if (!node.is_down()) return "up";
+  if (!node.is_down()) return node.has_registered() ? "up" : "joining";
   return state.is_lost(node, now_ms) ? "lost" : "down";
 }
 

@@ -29,7 +29,7 @@ class placement_faults {
   std::size_t usable_zones_ = 0;
 };
 
-/// "up", "down" or "lost".
+/// "joining", "up", "down" or "lost".
 std::string_view state_of_node(const placement::directory& state,
                                const placement::node_record& node, std::uint64_t now_ms);
 /// 0 if the group is not moving.

@@ -4,7 +4,8 @@ import json
 import re
 import unittest
 
-from cluster import Cluster
+from accounts_test import AUTH, ask, log_in
+from cluster import Cluster, free_port
 from ctl import ctl
 from faulty_cluster import request
 from metrics_test import scraped
@@ -66,6 +67,9 @@ class CtlPlacementTest(unittest.TestCase):
         cluster.wait_converged()
         self.assertIn("add a node", self.rejected("member", "remove", 3))
         self.assertFalse(any(node["draining"] for node in cluster.placement()["nodes"]))
+        cluster.ctl("member", "add", 9, f"127.0.0.1:{free_port()}")
+        self.assertRegex(cluster.ctl("placement", "show"), r"\n +9 .* (joining|down)\n")
+        cluster.ctl("member", "remove", 9)
         self.assertIn("group move", self.rejected("member", "demote", 3))
 
         cluster.ctl("placement", "pause")
@@ -109,7 +113,9 @@ class CtlPlacementTest(unittest.TestCase):
         self.assertRegex(cluster.ctl("app", "list", at=alone), rf"bank +1 +{len(ACCOUNTS)} ")
         top = cluster.ctl("top", "--interval", 0.1, "--screens", 1, "--groups", 2)
         self.assertRegex(top, r"LEADER\n.*\n.*\nand \d+ more")
-        cluster.ctl("group", "pin", "bank:1", 1, at=alone)
+        cluster.ctl("group", "pin", "bank", 1, at=alone)
+        wait_until(lambda: all(cluster.node(1).group(shard)["version"]["pinned"] == 1
+                               for shard in shards), "the pins")
         to = cluster.shard_groups()["bank:1"]["leader"] % 3 + 1
         cluster.ctl("leader", "transfer", "bank:1", "--to", to, at=alone)
         wait_until(lambda: cluster.shard_groups()["bank:1"]["leader"] == to, "the transfer")
@@ -190,6 +196,23 @@ class CtlPlacementTest(unittest.TestCase):
             reply = request(cluster.nodes[0], method, "/admin/v1/" + path, body)
             self.assertEqual(reply.status, status, (line, body, reply.body))
         self.assertEqual(cluster.placement()["mode"], "disabled")
+
+    def test_only_administrators_see_and_change_placement(self):
+        cluster = self.enterContext(Cluster(1, AUTH))
+        cluster.start()
+        node, = cluster.nodes
+        ask(node, "POST", "/nacos/v1/auth/users/admin", "password=secret")
+        admin = wait_until(lambda: log_in(node, "nacos", "secret"), "the administrator")
+        ask(node, "POST", "/nacos/v1/auth/users", "username=ann&password=other", accessToken=admin)
+        user = wait_until(lambda: log_in(node, "ann", "other"), "the user")
+        for line in ("GET placement", "GET placement/plan", "POST placement/enable",
+                     "GET nodes/1/can-stop", "POST nodes/1/drain", "DELETE nodes/1",
+                     "POST groups/kv/move", "DELETE apps/bank"):
+            method, path = line.split()
+            reply = ask(node, method, "/admin/v1/" + path, accessToken=user)
+            self.assertEqual(reply.status, 403, line)
+        shown = ctl(node.http_address, "--token", admin, "placement", "show")
+        self.assertIn(b"placement is disabled", shown.stdout)
 
     def test_can_stop_works_without_a_directory(self):
         cluster = self.enterContext(Cluster(3, ["--level-max", "1"]))

@@ -19,6 +19,7 @@ const TERMS = {
   disabled: "placement.disabled",
   running: "placement.running",
   paused: "placement.paused",
+  joining: "placement.joining",
   up: "placement.up",
   down: "placement.down",
   lost: "placement.lost",

@@ -421,6 +421,7 @@ export const chinese = {
   "placement.paused": "已暂停",
   "placement.disabledWhy": "每个节点都持有全部分片。要把分片分散到各节点，请运行：",
   "placement.stale": "目录组没有多数派，此视图可能已过时，也无法迁移任何副本。",
+  "placement.joining": "正在加入",
   "placement.up": "在线",
   "placement.down": "离线",
   "placement.lost": "已丢失",

@@ -420,6 +420,7 @@ export const english = {
   "placement.paused": "paused",
   "placement.disabledWhy": "Every node holds every shard. To spread the shards over the nodes:",
   "placement.stale": "The directory has no quorum, so this view may be out of date and nothing can move.",
+  "placement.joining": "joining",
   "placement.up": "up",
   "placement.down": "down",
   "placement.lost": "lost",

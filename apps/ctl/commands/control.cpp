@@ -3,6 +3,7 @@
 #include <string>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/placement/placed_groups.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -15,21 +16,44 @@ struct control_arguments {
   std::uint64_t node = 0;
 };
 
+raft::expected<nlohmann::json, failure> send_control(session& s, const std::string& group,
+                                                     const char* action,
+                                                     const nlohmann::json& body) {
+  return send_for_json(s, {"POST",
+                           group_target(group) + "/" + action,
+                           body.dump(),
+                           {{"Content-Type", "application/json"}}});
+}
+
 outcome post_control(session& s, const std::string& group, const char* action,
                      const nlohmann::json& body, const std::string& done) {
-  const auto answer = send_for_json(s, {"POST",
-                                        group_target(group) + "/" + action,
-                                        body.dump(),
-                                        {{"Content-Type", "application/json"}}});
+  const auto answer = send_control(s, group, action, body);
   if (!answer) return raft::unexpected<failure>(answer.error());
   return report(s, *answer, "group " + group + ": " + done);
 }
 
+/// The name of an app with several shards stands for all of them.
 outcome pin_version(session& s, const control_arguments& a) {
-  return post_control(s, a.group, "pin", {{"version", a.version}},
-                      a.version == 0
-                          ? "not pinned; the highest version that all nodes support becomes active"
-                          : "no version above " + std::to_string(a.version) + " becomes active");
+  const nlohmann::json body{{"version", a.version}};
+  const auto done = a.version == 0
+                        ? "not pinned; the highest version that all nodes support becomes active"
+                        : "no version above " + std::to_string(a.version) + " becomes active";
+  auto pinned = post_control(s, a.group, "pin", body, done);
+  if (pinned || pinned.error().code != "unknown_group") return pinned;
+  const auto placement = read_placement(s);
+  if (placement.is_null()) return pinned;
+  nlohmann::json accepted;
+  for (const auto& shard : placement.at("groups")) {
+    if (shard.at("app") != a.group) continue;
+    const auto answer = send_control(s, shard.at("name"), "pin", body);
+    if (!answer) {
+      auto failed = answer.error();
+      failed.message = cell(shard.at("name")) + ": " + failed.message + ". Repeat the command";
+      return raft::unexpected(std::move(failed));
+    }
+    accepted = *answer;
+  }
+  return accepted.is_null() ? pinned : report(s, accepted, "app " + a.group + ": " + done);
 }
 
 outcome skip_entry(session& s, const control_arguments& a) {
@@ -53,11 +77,12 @@ void add_control_commands(CLI::App& group, command& selected) {
     return added;
   };
   const auto [pin, pinned] =
-      add("pin", "prevent a group from activating a newer processor version", pin_version);
+      add("pin", "prevent a group, or all shards of an app, from activating a newer version",
+          pin_version);
   pin->add_option("version", pinned->version, "the highest version that may become active")
       ->required()
       ->check(CLI::Range(std::uint32_t{1}, UINT32_MAX));
-  add("unpin", "allow a group to activate newer processor versions again", pin_version);
+  add("unpin", "allow a group or app to activate newer versions again", pin_version);
 
   const auto [skip, skipped] =
       add("skip", "discard a command that crashes the processor, on every replica", skip_entry);

@@ -48,8 +48,9 @@ void check_directory_quorum(const cluster_picture& cluster, findings& out) {
 }
 
 void check_redundancy(const nlohmann::json& placement, findings& out) {
-  const auto down =
-      placed_nodes_where(placement, [](const auto& node) { return node.at("state") != "up"; });
+  const auto down = placed_nodes_where(placement, [](const auto& node) {
+    return node.at("state") == "down" || node.at("state") == "lost";
+  });
   std::set<nlohmann::json> running_apps;  // the others are reported as unregistered
   for (const auto& app : placement.at("apps")) {
     if (!app.at("nodes").empty()) running_apps.insert(app.at("name"));
@@ -65,12 +66,9 @@ void check_redundancy(const nlohmann::json& placement, findings& out) {
                                       "; only if that data is permanently lost: troupectl rescue"});
   }
   if (const auto groups = resting_groups_with(placement, "missing_replica"); !groups.empty()) {
-    const auto after = std::to_string(placement.at("repair_after_ms").get<std::uint64_t>() / 1'000);
+    const auto start = down.empty() ? "" : "start " + node_names(down) + "; or, ";
     out.push_back({"replica", "groups with a missing replica: " + first_few(groups),
-                   (down.empty() ? ""
-                                 : "start " + node_names(down) + ", or wait " + after +
-                                       " s for the repair; ") +
-                       "to see what the planner waits for: troupectl placement plan"});
+                   start + "to see what the repair waits for: troupectl placement plan"});
   }
   const auto stuck = placed_groups_where(placement, [&down](const nlohmann::json& group) {
     const auto& move = group.at("move");
@@ -161,7 +159,7 @@ void check_unknown_replicas(const cluster_picture& cluster, findings& out) {
          node_name(node->id) +
              " keeps replicas that the directory does not place there: " + first_few(names),
          "keep its data directory, which may have the only copy; if the directory lost "
-         "entries in a rescue, adopt them: troupectl rescue"});
+         "entries in a rescue, adopt them: troupectl rescue --adopt"});
   }
 }
 
