@@ -110,7 +110,14 @@ error member::objection_of_placement(const codec::membership_request& wanted) co
                            c.kind == raft::change_kind::add_learner && !c.address.empty();
     return c.kind == raft::change_kind::update || adds_node || (is_left_alone && keeps_members);
   });
-  if (is_allowed) return {};
+  const bool leads = core_->soft().role == raft::role::leader;
+  if (is_allowed && (!leads || core_->status().peers_applied)) return {};
+  if (is_allowed) {
+    // The entry must carry the newest generation, which is known only then.
+    return {error_code::change_pending,
+            "group '" + spec_.name + "': the last membership change is not applied yet",
+            {}};
+  }
   return {error_code::refused,
           "group '" + spec_.name + "': placement is enabled, so the directory decides its " +
               "members; use troupectl group move" +
