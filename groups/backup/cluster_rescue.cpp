@@ -81,7 +81,9 @@ rescue_result cluster_rescue::rescue_here(const std::string& group, std::string 
 rescue_result cluster_rescue::rescue_group(const std::string& group, const std::string& plan) {
   const auto view = rescue_here(group, {});
   const bool is_due = view && view->quorum == quorum_state::lost && view->plan == plan;
-  if (is_due && directory_ && group != codec::directory_group_name) {
+  const auto entry = node_->inside().groups->find(group);
+  const bool has_directory = directory_ && entry && entry->level() >= codec::group_level::third;
+  if (is_due && has_directory && group != codec::directory_group_name) {
     if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
   }
   return rescue_here(group, plan);

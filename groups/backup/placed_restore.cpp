@@ -55,10 +55,10 @@ error placed_restore::objection_to(const std::vector<std::string>& groups, bool 
               {}};
     }
   }
-  if (replace) return {};
   std::vector<pending_call> checks;
   for (const auto& [id, names] : *shares) {
-    checks.push_back(calls_.start(id, {{{"ask", "check"}, {"groups", names}}}));
+    checks.push_back(
+        calls_.start(id, {{{"ask", "check"}, {"groups", names}, {"replace", replace}}}));
   }
   for (auto& check : checks) {
     if (const auto reply = check.wait(); !reply) return reply.error();
@@ -170,7 +170,15 @@ call_result placed_restore::answer(const call_message& request) {
   }
   if (ask == "commit") return reply_with(own_share_.commit());
   const auto groups = fields.value("groups", std::vector<std::string>{});
-  if (ask == "check") return reply_with(own_share_.objection_to(groups, false));
+  if (ask == "check") {
+    for (const auto& name : groups) {
+      if (const auto entry = node_->inside().groups->find(name); entry && !entry->is_stand_in()) {
+        continue;
+      }
+      return reply_with({error_code::refused, "it does not run group " + name + " yet", {}});
+    }
+    return reply_with(own_share_.objection_to(groups, fields.at("replace") == true));
+  }
   const auto backup = fields.at("backup").get<std::string>();
   if (ask == "begin") {
     const auto begun = own_share_.begin({backup, groups, true});

@@ -156,8 +156,27 @@ TEST_CASE("backup: unregistered groups are listed in a field that older readers 
 
 TEST_CASE("backup: a newer format is rejected with its version number") {
   auto file = saved();
-  file[11] = 2;
-  CHECK(read(file).find("has format 2, and this program reads up to 1") != std::string::npos);
+  file[11] = 3;
+  CHECK(read(file).find("has format 3, and this program reads up to 2") != std::string::npos);
+}
+
+TEST_CASE("backup: an app with shards makes it format 2, which lists the app after the groups") {
+  const backup_head sharded{0, "c", "1", {"b:0", "b:1"}, {}, {{"b", 2, 7}}};
+  const auto file = backup_writer().begin(sharded);
+  CHECK(hex(file.substr(0, file.size() - 8)) ==
+        "54524f555045424b00000002"
+        "6200000035000000000000000000000001630000000131"
+        "0000000200000003623a3000000003623a31"
+        "0000000100000001620000000200000007");
+  CHECK(*backup_reader(bytes_of(file)).begin() == sharded);
+}
+
+TEST_CASE("backup: a shard that belongs to no listed app is rejected") {
+  for (const auto& invalid :
+       {backup_head{0, "c", "1", {"b:0"}}, backup_head{0, "c", "1", {"b:2"}, {}, {{"b", 2, 1}}},
+        backup_head{0, "c", "1", {"b:0"}, {}, {{"b", UINT32_MAX, 1}}}}) {
+    CHECK(read(backup_writer().begin(invalid)).find("invalid header") != std::string::npos);
+  }
 }
 
 }  // namespace troupe::codec::backup_format_test

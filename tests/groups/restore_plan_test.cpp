@@ -47,6 +47,40 @@ std::vector<std::string> due(const groups::restore_plan& plan, const node_status
 
 }  // namespace
 
+TEST_CASE("restore plan: an app needs all its shards, their count and a supported version") {
+  placement::directory cluster;
+  cluster.apps["bank"] = {"bank", 2, 3};
+  cluster.nodes[node(1)].description.supported["bank"] = {2, 3};
+  cluster.nodes[node(2)] = {};
+  const auto objection = [&](const std::vector<std::string>& saved, std::uint32_t count,
+                             std::uint32_t version) {
+    return groups::check_apps(cluster, saved, {{"bank", count, version}}).message;
+  };
+  CHECK(objection({"kv"}, 4, 1).empty());
+  CHECK(objection({"bank:0", "bank:1", "kv"}, 2, 2).empty());
+  CHECK(objection({"bank:1", "bank:1"}, 2, 2).find("all of its 2 shards") != std::string::npos);
+  CHECK(objection({"bank:0", "bank:1"}, 4, 2).find("shard count 4") != std::string::npos);
+  for (const std::uint32_t version : {1, 4}) {
+    CHECK(objection({"bank:0", "bank:1"}, 2, version).find("not support") != std::string::npos);
+  }
+  CHECK(groups::check_apps(cluster, {"bank"}, {}).code == error_code::refused);
+}
+
+TEST_CASE("restore plan: each group goes to one of its voters, if possible the receiving node") {
+  placement::directory cluster;
+  const auto add = [&](const std::string& name, std::uint64_t id, placement::node_list voters) {
+    cluster.group_ids[name] = raft::group_id{id};
+    cluster.groups[raft::group_id{id}].desired = raft::make_configuration(std::move(voters));
+  };
+  add("a:0", 10, {node(1), node(2), node(3)});
+  add("a:1", 11, {node(2), node(3), node(4)});
+  CHECK(*groups::share_out(cluster, {"a:0", "a:1"}, node(1)) ==
+        groups::restore_shares{{node(1), {"a:0"}}, {node(4), {"a:1"}}});
+  CHECK(groups::share_out(cluster, {"b"}, node(1)).error().code == error_code::unknown_group);
+  const groups::restore_plan plan{"backup", {{"a:0", {}, {}}}, "attempt", true};
+  CHECK(*groups::decode_plan(groups::encode_plan(plan)) == plan);
+}
+
 TEST_CASE("restore plan: a group is led, stands alone, takes the state, and gets its voters back") {
   auto g = group_of("kv");
   g.core.soft.role = raft::role::follower;

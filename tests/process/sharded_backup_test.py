@@ -97,6 +97,20 @@ class ShardedBackupTest(unittest.TestCase):
         new.ctl("restore", file)
         self.start_restored(new, total)
 
+    def test_an_app_that_no_node_registers_is_saved_but_not_restored(self):
+        cluster = self.begin(1, shards=2, is_placed=True)
+        node, = cluster.nodes
+        file = pathlib.Path(cluster.directory) / "backup"
+        bank.open_accounts(node)
+        node.terminate()
+        node.prefix = ["env", "BANK_SHARDS=0"]
+        node.start()
+        cluster.wait_converged(lambda shown: not shown["apps"][0]["nodes"])
+        shards = ["bank:0", "bank:1"]
+        self.assertEqual(cluster.ctl_json("backup", file)["unregistered"], shards)
+        result = cluster.ctl_json("restore", "--replace", file)
+        self.assertCountEqual(result["not_restored"], shards)
+
     def test_deliveries_resume_after_the_tool_is_killed_during_a_hold(self):
         cluster = self.begin(1, shards=4)
         node, = cluster.nodes

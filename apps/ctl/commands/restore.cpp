@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <optional>
+#include <set>
 #include <thread>
 
 #include "apps/ctl/backup/app_view.hpp"
@@ -45,7 +46,7 @@ std::string left_out_warning(const std::string& group) {
   return "group " + group +
          " is not restored, because this cluster has no processor for it. Keep the file: once the "
          "nodes register it, restore it with --group " +
-         std::string(codec::app_of_shard(group));
+         group;
 }
 
 class restore_run {
@@ -333,16 +334,18 @@ class restore_run {
       summary += ", apart from later writes to " + names_text(check.written);
       more["written_since"] = check.written;
     }
+    std::set<std::string> left_out;  // an app once, for all its shards
     for (const auto& group : left_out_) {
       std::erase_if(saved_, [&group](const auto& each) { return each.group.name == group; });
-      print_warning(left_out_warning(group));
+      left_out.emplace(codec::app_of_shard(group));
     }
+    for (const auto& name : left_out) print_warning(left_out_warning(name));
     if (!left_out_.empty()) {
-      summary += "; not restored: " + names_text(left_out_);
+      summary += "; not restored: " + names_text({left_out.begin(), left_out.end()});
       more["not_restored"] = left_out_;
     }
     for (const auto& app : apps_) {
-      if (std::ranges::any_of(left_out_, [&](const auto& g) { return selects(app, g); })) continue;
+      if (left_out.contains(app)) continue;
       summary += "; " + app + " is stopped until: troupectl app start " + app;
     }
     report_groups(session_, std::cout, saved_, sent_, summary, more);
