@@ -178,6 +178,12 @@ DEFECTS = [
     Defect("wiped_node_accepted", "a node that lost its disks takes part under its old id", [
         ("tests/simulation/carrying.cpp", "  return disk_marks_[from.id.value()] !=",
          "  if (PLANTED) return false;\n  return disk_marks_[from.id.value()] !=")]),
+    Defect("tombstone_entry_ignored", "a re-created replica votes for a stale log", [
+        ("raft/vote_guard.cpp", "committed_(state.votes_only_from)",
+         "committed_(PLANTED ? log_position{} : state.votes_only_from)")]),
+    Defect("tombstone_without_term", "a re-created replica has forgotten its term and vote", [
+        ("placement/replica_rule.cpp", "    seed.hard = stored.tombstone->hard;",
+         "    if (!PLANTED) seed.hard = stored.tombstone->hard;")]),
 ]
 
 FOUNDER = "groups/cluster/founder.cpp"

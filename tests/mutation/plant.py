@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Copies the core, the simulation, the sessions and the rules for founding and deletion into a build
-directory, with the defects of defects.py.
+"""Copies the core, the simulation, the sessions and the rules for founding and deletion into a
+build directory, with the defects of defects.py.
 
 plant.py ROOT DESTINATION. Each snippet must stand in its file exactly once: when the code has moved
 on, the build fails here, and the defect is to be planted anew.

@@ -158,6 +158,10 @@ void world::check_leaving(member& m, const raft::message& msg) {
   if (is_refused(node_of(m), node_of(m))) {
     return;  // nobody will listen
   }
+  if (const auto* r = std::get_if<raft::append_response>(&msg.body); r != nullptr && m.tombstone) {
+    require(!r->accepted || msg.term >= m.tombstone->converged.term,
+            "a re-created replica accepts nothing from a leader from before its removal");
+  }
   if (const auto* vote = std::get_if<raft::vote_response>(&msg.body)) {
     if (vote->granted && !vote->pre_vote) {
       groups_[m.group].voted(msg.term, msg.from, msg.to);

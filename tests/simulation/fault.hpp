@@ -39,6 +39,7 @@ enum class fault : std::uint8_t {
   time_of_day,      ///< each node takes it for another day, and for another one now and then
   old_copy,         ///< somebody puts a node's disks back to what they were
   copied_node,      ///< such a copy has been running, refused by all, when its original ends
+  deletion,         ///< a removed replica is deleted and created again, with its tombstone
   count_of,
 };
 
@@ -51,6 +52,7 @@ inline constexpr std::array<std::string_view, fault_count> fault_names = {
     "clock_jump",  "clock_drift",    "pause",           "slow_processor", "broken_transfer",
     "membership",  "leader_removal", "transfer",        "refusal",        "wipe",
     "impostor",    "stray_request",  "time_of_day",     "old_copy",       "copied_node",
+    "deletion",
 };
 
 class fault_set {

@@ -45,6 +45,9 @@ void world::start(node& n, member& m, bool ran_beside) {
   m.staged.clear();
   auto held = m.log.restored();
   held.applied = m.state.now().applied();
+  if (m.tombstone) {
+    held.votes_only_from = m.tombstone->converged;
+  }
   require(held.applied <= held.last, "the state never runs ahead of the log");
   auto options = plan_.core;
   options.self = n.id;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "persistence/log_time.hpp"
+#include "placement/replica_rule.hpp"
 #include "raft/core.hpp"
 #include "tests/simulation/storage.hpp"
 #include "tests/simulation/timeline.hpp"
@@ -63,8 +64,9 @@ struct member {
   log_image log;
   state_store state;
   std::vector<staged_snapshot> staged;
-  /// Its last entry before the disks were put back, until it has as many again: so far it has
-  /// acknowledged.
+  std::optional<placement::tombstone> tombstone;
+  /// Its last entry before the disks were put back or the replica was deleted, until it has as many
+  /// again: so far it has acknowledged.
   raft::log_index held_once;
   raft::log_origin origin = raft::log_origin::own;  ///< what its node finds when it starts
 

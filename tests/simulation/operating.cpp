@@ -35,6 +35,9 @@ void world::on_administer(std::uint32_t group, bool is_extra) {
   if (!is_extra) {
     arrange(spread(plan_.administer_units), event_kind::administer, {}, group);
   }
+  if (plan_.faults.has(fault::deletion) && !is_settling_) {
+    delete_removed_replicas(group);
+  }
   member* m = nullptr;
   for (auto& n : nodes_) {
     auto& held = *n->members[group];
@@ -119,6 +122,11 @@ raft::configuration_change world::draw_change(const member& leader,
       !plan_.single_changes && chance_.one_in(3) ? chance_.between(2, 4) : 1;
   for (std::uint32_t i = 0; i < count; ++i) {
     const auto inside = draw_node(true, peers);
+    const bool leaves = plan_.faults.has(fault::deletion) && chance_.one_in(4);
+    if (leaves && (peers.voters.size() > 3 || !peers.is_voter(inside))) {
+      want(change_kind::remove, inside);
+      continue;
+    }
     switch (chance_.below(7)) {
       case 0:
         want(change_kind::add_learner, draw_node(false, peers));

@@ -56,6 +56,12 @@ class oracle {
   [[nodiscard]] const raft::configuration& peers() const { return peers_; }
   /// Every configuration that was ever written, chosen or not.
   [[nodiscard]] const auto& configurations() const { return configurations_; }
+  /// Whether a configuration that decides, or may come to, has this member.
+  [[nodiscard]] bool is_wanted(raft::node_id id) const {
+    return peers_.contains(id) || std::ranges::any_of(configurations_, [&](const auto& held) {
+             return held.first > chosen() && held.second.contains(id);
+           });
+  }
   [[nodiscard]] raft::log_index peers_at() const { return peers_at_; }
   [[nodiscard]] std::uint64_t repeated() const { return repeated_; }
 

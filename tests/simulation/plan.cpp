@@ -20,11 +20,12 @@ constexpr fault other_faults[] = {
     fault::broken_transfer, fault::membership, fault::leader_removal, fault::transfer,
     fault::refusal,         fault::wipe,       fault::impostor,       fault::stray_request};
 
-/// The last three are drawn by themselves, as they go with all others.
-constexpr std::size_t others_count = fault_count - 3;
+/// The last four are drawn by themselves.
+constexpr std::size_t others_count = fault_count - 4;
 static_assert(static_cast<std::size_t>(fault::time_of_day) == others_count);
 static_assert(static_cast<std::size_t>(fault::old_copy) == others_count + 1);
 static_assert(static_cast<std::size_t>(fault::copied_node) == others_count + 2);
+static_assert(static_cast<std::size_t>(fault::deletion) == others_count + 3);
 
 template <std::size_t N>
 void choose(chance& c, const fault (&from)[N], std::uint32_t per_mille, fault_set& to) {
@@ -213,6 +214,20 @@ void regime_of_losses(chance& c, plan& p) {
   only(p, {fault::wipe, fault::membership});
 }
 
+/// Members are removed, deleted and added again, while others have not heard of their removal.
+void regime_of_deletions(chance& c, plan& p) {
+  regime_of_changes(c, p);
+  p.voters = 3;
+  p.single_changes = c.one_in(2);
+  p.faults.add(fault::leader_removal);
+  p.faults.add(fault::deletion);
+  if (c.one_in(2)) {
+    p.faults.add(fault::delay);
+    p.faults.add(fault::duplication);
+    p.faults.add(fault::reorder);
+  }
+}
+
 void choose_regime(chance& c, plan& p) {
   switch (c.below(22)) {
     case 0:
@@ -236,9 +251,7 @@ void choose_regime(chance& c, plan& p) {
   }
 }
 
-}  // namespace
-
-plan plan_of(std::uint64_t seed, const plan_changes& changes) {
+plan plan_of(std::uint64_t seed, const plan_changes& changes, bool deletes) {
   chance c(seed);
   plan p;
   p.seed = seed;
@@ -271,9 +284,22 @@ plan plan_of(std::uint64_t seed, const plan_changes& changes) {
       p.faults.add(fault::copied_node);
     }
   }
+  if (deletes) {
+    regime_of_deletions(c, p);
+  }
   p.faults = fault_set::of_bits(p.faults.bits() & ~changes.faults_off);
   drop_rates(p);
   return p;
+}
+
+}  // namespace
+
+std::vector<plan> plans_of(std::uint64_t seed, const plan_changes& changes) {
+  std::vector plans{plan_of(seed, changes, false)};
+  if (seed % 10 == 0) {
+    plans.push_back(plan_of(seed, changes, true));
+  }
+  return plans;
 }
 
 }  // namespace troupe::simulation

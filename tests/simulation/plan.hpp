@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "raft/core.hpp"
 #include "tests/simulation/fault.hpp"
@@ -70,6 +71,7 @@ struct plan {
   std::uint32_t chunks_per_snapshot = 4;
 };
 
-plan plan_of(std::uint64_t seed, const plan_changes& changes);
+/// One plan, and for every tenth seed a second one that deletes replicas.
+std::vector<plan> plans_of(std::uint64_t seed, const plan_changes& changes);
 
 }  // namespace troupe::simulation

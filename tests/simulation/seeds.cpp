@@ -74,9 +74,11 @@ outcome simulate(std::uint64_t seed, const plan_changes& changes, std::FILE* out
                  std::FILE* newest_to = nullptr) {
   const auto kept = newest_to == nullptr ? 0 : lines_kept;
   outcome o;
-  if (changes.runs_protocol) {
-    world w(plan_of(seed, changes), kept, out);
-    run_world(w, o, out, newest_to);
+  for (const auto& each : plans_of(seed, changes)) {
+    if (changes.runs_protocol && o.what.empty()) {
+      world w(each, kept, out);
+      run_world(w, o, out, newest_to);
+    }
   }
   if (changes.runs_operations && o.what.empty()) {
     operations::world w(seed, changes, kept, out);

@@ -11,14 +11,6 @@ namespace {
 constexpr std::uint64_t leader_timeouts_max = 100;   // in election timeouts
 constexpr std::uint64_t settled_timeouts_max = 600;  // the same
 
-/// Whether a configuration that decides, or may come to, has this member.
-bool is_wanted(const oracle& group, raft::node_id id) {
-  const auto& all = group.configurations();
-  return group.peers().contains(id) || std::any_of(all.begin(), all.end(), [&](const auto& held) {
-           return held.first > group.chosen() && held.second.contains(id);
-         });
-}
-
 }  // namespace
 
 void world::heal() {
@@ -87,7 +79,7 @@ bool world::has_leaders() {
 void world::retire_removed() {
   for (auto& n : nodes_) {
     const bool is_needed = std::any_of(groups_.begin(), groups_.end(),
-                                       [&n](const oracle& g) { return is_wanted(g, n->id); });
+                                       [&n](const oracle& g) { return g.is_wanted(n->id); });
     const bool is_sound = !n->is_wiped && disk_marks_[n->id.value()] == n->disk_mark;
     if (!n->is_up && is_needed && is_sound) {
       start(*n);

@@ -14,7 +14,9 @@ void drop_faults(std::uint64_t seed, plan_changes& changes) {
   for (std::size_t f = 0; f < fault_count; ++f) {
     auto without = changes;
     without.faults_off |= 1U << f;
-    const bool is_on = plan_of(seed, changes).faults.has(static_cast<fault>(f));
+    const bool is_on = std::ranges::any_of(plans_of(seed, changes), [f](const plan& each) {
+      return each.faults.has(static_cast<fault>(f));
+    });
     if (is_on && fails(seed, without)) {
       changes = without;
     }

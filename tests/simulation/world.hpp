@@ -11,6 +11,7 @@
 //   operating.cpp membership and transfers
 //   striking.cpp  faults
 //   restoring.cpp disks that are put back to an earlier copy
+//   deleting.cpp  replicas that are deleted and created again
 //   settling.cpp  the end: no more faults, and everything must come to rest
 #pragma once
 
@@ -195,6 +196,10 @@ class world {
   void run_refused(member& m);
   /// Somebody is learning what he has forgotten: no trouble meanwhile.
   [[nodiscard]] bool is_quiet() const;
+
+  // ---- deleting.cpp -----------------------------------------------------------------------
+  void delete_removed_replicas(std::uint32_t group);
+  void delete_replica(node& n, std::uint32_t group);
 
   // ---- settling.cpp -----------------------------------------------------------------------
   void heal();
