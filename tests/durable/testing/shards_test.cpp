@@ -57,9 +57,9 @@ struct sharded_bank {
 
 /// How many of three backups, taken during transfers, restore another total than the true one.
 template <class Shard>
-int inexact_backups(int shards, int seed, bool has_faults) {
-  sharded_bank b(shards, with_limits<Shard>(seed, {}));
-  for (int i = 0; i < shards; ++i) b.keep_transferring(i);
+int inexact_backups(int seed, bool has_faults) {
+  sharded_bank b(4, with_limits<Shard>(seed, {}));
+  for (int i = 0; i < 4; ++i) b.keep_transferring(i);
   std::vector<simulation::backup_ptr> copies;
   for (int i = 0; i < 3; ++i) {
     if (has_faults) b.sim.random_faults(200ms);
@@ -70,14 +70,14 @@ int inexact_backups(int shards, int seed, bool has_faults) {
   b.is_busy = false;
   b.sim.run_for(15s);
   REQUIRE(b.sim.drain());
-  CHECK(b.total() == bank::cents{1000} * shards);
+  CHECK(b.total() == 4000);
   return static_cast<int>(std::ranges::count_if(copies, [&](const auto& copy) {
     b.sim.restore(copy);
     b.sim.start_app();
     REQUIRE(b.sim.drain());
     std::uint64_t gaps = 0;
-    for (int i = 0; i < shards; ++i) gaps += b.sim.status_of(i).gaps;
-    return b.total() != bank::cents{1000} * shards || gaps != 0;
+    for (int i = 0; i < 4; ++i) gaps += b.sim.status_of(i).gaps;
+    return b.total() != 4000 || gaps != 0;
   }));
 }
 
@@ -232,13 +232,13 @@ TEST_CASE("idle shards write nothing") {
 }
 
 TEST_CASE("backups of several shards during transfers and faults restore the exact total") {
-  CHECK(inexact_backups<shard>(4, GENERATE(1, 2), true) == 0);
+  CHECK(inexact_backups<shard>(GENERATE(1, 2), true) == 0);
 }
 
 TEST_CASE("a backup of shards that ignore the hold either fails or is exact") {
   int inexact = 0;
   try {
-    inexact = inexact_backups<ignores_holds>(2, 1, false);
+    inexact = inexact_backups<ignores_holds>(1, false);
   } catch (const troupe::testing::failure& e) {
     CHECK_THAT(e.what(), Catch::Contains("disagreed"));
   }
@@ -246,7 +246,7 @@ TEST_CASE("a backup of shards that ignore the hold either fails or is exact") {
 }
 
 TEST_CASE("the backup check finds a backup that violates the channel condition") {
-  CHECK(inexact_backups<ignores_holds_and_hides_channels>(2, 1, false) > 0);
+  CHECK(inexact_backups<ignores_holds_and_hides_channels>(1, false) > 0);
 }
 
 TEST_CASE("deliveries resume if a backup never releases its hold") {
