@@ -1,12 +1,33 @@
-// troupe-bench-actors-node: a server with the apps that troupe-bench-actors loads.
+// troupe-bench-actors-node: a server with the apps that troupe-bench-actors loads. The environment
+// variables BENCH_SHARDS and BANK_SHARDS give their shard counts. SMALL_SHARDS adds that many
+// shards, in apps that nobody calls.
+#include <algorithm>
+#include <bit>
+#include <cstdlib>
+
 #include "bench/durable/bench_app.hpp"
 #include "examples/bank/bank.hpp"
 #include "troupe/server.hpp"
 
+namespace {
+
+std::uint32_t count_in(const char* variable, std::uint32_t otherwise) {
+  const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): no threads yet
+  return text == nullptr ? otherwise : static_cast<std::uint32_t>(std::stoul(text));
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): ends the benchmark
   using namespace troupe::bench;
-  return troupe::server{troupe::without_nacos}
-      .add(troupe::app(app_name).actors<counter, alarm_clock>())
-      .add(bank::app())
-      .run(argc, argv);
+  troupe::server server{troupe::without_nacos};
+  server.add(
+      troupe::app(app_name).actors<counter, alarm_clock>().shards(count_in("BENCH_SHARDS", 1)));
+  server.add(bank::app().shards(count_in("BANK_SHARDS", 1)));
+  for (auto left = count_in("SMALL_SHARDS", 0); left > 0;) {
+    const auto shards = std::min(std::bit_floor(left), 256U);
+    server.add(troupe::app("small" + std::to_string(left)).actors<counter>().shards(shards));
+    left -= shards;
+  }
+  return server.run(argc, argv);
 }
