@@ -1,7 +1,7 @@
 # A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
 # kubectl apply -f troupe.yml
 # Clients use troupe:8101. Every pod has full access until you enable TLS (tls.yml) and --auth.
-# Do not scale the StatefulSet: change membership with troupectl (docs/how-to/change-membership.md).
+# Scaling down deletes volumes. Read README.md before you scale.
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
@@ -49,6 +49,8 @@ spec:
   replicas: 3
   # The second pod must not wait for the first to be ready.
   podManagementPolicy: Parallel
+  # A removed node cannot rejoin with its old data.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
   selector: {matchLabels: {app: troupe}}
   template:
     metadata: {labels: {app: troupe}}
@@ -62,20 +64,30 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: {app: troupe}}
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {app: troupe}}
       containers:
         - name: troupe
           image: registry.example.com/troupe:0.1.0
           command:
             - sh
             - -c
+            # The first three pods bootstrap the cluster. Further ones wait to be added.
             - >-
-              exec trouped --node-id $((${POD##*-} + 1))
-              --members 1=troupe-0.troupe-nodes:7101,2=troupe-1.troupe-nodes:7101,3=troupe-2.troupe-nodes:7101
+              id=$((${POD##*-} + 1)); join=;
+              members=1=troupe-0.troupe-nodes:7101,2=troupe-1.troupe-nodes:7101,3=troupe-2.troupe-nodes:7101;
+              if [ $id -gt 3 ]; then join=--join; members=$members,$id=$POD.troupe-nodes:7101; fi;
+              exec trouped --node-id $id --members $members $join ${ZONE:+--zone $ZONE}
               --listen 0.0.0.0:7101 --http 0.0.0.0:8101 --insecure-listen
               --http-advertise $POD.troupe-nodes.$NAMESPACE.svc:8101
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            # Empty unless Kubernetes copies this label from the node to the pod.
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             # For: kubectl exec troupe-0 -- troupectl status
             - name: TROUPE_ENDPOINTS
               value: troupe-0.troupe-nodes:8101,troupe-1.troupe-nodes:8101,troupe-2.troupe-nodes:8101

@@ -9,7 +9,7 @@ import ssl
 import subprocess
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, Node
 from programs import ROOT, program
 from waiting import PATIENCE_S, wait_until
 
@@ -22,12 +22,12 @@ def search_path():
     return os.path.dirname(program("trouped")) + ":" + os.environ["PATH"]
 
 
-def start_pods(cluster, variables=()):
-    script = " ".join(re.search(r"exec trouped.*?(?=env:)", MANIFEST, re.S)[0].split())
+def define_pods(cluster, variables=()):
+    script = " ".join(re.search(r"- >-(.*?)env:", MANIFEST, re.S)[1].split())
     hosts = pathlib.Path(cluster.directory) / "hosts"
     hosts.write_text("".join(
         f"127.0.8.{i + 1} troupe-{i}.troupe-nodes troupe-{i}.troupe-nodes.default.svc\n"
-        for i in range(3)))
+        for i in range(5)))
     for node in cluster.nodes:
         node.http_host, node.http_port = f"127.0.8.{node.id}", 8101
         node.command = lambda node=node, pod=f"troupe-{node.id - 1}": [
@@ -35,8 +35,29 @@ def start_pods(cluster, variables=()):
             *(one.replace("$(POD)", pod) for one in variables),
             f"TROUPE_DATA_DIR={node.data}", "unshare", "--mount",
             *(["--map-root-user"] if os.geteuid() else []), "sh", "-c",
-            f"mount --bind {hosts} /etc/hosts && " + script.replace("0.0.0.0", node.http_host)]
+            f"set -e; mount --bind {hosts} /etc/hosts; "
+            + script.replace("0.0.0.0", node.http_host)]
+
+
+def start_pods(cluster, variables=()):
+    define_pods(cluster, variables)
     cluster.start()
+
+
+def kubectl(cluster, verb, *arguments):
+    """Scaling down deletes the volume, as the manifest asks."""
+    if verb == "exec":
+        subprocess.run([*arguments[2:], "--endpoints", cluster.nodes[0].http_address], check=True,
+                       env={"PATH": search_path()}, stdout=subprocess.DEVNULL)
+        return
+    while len(cluster.nodes) > int(arguments[-1]):
+        node = cluster.nodes.pop()
+        node.terminate()
+        node.lose_data()
+    while len(cluster.nodes) < int(arguments[-1]):
+        cluster.nodes.append(Node(len(cluster.nodes) + 1, cluster.directory))
+        define_pods(cluster, ["ZONE=b"])
+        cluster.nodes[-1].start()
 
 
 def unverified():
@@ -75,6 +96,22 @@ class StatefulSetTest(unittest.TestCase):
                        if "kind: Service\nmetadata: {name: troupe}" in part)
         self.assertIn("\n  publishNotReadyAddresses: true\n", service)
         self.assertIn("{name: tcp-grpc, port: 9101}", service)
+
+    def test_the_documented_commands_scale_up_and_down_and_a_deleted_pod_can_return(self):
+        self.assertIn("{whenScaled: Delete, whenDeleted: Retain}", MANIFEST)
+        section = re.search(r"## Scale.*?(?=\n## )", (FOLDER / "README.md").read_text(), re.S)[0]
+        commands = [line.split() for line in re.findall(r"^kubectl (.*)", section, re.M)]
+        with Cluster(3) as cluster:
+            start_pods(cluster)
+            # The second round scales up to five again, and adds node 5 with an empty volume.
+            for round_commands, size in ((commands, 4), ([commands[1], commands[3]], 5)):
+                for command in round_commands:
+                    kubectl(cluster, *command)
+                self.assertEqual(len(cluster.nodes), size)
+                for node in cluster.nodes:
+                    wait_until(lambda: probe(node, "readiness") == 200, f"node {node.id} is ready")
+                    wait_until(lambda: len(node.get_json("/admin/v1/node")["members"]) == size,
+                               f"node {node.id} has {size} members")
 
     def test_the_documented_certificates_and_the_tls_patch_pass_all_probes(self):
         commands = re.search(r"NAMESPACE=.*?(?=kubectl)", (FOLDER / "README.md").read_text(), re.S)
