@@ -13,6 +13,11 @@ bool are_recorded(const placement::directory& state, const placement::node_list&
          std::ranges::all_of(nodes, [&](raft::node_id id) { return state.nodes.contains(id); });
 }
 
+/// A larger cluster works without apps and placement, and must not fill the log with attempts.
+bool has_room_for_node(const placement::directory& state) {
+  return state.nodes.size() < placement::nodes_max;
+}
+
 placement::adopt_group adoption(raft::group_id id, const std::string& name,
                                 placement::node_list voters) {
   return {id, name, raft::make_configuration(std::move(voters)), std::nullopt};
@@ -58,6 +63,7 @@ std::optional<placement::register_node> registration(const placement::directory&
   const auto* record = placement::lookup(state.nodes, self);
   // Under placement only an operator adds nodes. One without a record is being removed.
   if (record == nullptr && state.mode != placement::placement_mode::disabled) return std::nullopt;
+  if (record == nullptr && !has_room_for_node(state)) return std::nullopt;
   if (record != nullptr && is_adding) {
     const auto& known = record->description;
     for (const auto& [name, versions] : known.supported) {
@@ -78,7 +84,7 @@ correction_list corrections(const placement::directory& state, const actual_grou
   if (state.mode == placement::placement_mode::disabled && !members.voters.empty()) {
     for (const auto id : actual.unreachable) {
       // It cannot register itself, and no group that it votes in could be recorded.
-      if (members.contains(id) && !state.nodes.contains(id)) {
+      if (members.contains(id) && !state.nodes.contains(id) && has_room_for_node(state)) {
         commands.emplace_back(placement::register_node{id, {}});
       }
     }

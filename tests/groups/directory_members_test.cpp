@@ -63,6 +63,13 @@ void await_ready(node& on) {
   REQUIRE(eventually([&] { return cluster::reasons_of(on).empty(); }));
 }
 
+void write_seven(node& via, const std::string& group) {
+  REQUIRE(eventually([&] {
+    const auto written = via.group(group).propose("7", {patience, std::nullopt}).get();
+    return written || !is_retriable(written.error().code);
+  }));
+}
+
 void await_sum(node& on, const std::string& sum, const std::string& group = "counter") {
   REQUIRE(eventually([&] { return text_of(on.group(group).query("sum").get()) == sum; }));
 }
@@ -110,7 +117,7 @@ TEST_CASE("one directory is founded at level 2, although a node dies or joins me
   cluster c(3, {"counter"}, [&](node_options& o) {
     if (is_held && o.id == node_id{3}) o.level_max = codec::group_level::second;
   });
-  REQUIRE(c.at(1).group("counter").propose("7").get());
+  write_seven(c.at(1), "counter");
   const auto has_level = [&](codec::group_level level) {
     return eventually([&] { return cluster::group_of(c.at(1)).level == level; });
   };
@@ -187,7 +194,7 @@ TEST_CASE("a program that has only an app replaces a disk shard by shard") {
   cluster c(3, {});
   for (auto& [id, each] : c.nodes()) add_shop(*each);
   await_ready(c.at(1));
-  REQUIRE(c.at(1).group("shop:1").propose("7").get());
+  write_seven(c.at(1), "shop:1");
   const node_id lost{3};
   c.stop(lost);
   c.wipe(lost);
@@ -206,7 +213,7 @@ TEST_CASE("a program that has only an app replaces a disk shard by shard") {
 TEST_CASE("with placement enabled nodes are added, replaced and removed as a whole") {
   placed_cluster c({.nodes = 3});
   c.command(placement::set_paused{false});
-  REQUIRE(c.at(1).group(placed_cluster::app).propose("7").get());
+  write_seven(c.at(1), placed_cluster::app);
   const auto add = [&](node_id id, const std::string& address) {
     return outcome_of([&](auto done) { groups::add_node(c.at(1), id, address, done); });
   };

@@ -159,6 +159,14 @@ TEST_CASE("with placement enabled a node without a record does not register itse
   CHECK_FALSE(groups::registration(c.state, node_id{3}, with_storage(3), false));
 }
 
+TEST_CASE("a node beyond the directory's limit does not try to register") {
+  corrected c;
+  for (std::uint64_t id = 3; id <= placement::nodes_max; ++id) {
+    c.apply(groups::registration(c.state, node_id{id}, with_storage(id), false).value());
+  }
+  CHECK_FALSE(groups::registration(c.state, node_id{99}, with_storage(99), false));
+}
+
 TEST_CASE("an outdated shard neither revives nor drops a node, unless placement is disabled") {
   const auto source = GENERATE(groups::node_source::unknown, groups::node_source::all_groups,
                                groups::node_source::directory_only);

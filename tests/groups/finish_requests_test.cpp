@@ -30,6 +30,7 @@ TEST_CASE("a stopping node rejects new requests and completes accepted ones") {
   std::promise<void> gate;
   auto& node = c.at(1);
   REQUIRE(node.add(std::make_shared<gated>(gate.get_future().share())).code == error_code::ok);
+  c.await_leader("gated");
   client_options o;
   o.endpoints = {c.members().begin()->second};
   const auto client = client::connect(o);
