@@ -43,7 +43,9 @@ codec::report_batch report_table::changes_for(const codec::report_request& reque
        next != by_revision_.end() && batch.reports.size() < codec::reports_per_batch_max; ++next) {
     batch.next.revision = next->first;
     const auto& own = own_.at(next->second);
-    if (std::ranges::count(own.members, request.node) == 0) continue;
+    // A faulty replica may have stopped applying before it learned who the members are.
+    const bool is_faulty = own.report.state > codec::replica_state::loading;
+    if (!is_faulty && std::ranges::count(own.members, request.node) == 0) continue;
     auto& report = batch.reports.emplace_back(own.report);
     keep_newest(report.checkpoints, codec::checkpoints_per_report_max);
   }

@@ -28,7 +28,7 @@ class report_table {
 
   // ---- this node's replicas ---------------------------------------------------------------------
   /// `report` has the checkpoints since the last call. Returns it with all that are kept.
-  /// Only `members` are sent it.
+  /// Only `members` are sent it, unless the replica is faulty.
   codec::replica_report publish(codec::replica_report report, std::vector<raft::node_id> members);
   [[nodiscard]] codec::report_batch changes_for(const codec::report_request& request) const;
   /// The replica was deleted. Drops the peers' reports too.

@@ -301,6 +301,7 @@ TEST_CASE("a node that flaps causes no repair, and one that stays away is replac
 TEST_CASE("shards activate a new version only once every node of the app supports it") {
   placed_cluster c({});
   const auto active = [&] { return c.status_on(node_id{1}, shard).versions.active; };
+  add_one(c.at(1));
   c.versions = {1, 2};
   for (const std::uint64_t id : {1, 2, 3}) {
     c.stop(node_id{id});
@@ -313,7 +314,15 @@ TEST_CASE("shards activate a new version only once every node of the app support
   CHECK(active() == 1);
   c.stop(node_id{4});
   c.restart(node_id{4});
-  CHECK(eventually([&] { return active() == 2; }));
+  REQUIRE(eventually([&] { return active() == 2; }));
+
+  // A target that cannot apply the log's first commands gets the state instead.
+  c.versions = {2, 2};
+  c.stop(node_id{3});
+  c.restart(node_id{3});
+  c.move(shard, ids({1, 2, 3}));
+  c.await_placement(shard, ids({1, 2, 3}));
+  CHECK(eventually([&] { return cluster::same_content(c.at(1), c.at(3), shard); }));
 }
 
 TEST_CASE("a new shard gets its level and its version while one of its voters is down") {
