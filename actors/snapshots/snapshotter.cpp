@@ -34,7 +34,7 @@ class export_turns {
     const auto earlier = std::ranges::find(waiting_, job.group, &export_job::group);
     if (earlier == waiting_.end()) {
       waiting_.push_back(job);
-    } else {
+    } else if (job.member.id() >= earlier->member.id()) {  // a job that tries again may be older
       *earlier = job;
     }
     return false;
@@ -135,7 +135,9 @@ installed install(snapshotter_state& state, const install_job& job) {
 /// The log goes only as far as the state is on disk.
 log_compacted compact(snapshotter_state& state, const compact_job& job) {
   auto& o = state.options;
-  auto done = o.states->flush();
+  // When many groups compact at once, the first flush covers them all.
+  auto done =
+      o.states->durable_applied(job.group) >= job.limit ? persistence::status{} : o.states->flush();
   auto index = job.limit;
   if (done.ok()) {
     index = std::min(index, o.states->durable_applied(job.group));
