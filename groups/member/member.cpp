@@ -180,12 +180,6 @@ void member::propose_collected(clock::time_point now) {
     }
     return;
   }
-  if (core_->soft().role == raft::role::leader && !core_->peers().is_voter(node_.facts->self) &&
-      is_placed()) {
-    // It steps down before it could learn the outcome of further entries.
-    for (auto& r : std::exchange(proposals_, {})) decline(std::move(r), raft::refusal{});
-    return;
-  }
   std::vector<propose_request> together;
   together.reserve(proposals_.size());
   for (auto& r : std::exchange(proposals_, {})) {

@@ -8,6 +8,7 @@
 #include "codec/configuration_context.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/member/member.hpp"
+#include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -65,6 +66,10 @@ void member::reconcile(clock::time_point now) {
       core_->soft().role == raft::role::leader && level_.level() >= codec::group_level::third;
   const auto group = may_act ? desired_placement() : std::nullopt;
   if (!group) return reconciler_.rest();
+  // The replicas that it would drop may be the only ones with a usable state.
+  if (is_out_of_service(monitor_->state())) {
+    return reconciler_.rest_until(now + node_.facts->election_timeout_ticks * node_.facts->tick);
+  }
 
   auto action = reconciler_.decide(*core_, *group, *node_.facts, now);
   if (auto* change = std::get_if<raft::configuration_change>(&action)) {

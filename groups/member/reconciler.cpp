@@ -4,27 +4,9 @@
 #include <utility>
 
 namespace troupe::groups {
-namespace {
 
-/// A successor with a full disk or a faulty processor hands the leadership back. After this many
-/// attempts the leader removes itself.
-constexpr std::uint32_t hand_overs_max = 2;
-
-/// A voter that stays and is up to date; none if there is no such.
-raft::node_id staying_voter(const placement::group_record& group,
-                            const placement::leader_view& view) {
-  placement::node_list staying;
-  for (const auto id : view.caught_up) {
-    if (view.peers.is_voter(id) && group.desired.is_voter(id)) staying.push_back(id);
-  }
-  // The groups of a draining node do not all go to the same successor.
-  return staying.empty() ? raft::node_id{} : staying[group.id.value() % staying.size()];
-}
-
-}  // namespace
-
-void reconciler::rest() {
-  next_look_ = clock::time_point::max();
+void reconciler::rest_until(clock::time_point time) {
+  next_look_ = time;
   round_.reset();
 }
 
@@ -82,14 +64,34 @@ reconciler::action reconciler::decide(raft::core& core, const placement::group_r
     default:
       break;
   }
-  look_again(true);
-  round_.reset();
-  if (step.kind == step_kind::change_voters && !group.desired.is_voter(facts.self)) {
-    if (std::exchange(handing_over_for_, group.generation) != group.generation) hand_overs_ = 0;
-    const auto successor = staying_voter(group, view);
-    if (!successor.is_none() && hand_overs_++ < hand_overs_max) return hand_over{successor};
+  const bool leaves = step.kind == step_kind::change_voters && !group.desired.is_voter(facts.self);
+  auto next = leaves ? prepare_leaving(group, view, std::move(step.change), facts, now)
+                     : action(std::move(step.change));
+  const bool acts = !std::holds_alternative<std::monostate>(next);
+  look_again(acts);
+  if (acts) round_.reset();
+  return next;
+}
+
+/// A leader never removes itself. So it learns the outcome of every write that it accepted, and a
+/// replica that could apply the whole log remains after each change.
+reconciler::action reconciler::prepare_leaving(const placement::group_record& group,
+                                               const placement::leader_view& view,
+                                               raft::configuration_change change,
+                                               const node_facts& facts, clock::time_point now) {
+  auto successors = view.caught_up;
+  std::erase_if(successors, [&](raft::node_id id) {
+    return !view.peers.is_voter(id) || !group.desired.is_voter(id);
+  });
+  if (successors.empty()) {
+    std::erase_if(change.changes, [&](const auto& c) { return c.id == facts.self; });
+    return change.changes.empty() ? action{} : std::move(change);
   }
-  return std::move(step.change);
+  if (now < next_hand_over_) return {};
+  // A successor with a full disk or a faulty processor hands the leadership back.
+  next_hand_over_ = now + 2 * facts.election_timeout_ticks * facts.tick;
+  // The groups of a draining node do not all go to the same successor.
+  return hand_over{successors[(group.id.value() + hand_overs_++) % successors.size()]};
 }
 
 }  // namespace troupe::groups

@@ -30,7 +30,8 @@ class reconciler {
   /// The directory may have changed, or this replica has become the leader.
   void look_soon() { next_look_ = {}; }
   /// Nothing is to be done until look_soon().
-  void rest();
+  void rest() { rest_until(clock::time_point::max()); }
+  void rest_until(clock::time_point time);
   /// When to call decide().
   [[nodiscard]] clock::time_point next_look() const { return next_look_; }
 
@@ -49,13 +50,16 @@ class reconciler {
 
   [[nodiscard]] placement::leader_view view_of(const raft::core& core,
                                                const raft::core_status& status) const;
+  action prepare_leaving(const placement::group_record& group, const placement::leader_view& view,
+                         raft::configuration_change change, const node_facts& facts,
+                         clock::time_point now);
 
   placement::generation recorded_;
   clock::time_point next_look_ = clock::time_point::max();
   clock::duration pause_{};  ///< between looks while the leader waits; it grows
   std::optional<round> round_;
-  placement::generation handing_over_for_;
-  std::uint32_t hand_overs_ = 0;  ///< attempts for that generation
+  clock::time_point next_hand_over_{};  ///< at the earliest
+  std::uint32_t hand_overs_ = 0;        ///< each attempt takes another successor
 };
 
 }  // namespace troupe::groups

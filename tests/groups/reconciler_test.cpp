@@ -134,9 +134,21 @@ TEST_CASE("a leader that is to leave hands over to a voter that stays, before th
   const auto core = g.status().core;
   CHECK(core.peers == raft::make_configuration(ids({1, 2, 3}), ids({4})));
   CHECK((core.transferee == node_id{2} || core.transferee == node_id{3}));
-  // Nobody takes over, so in the end it removes itself.
-  g.run_for(1500ms);
-  CHECK(g.status().core.peers == raft::make_configuration(ids({2, 3, 4})));
+  // That one does not take over.
+  const auto other = node_id{core.transferee == node_id{2} ? 3U : 2U};
+  g.run_for(600ms);
+  CHECK(g.status().core.transferee == other);
+  CHECK(g.status().core.peers == core.peers);
+}
+
+TEST_CASE("a leader does not remove itself if no voter stays: the new ones vote first") {
+  reconciled_group g;
+  g.acknowledges[4] = raft::log_index::max();
+  g.desire(ids({4}), 11);
+  g.run_for(250ms);
+  CHECK(g.status().core.peers == raft::make_configuration(ids({1, 4})));
+  CHECK(g.status().core.transferee == node_id{4});
+  CHECK(g.directory->reports.empty());
 }
 
 TEST_CASE("a leader reports convergence, one report at a time, until the directory has it") {
