@@ -55,14 +55,18 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
         });
   }
 
-  /// The attempts so far went to a group that does not own the actor, so none of them has run.
   void change_shard() {
     if (retries_.left().count() == 0) {
       return failed({error_code::no_leader, "the actor's shard was not found in time", {}});
     }
-    to_ = shards_->find(app_, std::get<call_command>(command_).actor);
-    if (has_lane()) id() = to_.lanes->begin(retries_.now());
-    has_lost_attempt_ = false;
+    auto owner = shards_->find(app_, std::get<call_command>(command_).actor);
+    to_.shard_count = owner.shard_count;
+    // A wrong count can lead to the right shard. Any other group has run none of the attempts.
+    if (owner.shard.name() != to_.shard.name()) {
+      to_ = std::move(owner);
+      if (has_lane()) id() = to_.lanes->begin(retries_.now());
+      has_lost_attempt_ = false;
+    }
     attempt();
   }
 

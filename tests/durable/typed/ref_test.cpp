@@ -142,6 +142,28 @@ TEST_CASE_METHOD(fixture, "a failed call is outcome_unknown only if one of its a
   CHECK(shard->requests.empty());
 }
 
+TEST_CASE_METHOD(fixture, "a new shard count changes a call's ID only if it changes the shard") {
+  std::string key = "o";
+  while (troupe::durable::shard_of("order", key, 4) != 0) key += 'o';
+  const troupe::ref<order> first{std::make_shared<app_client>(troupe::group("shop", shard), shard),
+                                 key};
+  const auto tell_count = [this](const std::string& count) {
+    fail(error_code::unknown_group);
+    complete(troupe::response{troupe::raft::bytes(count), {}, {}});
+  };
+  auto called = first.call(pay{});
+  const auto unsharded = sent_call().id;
+  tell_count("2");
+  CHECK(sent_call().id.lane != unsharded.lane);
+  reply(call_reply{.is_stale = true, .position = 49});
+  const auto lost = sent_call().id;
+  fail(error_code::outcome_unknown);
+  tell_count("4");
+  CHECK(sent_call().id == lost);
+  respond("paid");
+  CHECK(result_of(called));
+}
+
 TEST_CASE_METHOD(fixture, "an overloaded shard is not called again") {
   auto called = o.call(pay{});
   fail(error_code::overloaded);
