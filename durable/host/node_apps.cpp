@@ -13,11 +13,18 @@ std::shared_ptr<durable::app_host> host_in(const groups::app_spec_ptr& app) {
   return app ? std::static_pointer_cast<durable::app_host>(app->host) : nullptr;
 }
 
+bool is_waiting_poll(std::string_view request) {
+  if (durable::operation_of(request) != durable::operation::poll) return false;
+  const auto decoded = durable::decode_query(request);
+  const auto* const poll = decoded ? std::get_if<durable::poll_query>(&*decoded) : nullptr;
+  return poll != nullptr && poll->wait_ms != 0;
+}
+
 void serve_app_reports(node::internals& parts) {
   auto respond = [weak = std::weak_ptr(parts.apps)](const raft::bytes& name,
                                                     const completion& done) {
     const auto apps = weak.lock();
-    const auto app = apps ? host_in(apps->find(std::string(name.view()))) : nullptr;
+    const auto app = apps ? host_in(apps->find(name.view())) : nullptr;
     const auto reports = app ? app->report().shards : std::vector<durable::shard_report>{};
     done(response{raft::bytes(durable::encode_reports(reports)), {}, {}});
   };
@@ -49,7 +56,8 @@ error node::add(const app& added) {
                         .make_replica = std::move(make_replica),
                         .host = host,
                         .drain = [host] { host->release_polls(); },
-                        .stop = [host] { host->stop(); }});
+                        .stop = [host] { host->stop(); },
+                        .may_wait = is_waiting_poll});
 }
 
 namespace durable {

@@ -3,12 +3,14 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "groups/messages.hpp"
@@ -28,6 +30,8 @@ struct app_spec {
   /// Like those of a request_gate, for `host`.
   std::function<void()> drain = [] {};
   std::function<void()> stop = [] {};
+  /// Whether a shard's gate may hold this query for a long time.
+  std::function<bool(std::string_view query)> may_wait = [](std::string_view) { return false; };
 };
 
 using app_spec_ptr = std::shared_ptr<const app_spec>;
@@ -36,27 +40,34 @@ class app_table {
  public:
   /// False if the name is taken.
   bool add(app_spec app) {
-    const std::lock_guard lock(guard_);
+    const std::lock_guard lock(writing_);
+    auto changed = std::make_shared<by_name>(*apps_.load());
     auto name = app.name;
-    return apps_.try_emplace(std::move(name), std::make_shared<app_spec>(std::move(app))).second;
+    const bool is_new =
+        changed->try_emplace(std::move(name), std::make_shared<app_spec>(std::move(app))).second;
+    apps_.store(std::move(changed));
+    return is_new;
   }
-  [[nodiscard]] app_spec_ptr find(const std::string& name) const {
-    const std::lock_guard lock(guard_);
-    const auto found = apps_.find(name);
-    return found == apps_.end() ? nullptr : found->second;
+  [[nodiscard]] app_spec_ptr find(std::string_view name) const {
+    const auto apps = apps_.load();
+    const auto found = apps->find(name);
+    return found == apps->end() ? nullptr : found->second;
   }
   /// Sorted by name.
   [[nodiscard]] std::vector<app_spec_ptr> all() const {
-    const std::lock_guard lock(guard_);
-    std::vector<app_spec_ptr> apps;
-    apps.reserve(apps_.size());
-    for (const auto& [name, app] : apps_) apps.push_back(app);
-    return apps;
+    const auto apps = apps_.load();
+    std::vector<app_spec_ptr> listed;
+    listed.reserve(apps->size());
+    for (const auto& [name, app] : *apps) listed.push_back(app);
+    return listed;
   }
 
  private:
-  mutable std::mutex guard_;
-  std::map<std::string, app_spec_ptr> apps_;
+  using by_name = std::map<std::string, app_spec_ptr, std::less<>>;
+
+  std::mutex writing_;
+  /// Replaced as a whole, because every request to an actor reads it.
+  std::atomic<std::shared_ptr<const by_name>> apps_{std::make_shared<const by_name>()};
 };
 
 }  // namespace troupe::groups

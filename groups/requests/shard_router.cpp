@@ -1,5 +1,6 @@
 #include "groups/requests/shard_router.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -16,6 +17,16 @@ namespace {
 
 /// Stale hints may lead in a circle.
 constexpr std::uint32_t route_hints_max = 3;
+
+/// A node accepts 16,384 pending requests on a connection. Queries that wait must leave room for
+/// writes, messages between shards and clock samples.
+std::uint32_t waits_per_node_max(const node_facts& facts) {
+  return std::clamp(facts.requests_max / 8, 1U, 8'192U);
+}
+
+bool is_query(const codec::request& r) {
+  return r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local;
+}
 
 /// Short during an election, and longer for a shard that seems to have no quorum.
 constexpr std::chrono::milliseconds route_pause_after(std::uint32_t pauses) {
@@ -41,11 +52,15 @@ raft::node_id node_with_address(const node_facts& facts, const std::string& want
 /// Holds its place in the router's limits. Without `serve_here` it is only redirected.
 struct shard_router::pending : routed_request {
   pending(std::shared_ptr<shard_router> of, routed_request routed, completion answer)
-      : routed_request(std::move(routed)), router(std::move(of)), done(std::move(answer)) {
+      : routed_request(std::move(routed)),
+        router(std::move(of)),
+        may_wait(router->may_wait(*this)),
+        done(std::move(answer)) {
     const auto& facts = *router->facts_;
     const auto count = ++router->waiting_;
     const auto bytes = router->waiting_bytes_ += request.data.size();
-    is_admitted = count <= facts.requests_max && bytes <= facts.request_bytes_max;
+    const auto count_max = facts.requests_max - (may_wait ? facts.requests_max / 2 : 0);
+    is_admitted = count <= count_max && bytes <= facts.request_bytes_max;
   }
   pending(const pending&) = delete;
   pending& operator=(const pending&) = delete;
@@ -61,6 +76,7 @@ struct shard_router::pending : routed_request {
   }
 
   const std::shared_ptr<shard_router> router;
+  const bool may_wait;
   completion done;
   bool is_admitted = false;
   bool has_current_directory = false;
@@ -85,12 +101,18 @@ void shard_router::forward(routed_request routed, completion done) {
   if (p->is_admitted) return attempt(p);
   p->fail({error_code::overloaded,
            "this node forwards at most " + std::to_string(facts_->requests_max) + " requests and " +
-               std::to_string(facts_->request_bytes_max) + " bytes at once",
+               std::to_string(facts_->request_bytes_max) +
+               " bytes at once, and half as many watches",
            {}});
 }
 
 raft::group_id shard_router::id_of(const std::string& group) const {
   return cluster_->route(group).value_or(group_route{}).id;
+}
+
+bool shard_router::may_wait(const routed_request& routed) const {
+  const auto app = is_query(routed.request) ? apps_->find(app_named_by(routed.group)) : nullptr;
+  return app && app->may_wait(routed.request.data.view());
 }
 
 void shard_router::attempt(const pending_ptr& p) {
@@ -175,6 +197,12 @@ void shard_router::send(const pending_ptr& p, raft::node_id to) {
     forget(p->group, to);
     return retry_later(p, "node " + to_string(to) + " was not reached in time");
   }
+  if (p->may_wait && !begin_wait(to)) {
+    return p->fail({error_code::overloaded,
+                    "this node forwards at most " + std::to_string(waits_per_node_max(*facts_)) +
+                        " watches to node " + to_string(to),
+                    {}});
+  }
   if (p->trace) {
     p->trace->reached("forwarded to node " + to_string(to));
     r.group = codec::encode_traced_group({p->trace->context(), p->group});
@@ -185,15 +213,14 @@ void shard_router::send(const pending_ptr& p, raft::node_id to) {
       error{error_code::outcome_unknown, "the link to the shard was restarted", {}});
   static const auto lost_read = std::make_shared<const error>(
       error{error_code::read_timed_out, "the link to the shard was restarted", {}});
-  const bool is_read =
-      r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local;
   auto done = std::make_shared<actors::promise>(
       [p, to](result outcome) { p->router->answered(p, to, std::move(outcome)); },
-      is_read ? lost_read : lost_write);
+      is_query(r) ? lost_read : lost_write);
   actors::send(*link, actors::forward_request{std::move(r), p->deadline, std::move(done)});
 }
 
 void shard_router::answered(const pending_ptr& p, raft::node_id from, result outcome) {
+  if (p->may_wait) end_wait(from);
   const auto code = outcome ? error_code::ok : outcome.error().code;
   // A node that is starting may not know the shard yet.
   const bool may_repeat =
@@ -236,6 +263,19 @@ void shard_router::remember(const std::string& group, raft::node_id node) {
 void shard_router::forget(const std::string& group, raft::node_id node) {
   const std::lock_guard lock(guard_);
   if (auto& leader = shards_[group].leader; leader == node) leader = {};
+}
+
+bool shard_router::begin_wait(raft::node_id node) {
+  const std::lock_guard lock(guard_);
+  auto& waits = waits_[node];
+  if (waits >= waits_per_node_max(*facts_)) return false;
+  ++waits;
+  return true;
+}
+
+void shard_router::end_wait(raft::node_id node) {
+  const std::lock_guard lock(guard_);
+  --waits_[node];
 }
 
 }  // namespace troupe::groups

@@ -3,12 +3,14 @@
 // remembers who responded. Repeats only what surely did not happen. Independent of what requests
 // mean. Thread-safe and non-blocking; only an unknown name needs a directory quorum.
 //
-//   bound   node_facts.requests_max requests of request_bytes_max in total; more are overloaded
+//   bound   node_facts.requests_max requests of request_bytes_max in total; more are overloaded.
+//           Queries that may wait get half of these places, and an eighth for any one node.
 #pragma once
 
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -59,6 +61,7 @@ class shard_router : public std::enable_shared_from_this<shard_router> {
   struct pending;
   using pending_ptr = std::shared_ptr<pending>;
 
+  [[nodiscard]] bool may_wait(const routed_request& routed) const;
   void attempt(const pending_ptr& p);
   [[nodiscard]] bool check_name(const pending_ptr& p);
   void look_again(const pending_ptr& p);
@@ -70,6 +73,9 @@ class shard_router : public std::enable_shared_from_this<shard_router> {
   [[nodiscard]] raft::node_id remembered(const std::string& group) const;
   void remember(const std::string& group, raft::node_id node);
   void forget(const std::string& group, raft::node_id node);
+  /// False if too many queries wait on that node.
+  [[nodiscard]] bool begin_wait(raft::node_id node);
+  void end_wait(raft::node_id node);
 
   const std::shared_ptr<const node_facts> facts_;
   const std::shared_ptr<const local_groups> groups_;
@@ -87,6 +93,7 @@ class shard_router : public std::enable_shared_from_this<shard_router> {
     std::size_t turn = 0;  ///< rises with each node that is chosen
   };
   std::unordered_map<std::string, known_shard> shards_;  ///< only names of shards that existed
+  std::map<raft::node_id, std::uint32_t> waits_;
 };
 
 }  // namespace troupe::groups

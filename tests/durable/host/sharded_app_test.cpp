@@ -1,4 +1,5 @@
 // A sharded app on real nodes in one process, used through a node that holds none of its shards.
+#include <map>
 #include <mutex>
 
 #include "durable/host/hosted_app.hpp"
@@ -40,6 +41,7 @@ struct purse {
 };
 
 constexpr std::uint32_t shard_count = 2;
+constexpr std::uint32_t requests_max = 64;
 const call_options patient{.timeout = patience};
 
 std::string key_in(std::uint32_t shard) {
@@ -66,7 +68,7 @@ class purses : public testing::placed_cluster {
   enum class fourth_node : std::uint8_t { current, behind };
 
   explicit purses(fourth_node directory_of = fourth_node::current)
-      : placed_cluster({.tune = admit_as_ann}) {
+      : placed_cluster({.tune = configure}) {
     const auto added = troupe::app("purses", {.version = 2}).actors<purse>().shards(shard_count);
     for (auto& [id, n] : nodes()) REQUIRE(n->add(added).code == error_code::ok);
     REQUIRE(eventually([&] {
@@ -97,7 +99,8 @@ class purses : public testing::placed_cluster {
   }
 
  private:
-  static void admit_as_ann(node_options& o) {
+  static void configure(node_options& o) {
+    o.requests_max = requests_max;
     o.check_client = [](const auto&, const auto&, const auto& done) {
       done({error_code::ok, "ann", {}});
     };
@@ -200,6 +203,25 @@ TEST_CASE("a watch and a waiting poll continue while their shard leaves the node
   CHECK(
       durable::decode_reply<durable::poll_reply>(polled.get_future().get()->data.view())->cursor ==
       end);
+}
+
+TEST_CASE("forwarded polls leave room for other requests, and free their places") {
+  purses c;
+  const ref<purse> watched(c.at(4), "purses", key_in(0));
+  auto shard = c.at(4).group("purses:0");
+  for (const int coins : {1, 2}) {
+    const auto end = *durable::parse_cursor(value_of(watched.read(count{}, patient)).at.text);
+    const auto poll = encode(
+        durable::poll_query{.actor = {"purse", watched.key()}, .after = end, .wait_ms = 60'000});
+    std::vector<std::future<result>> polls;
+    while (polls.size() < requests_max) polls.push_back(shard.query(poll, {2 * patience}));
+    CHECK(value_of(watched.call(count{}, patient)) == coins - 1);
+    REQUIRE(value_of(watched.call(coin{}, patient)) == coins);
+    std::map<error_code, std::uint32_t> outcomes;
+    for (auto& each : polls) ++outcomes[code_of(std::move(each))];
+    CHECK(outcomes[error_code::ok] == requests_max / 8);
+    CHECK(outcomes[error_code::overloaded] == requests_max - requests_max / 8);
+  }
 }
 
 TEST_CASE("a shard and its new leader are found without a directory quorum") {
