@@ -57,7 +57,7 @@ std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor
                                           });
   std::unique_lock lock(mutex_);
   if (is_stopped_) return host;
-  const auto former = std::exchange(slots_.at(shard).local, host);
+  const auto former = slots_.at(shard).local.exchange(host);
   host->start(system);
   lock.unlock();
   if (former) former->stop();
@@ -67,9 +67,9 @@ std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor
 void app_host::remove(app_shard& stopped) {
   const std::lock_guard lock(mutex_);
   auto& local = slots_[stopped.index()].local;
-  if (local.get() != &stopped) return;
+  if (local.load().get() != &stopped) return;
   stopped.add_counters_to(of_former_shards_);
-  local = nullptr;
+  local.store(nullptr);
 }
 
 void app_host::stop() {
@@ -81,30 +81,25 @@ void app_host::stop() {
   shared_.effects->stop();
 }
 
-app_host::shard_slot app_host::slot_of(std::uint32_t shard) const {
-  const std::lock_guard lock(mutex_);
-  return slots_.at(shard);
-}
-
 std::vector<std::shared_ptr<app_shard>> app_host::local_shards() const {
   std::vector<std::shared_ptr<app_shard>> shards;
-  const std::lock_guard lock(mutex_);
   for (const auto& slot : slots_) {
-    if (slot.local) shards.push_back(slot.local);
+    if (auto local = slot.local.load()) shards.push_back(std::move(local));
   }
   return shards;
 }
 
 std::shared_ptr<app_shard> app_host::serving(std::uint32_t shard,
                                              groups::group_entry::service needs) const {
-  return groups::is_served(node_.entry_of(groups_.at(shard)), needs) ? slot_of(shard).local
+  return groups::is_served(node_.entry_of(groups_.at(shard)), needs) ? slots_[shard].local.load()
                                                                      : nullptr;
 }
 
 // ---- schemas -----------------------------------------------------------------------------------
 
 std::shared_ptr<const schema> app_host::active_schema(std::uint32_t shard) const {
-  auto [local, known] = slot_of(shard);
+  const auto local = slots_.at(shard).local.load();
+  const auto known = slots_[shard].fetched.load();
   auto stored = local ? local->stored_schema() : nullptr;
   // A replica that is catching up may have an older one.
   if (stored && (!known || stored->version >= known->version)) return stored;
@@ -114,7 +109,7 @@ std::shared_ptr<const schema> app_host::active_schema(std::uint32_t shard) const
 // Only during an upgrade does each request to a shard on other nodes have to ask.
 bool app_host::knows_schema(std::uint32_t shard) const {
   if (app_->oldest_version == app_->version) return true;
-  const auto fetched = slot_of(shard).fetched;
+  const auto fetched = slots_.at(shard).fetched.load();
   return (fetched && fetched->version >= app_->version) ||
          serving(shard, groups::group_entry::service::local_reads);
 }
@@ -125,10 +120,7 @@ void app_host::fetch_schema(std::uint32_t shard, std::function<void(error)> done
           if (!r) return done(r.error());
           auto decoded = decode_schema(r->data.view());
           if (!decoded) return done(decoded.error());
-          auto fetched = std::make_shared<const schema>(*std::move(decoded));
-          std::unique_lock lock(self->mutex_);
-          self->slots_[shard].fetched = std::move(fetched);
-          lock.unlock();
+          self->slots_[shard].fetched.store(std::make_shared<const schema>(*std::move(decoded)));
           done({});
         });
 }
@@ -196,7 +188,7 @@ app_report app_host::report() const {
   const std::lock_guard lock(mutex_);
   r.counters = of_former_shards_;
   for (const auto& slot : slots_) {
-    if (slot.local) slot.local->add_counters_to(r.counters);
+    if (const auto local = slot.local.load()) local->add_counters_to(r.counters);
   }
   return r;
 }

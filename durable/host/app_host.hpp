@@ -3,6 +3,7 @@
 // those are. See docs/internals/actor-host.md.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -44,13 +45,13 @@ class app_host final : public hosted_app, public std::enable_shared_from_this<ap
   void release_polls() override;
 
  private:
+  /// Requests read it without the mutex.
   struct shard_slot {
-    std::shared_ptr<app_shard> local;
-    std::shared_ptr<const schema> fetched;
+    std::atomic<std::shared_ptr<app_shard>> local;  ///< changed under the mutex
+    std::atomic<std::shared_ptr<const schema>> fetched;
   };
 
   void remove(app_shard& stopped);
-  [[nodiscard]] shard_slot slot_of(std::uint32_t shard) const;
   [[nodiscard]] std::vector<std::shared_ptr<app_shard>> local_shards() const;
   /// Null unless this node's replica serves the shard's requests.
   [[nodiscard]] std::shared_ptr<app_shard> serving(std::uint32_t shard,

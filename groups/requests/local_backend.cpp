@@ -26,9 +26,11 @@ void fail(const completion& done, error why) {
   done(raft::unexpected(std::move(why)));
 }
 
-/// A promise that frees the request's place in the group once it is answered.
-promise_ptr admitted(const group_entry_ptr& entry, std::size_t bytes, completion done) {
-  auto leave = [entry, bytes, done = std::move(done)](result r) {
+/// A promise that frees the request's place in the group once it is answered. `done` keeps its
+/// type, because wrapping it in a completion would allocate.
+template <class Done>
+promise_ptr admitted(const group_entry_ptr& entry, std::size_t bytes, Done done) {
+  auto leave = [entry, bytes, done = std::move(done)](result r) mutable {
     entry->leave(bytes);
     done(std::move(r));
   };
@@ -51,12 +53,14 @@ completion recorded_in(const trace_ptr& trace, const std::string& group, complet
   };
 }
 
+template <class Done>
 propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
-                         const propose_options& options, bool may_forward, completion done,
+                         const propose_options& options, bool may_forward, Done done,
                          clock::time_point now) {
   auto trace = options.trace == nullptr ? nullptr : options.trace->shared_from_this();
-  if (trace) done = recorded_in(trace, entry->name(), std::move(done));
-  auto promised = admitted(entry, command.size(), std::move(done));
+  auto promised =
+      trace ? admitted(entry, command.size(), recorded_in(trace, entry->name(), std::move(done)))
+            : admitted(entry, command.size(), std::move(done));
   return {std::move(command),
           options.expected_term,
           deadline_after(now, options.timeout),
@@ -67,8 +71,9 @@ propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
           std::move(trace)};
 }
 
+template <class Done>
 query_request question(const group_entry_ptr& entry, raft::bytes request,
-                       const query_options& options, completion done, clock::time_point now) {
+                       const query_options& options, Done done, clock::time_point now) {
   auto promised = admitted(entry, request.size(), std::move(done));
   return {std::move(request), options.consistency, deadline_after(now, options.timeout),
           std::move(promised)};
@@ -170,10 +175,8 @@ void local_backend::route(const std::string& group, raft::bytes request,
 /// A shard's replica may lose its leader, restart or leave while it holds a request. The request
 /// then goes to the router, if it was surely not applied.
 template <class Options>
-completion local_backend::or_routed(const group_entry_ptr& entry, service needs,
-                                    const raft::bytes& data, const Options& options,
-                                    clock::time_point now, completion done) {
-  if (!entry->is_shard()) return done;
+auto local_backend::or_routed(const group_entry_ptr& entry, service needs, const raft::bytes& data,
+                              const Options& options, clock::time_point now, completion done) {
   return [this, entry, needs, data, options, now, done = std::move(done)](result r) mutable {
     const bool was_declined = !r && r.error().code == error_code::no_leader;
     if (!was_declined || !is_routed(entry, needs, 0)) return done(std::move(r));
@@ -210,10 +213,13 @@ void local_backend::propose(const std::string& group, raft::bytes command,
   }
   if (!may_forward && redirects(entry, group, done)) return;
   if (!admit(entry, group, command.size(), done)) return;
-  if (may_forward) done = or_routed(entry, service::all, command, options, now, std::move(done));
-  auto fresh = entry->proposals().add(
-      proposal(entry, std::move(command), options, may_forward, std::move(done), now));
-  if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
+  const auto submit = [&](auto then) {
+    auto fresh = entry->proposals().add(
+        proposal(entry, std::move(command), options, may_forward, std::move(then), now));
+    if (fresh) hand_over(entry, request_batch{{}, {}, std::move(fresh)});
+  };
+  if (!may_forward || !entry->is_shard()) return submit(std::move(done));
+  submit(or_routed(entry, service::all, command, options, now, std::move(done)));
 }
 
 void local_backend::query(const std::string& group, raft::bytes request,
@@ -227,8 +233,11 @@ void local_backend::query(const std::string& group, raft::bytes request,
                  std::move(done));
   }
   if (!admit(entry, group, request.size(), done) || is_held(*entry, request, options, done)) return;
-  done = or_routed(entry, needs, request, options, now, std::move(done));
-  hand_over(entry, question(entry, std::move(request), options, std::move(done), now));
+  const auto submit = [&](auto then) {
+    hand_over(entry, question(entry, std::move(request), options, std::move(then), now));
+  };
+  if (!entry->is_shard()) return submit(std::move(done));
+  submit(or_routed(entry, needs, request, options, now, std::move(done)));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,

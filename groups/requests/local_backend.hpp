@@ -59,9 +59,8 @@ class local_backend : public group_backend {
   void route(const std::string& group, raft::bytes request, const query_options& options,
              clock::time_point deadline, completion done);
   template <class Options>
-  completion or_routed(const group_entry_ptr& entry, group_entry::service needs,
-                       const raft::bytes& data, const Options& options, clock::time_point now,
-                       completion done);
+  auto or_routed(const group_entry_ptr& entry, group_entry::service needs, const raft::bytes& data,
+                 const Options& options, clock::time_point now, completion done);
 
   /// The group, with room for one more request of this size; else `done` was told why not.
   bool admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
