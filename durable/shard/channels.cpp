@@ -26,14 +26,19 @@ std::uint64_t queued_size(const channel_message& message) {
   return message.item ? size_of(*message.item) : row_overhead_bytes;
 }
 
-/// A rescue, a repair or a restore may have discarded messages whose numbers the receiver has seen.
-/// Each of them starts an epoch, so the first number of every epoch jumps: the upper half rises,
-/// and to at least the time in seconds, which also passes the jumps of a lost history.
-std::uint64_t next_sequence(const channel& row, const shard_record& shard) {
-  if (row.sent != 0 && row.history == shard.cursor.history) return row.sent + 1;
+/// The upper half rises to at least the time in seconds, which passes the jumps of a lost history.
+/// The lower half depends on the history, so that two histories do not share a number unnoticed.
+std::uint64_t jump_from(std::uint64_t sequence, const shard_record& shard) {
   constexpr std::uint64_t seconds_max = 0xf000'0000;  // a wrong clock must leave room for jumps
   const auto seconds = std::min(shard.status.now_ms / 1000, seconds_max);
-  return std::max((row.sent >> 32U) + 1, seconds) << 32U;
+  return (std::max((sequence >> 32U) + 1, seconds) << 32U) | (shard.cursor.history >> 33U);
+}
+
+/// A rescue, a repair or a restore may have discarded messages whose numbers the receiver has seen.
+/// Each of them starts an epoch, so the first number of every epoch jumps.
+std::uint64_t next_sequence(const channel& row, const shard_record& shard) {
+  const bool continues = row.sent != 0 && row.history == shard.cursor.history;
+  return continues ? row.sent + 1 : jump_from(row.sent, shard);
 }
 
 /// The first queued message whose sequence is above `after`.
@@ -54,6 +59,30 @@ std::optional<channel_message> next_outgoing(const state_view& view, const chann
 
 void note_oldest(std::uint64_t& oldest_ms, std::uint64_t time_ms) {
   if (oldest_ms == 0 || time_ms < oldest_ms) oldest_ms = time_ms;
+}
+
+void enqueue(shard_write& w, channel row, std::uint64_t sequence, std::optional<work_item> item) {
+  const channel_message message{sequence, row.sent, std::move(item)};
+  w.batch.put(outgoing_key(row.peer, message.sequence), encode_fields(message));
+  row.sent = message.sequence;
+  row.history = w.record.cursor.history;
+  add_to(row.queued, queued_size(message));
+  note_oldest(row.oldest_ms, w.now_ms());
+  store_channel(w, row);
+
+  auto& status = w.record.status;
+  add_to(status.outgoing, queued_size(message));
+  note_oldest(status.oldest_outgoing_ms, row.oldest_ms);
+  ++status.outgoing_added;
+  status.destinations.set(row.peer);
+}
+
+/// A receiver that is ahead of `sent` has its number from a lost history, and would keep skipping
+/// messages as duplicates. An empty message above that number ends this, and shows it the gap.
+void overtake_receiver(shard_write& w, const channel& row, std::uint64_t received) {
+  if (received <= row.sent) return;
+  const auto sequence = jump_from(received, w.record);
+  if (sequence > received) enqueue(w, row, sequence, std::nullopt);
 }
 
 void update_oldest_outgoing(shard_write& w) {
@@ -102,20 +131,8 @@ channel load_channel(const state_view& view, std::uint32_t peer) {
 }
 
 void add_outgoing(shard_write& w, std::uint32_t to, std::optional<work_item> item) {
-  auto row = load_channel(w.batch, to);
-  const channel_message message{next_sequence(row, w.record), row.sent, std::move(item)};
-  w.batch.put(outgoing_key(to, message.sequence), encode_fields(message));
-  row.sent = message.sequence;
-  row.history = w.record.cursor.history;
-  add_to(row.queued, queued_size(message));
-  note_oldest(row.oldest_ms, w.now_ms());
-  store_channel(w, row);
-
-  auto& status = w.record.status;
-  add_to(status.outgoing, queued_size(message));
-  note_oldest(status.oldest_outgoing_ms, row.oldest_ms);
-  ++status.outgoing_added;
-  status.destinations.set(to);
+  const auto row = load_channel(w.batch, to);
+  enqueue(w, row, next_sequence(row, w.record), std::move(item));
 }
 
 void resync_channel(shard_write& w, std::uint32_t to) {
@@ -149,6 +166,7 @@ bool delete_received(shard_write& w, std::span<const channel_position> received)
     if (!head || head->item) row.oldest_ms = head ? head->item->time_ms : 0;
     status.destinations.set(peer, head.has_value());
     store_channel(w, row);
+    overtake_receiver(w, row, sequence);
   }
   if (has_deleted_oldest) update_oldest_outgoing(w);
   return rows_left > 0;

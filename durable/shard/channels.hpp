@@ -20,6 +20,7 @@ void add_outgoing(shard_write& w, std::uint32_t to, std::optional<work_item> ite
 /// Queues an empty message, unless one that serves the same purpose is on its way.
 void resync_channel(shard_write& w, std::uint32_t to);
 /// Deletes the messages up to these positions. Returns false if the entry's budget left some.
+/// Queues an empty message for a receiver whose position is beyond all that were sent.
 bool delete_received(shard_write& w, std::span<const channel_position> received);
 batches_reply read_batches(const state_view& view, const shard_status& status,
                            const shard_limits& limits, const batches_query& query);

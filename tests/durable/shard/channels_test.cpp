@@ -378,7 +378,7 @@ TEST_CASE("a new leader's sequence numbers jump without a gap") {
   const auto before = load_channel(*s[0].state.view(), 1).sent;
   ++s[0].term;
   s.send(0, 1, "b");
-  CHECK(load_channel(*s[0].state.view(), 1).sent == before + (std::uint64_t{1} << 32U));
+  CHECK(load_channel(*s[0].state.view(), 1).sent >> 32U == (before >> 32U) + 1);
   s.carry(0, 1);
   CHECK(s.notes(1) == "a b");
   CHECK(s[1].status().gaps == 0);
@@ -406,6 +406,27 @@ TEST_CASE("after each rollback of either end later messages arrive and the gap i
     CHECK(s[1].status().gaps == gaps + 1);
     CHECK(s.broken().empty());
   }
+}
+
+TEST_CASE("a sender overtakes a lost history whose clock was ahead and the gap is recorded") {
+  const std::uint64_t ahead_ms = GENERATE(0, 86'400'000);
+  CAPTURE(ahead_ms);
+  four_shards s;
+  four_shards saved;
+  s[0].stamp.time_ms += ahead_ms;
+  s.send(0, 1, "lost");
+  s.carry(0, 1);
+  copy_state(saved[0], s[0]);
+  s[0].stamp = saved[0].stamp;
+  ++s[0].term;
+  s.send(0, 1, "uncertain");
+  s.carry(0, 1);
+  CHECK(s[1].status().gaps == 1);
+  CHECK(s.broken().empty());
+  s.send(0, 1, "later");
+  s.carry(0, 1);
+  CHECK_THAT(s.notes(1), Catch::EndsWith("later"));
+  CHECK(s[1].status().gaps == 1);
 }
 
 TEST_CASE("a resync repairs an idle channel with one empty message") {
