@@ -25,7 +25,12 @@ vote_guard::vote_guard(const core_options& options, const restored_state& state)
   if (options.pre_vote && !state.hard.vote.is_none()) {
     joined_election();  // before the restart
   }
-  if (!options.asks_what_is_committed || state.hard.term.is_none()) {
+  if (!options.asks_what_is_committed) {
+    return;
+  }
+  if (state.hard.term.is_none()) {
+    // The copy may be older than the replica that it replaces.
+    if (may_have_lost_all_) origin_ = options.origin;
     return;
   }
   origin_ = options.origin;

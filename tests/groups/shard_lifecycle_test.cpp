@@ -123,6 +123,62 @@ TEST_CASE("shard lifecycle: stored shards start without a quorum, and do not fai
   CHECK(has_reason(n, "counter"));
 }
 
+TEST_CASE("shard lifecycle: an old copy elects no leader with a voter that has missed the first") {
+  namespace fs = std::filesystem;
+  const bool is_put_back = GENERATE(false, true);
+  cluster nodes(3, {"counter"}, [=](node_options& o) { o.refuses_old_copies = is_put_back; });
+  const raft::node_id copied{1};
+  REQUIRE(eventually([&] { return nodes.at(1).inside().cluster->snapshot()->nodes.size() == 3; }));
+  const auto path = nodes.at(1).inside().options.data_directory;
+  nodes.stop(copied);
+  fs::copy(path, path + ".old", fs::copy_options::recursive);
+  nodes.start(copied);
+  nodes.stop(raft::node_id{3});
+  for (auto& [id, n] : nodes.nodes()) REQUIRE(add_shop(*n, 1).code == error_code::ok);
+  REQUIRE(eventually([&] { return stored_shards(nodes.at(2)).size() == 1; }));
+  REQUIRE(propose_to(nodes.at(2), "shop", "5").get());
+
+  nodes.stop(copied);
+  nodes.wipe(copied);
+  fs::rename(path + ".old", path);
+  restart(nodes, 2);  // its replica does not run until the app is added
+  nodes.start(raft::node_id{3});
+  nodes.start(copied);
+  if (nodes.at(1).inside().facts->nodes->copied().origin == raft::log_origin::own) {
+    WARN("copies cannot be detected on this file system");
+    return;
+  }
+  for (const auto id : {1, 3}) REQUIRE(add_shop(nodes.at(id), 1).code == error_code::ok);
+  for (const auto id : {1, 3}) {
+    auto& n = nodes.at(id);
+    REQUIRE(eventually([&] { return n.inside().groups->find("shop") != nullptr; }));
+    // Ready once it has a leader, or has had time to find one.
+    REQUIRE(eventually([&] { return !has_reason(n, "shop"); }));
+    REQUIRE(cluster::group_of(n, "shop").core.last.is_none());
+  }
+  REQUIRE(add_shop(nodes.at(2), 1).code == error_code::ok);
+  CHECK(eventually([&] { return sum_on(nodes.at(1), "shop") == "5"; }));
+}
+
+TEST_CASE("shard lifecycle: an app is created although all nodes run on copies") {
+  cluster nodes(3);
+  std::map<raft::node_id, std::string> paths;
+  for (auto& [id, n] : nodes.nodes()) {
+    auto& inside = n->inside();
+    REQUIRE(eventually([&] { return inside.cluster->snapshot()->nodes.size() == 3; }));
+    paths[id] = inside.options.data_directory;
+  }
+  nodes.nodes().clear();
+  for (const auto& [id, path] : paths) {
+    std::filesystem::copy(path, path + ".old", std::filesystem::copy_options::recursive);
+    nodes.wipe(id);
+    std::filesystem::rename(path + ".old", path);
+    nodes.start(id);
+  }
+  start_shop(nodes);
+  CHECK(propose_to(nodes.at(1), "shop:1", "5").get());
+}
+
 TEST_CASE("shard lifecycle: an app is removed and created again while a node is down") {
   cluster nodes(3);
   start_shop(nodes);
