@@ -1,10 +1,36 @@
 // What a replica does when an operator declares the majority of its group permanently lost.
 
 #include "actors/logging.hpp"
+#include "groups/directory/cluster_directory.hpp"
 #include "groups/member/member.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::groups {
+namespace {
+
+/// Whether a shard has left the node in a move that is newer than the generation `recorded`. That
+/// node may run, but it has deleted its replica.
+bool has_moved_from(const node_parts& parts, raft::group_id shard, placement::generation recorded,
+                    raft::node_id node) {
+  bool has_moved = false;
+  if (!parts.cluster || node == parts.facts->self) return has_moved;
+  parts.cluster->read([&](const placement::directory& state) {
+    const auto* group = placement::lookup(state.groups, shard);
+    has_moved = state.mode != placement::placement_mode::disabled && group != nullptr &&
+                group->is_shard() && group->generation > recorded && !group->counts_on(node);
+  });
+  return has_moved;
+}
+
+/// The members that are lost or have no replica.
+std::vector<raft::node_id> missing_members(const raft::configuration& peers,
+                                           const rescue_view& view) {
+  auto missing = peers.members();
+  std::erase_if(missing, [&](raft::node_id id) { return placement::has(view.reached, id); });
+  return missing;
+}
+
+}  // namespace
 
 rescue_view member::what_is_left() const {
   const auto known = core_->status();
@@ -15,8 +41,12 @@ rescue_view member::what_is_left() const {
   view.plan = to_string(known.self) + "-" + to_string(last_term_) + "-" + to_string(known.last);
   for (const auto id : known.peers.members()) {
     const bool is_reached = id == known.self || node_.facts->nodes->is_connected(id);
-    (is_reached ? view.reached : view.lost).push_back(id);
-    if (!is_reached) view.plan += "-" + to_string(id);
+    if (is_reached && !has_moved_from(node_, spec_.id, reconciler_.recorded(), id)) {
+      view.reached.push_back(id);
+      continue;
+    }
+    if (!is_reached) view.lost.push_back(id);
+    view.plan += "-" + to_string(id);
   }
   // On an initial member an empty log is that of a group which has never had a leader.
   const bool has_no_data = known.last.is_none() && start_.may_have_lost_all;
@@ -27,7 +57,7 @@ rescue_view member::what_is_left() const {
   view.is_copy = core_->is_copy() && !is_led;
   if (!membership_.is_member() || !known.peers.contains(known.self) || has_no_data) {
     view.quorum = quorum_state::outside;
-  } else if (raft::has_quorum_without(known.peers, view.lost)) {
+  } else if (raft::has_quorum_without(known.peers, missing_members(known.peers, view))) {
     view.quorum = quorum_state::present;
   } else {
     view.quorum = is_led ? quorum_state::fading : quorum_state::lost;
@@ -55,11 +85,12 @@ bool member::rescue(const rescue_request& r, clock::time_point now) {
                  "node " + to_string(view.self) + ": " + refusal_of_copy(origin_));
     return false;
   }
-  auto peers = raft::survivors_of(core_->peers(), view.lost, view.self);
+  const auto missing = missing_members(core_->peers(), view);
+  auto peers = raft::survivors_of(core_->peers(), missing, view.self);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !peers.is_learner(id); });
   auto context = context_of(node_.facts->nodes->book_of(peers.members()), to_vote_);
   actors::log_warning("group {}: rescued after entry {}; continuing without {}", spec_.name,
-                      to_string(view.last_index), listed(view.lost));
+                      to_string(view.last_index), listed(missing));
   write(raft::forced_configuration(core_->status().hard, view.last_index, std::move(peers),
                                    std::move(context)),
         now);

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "groups/backup/rescue.hpp"
 #include "groups/session.hpp"
 #include "placed_cluster.hpp"
 
@@ -273,6 +274,35 @@ TEST_CASE("a shard moves by snapshot, also to a node that has deleted an earlier
     c.let_lead(shard, voters.back());
     CHECK(sum_of(c.at(voters.back().value())) == std::to_string(++writes));
   }
+}
+
+TEST_CASE("a survivor that has missed a move is rescued without the node that the shard has left") {
+  placed_cluster c({.nodes = 5});
+  const node_id survivor{1};
+  c.let_lead(shard, survivor);
+  add_one(c.at(1));
+  c.stop(survivor);
+  c.move(shard, ids({1, 2, 4}));
+  c.await_placement(shard, ids({1, 2, 4}));
+  c.stop(node_id{2});
+  c.stop(node_id{4});
+  c.restart(survivor);
+  REQUIRE(c.record(shard).desired.voters == ids({1, 2, 4}));
+  REQUIRE(eventually([&] { return c.at(1).inside().facts->nodes->is_connected(node_id{3}); }));
+
+  const auto ask = [&](std::string plan) {
+    const auto done = std::make_shared<std::promise<rescue_result>>();
+    rescue(c.at(1), shard, std::move(plan), [done](auto r) { done->set_value(std::move(r)); });
+    return done->get_future().get();
+  };
+  REQUIRE(eventually([&] { return ask({}).has_value(); }));
+  const auto view = *ask({});
+  REQUIRE(view.quorum == quorum_state::lost);
+  CHECK(view.reached == ids({1}));
+  CHECK(view.lost == ids({2}));  // node 3 stays in the cluster
+  REQUIRE(ask(view.plan));
+  c.let_lead(shard, survivor);
+  CHECK(sum_of(c.at(1)) == "1");
 }
 
 TEST_CASE("a node that flaps causes no repair, and one that stays away is replaced") {
