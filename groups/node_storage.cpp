@@ -29,13 +29,13 @@ start_failure from_status(const std::string& path, const persistence::status& s)
 
 std::optional<start_failure> node::internals::open_stores() {
   const auto& path = options.data_directory;
-  const auto cluster = codec::full_cluster_name(options.cluster, options.variant);
+  const auto full_name = codec::full_cluster_name(options.cluster, options.variant);
   // A hello would cut the variant off.
-  if (!options.variant.empty() && cluster.size() > codec::cluster_bytes_max) {
+  if (!options.variant.empty() && full_name.size() > codec::cluster_bytes_max) {
     return start_failure{"cluster", "the name and the variant exceed " +
                                         std::to_string(codec::cluster_bytes_max) + " bytes"};
   }
-  auto directory = persistence::data_directory::open(path, {cluster, options.id});
+  auto directory = persistence::data_directory::open(path, {full_name, options.id});
   if (!directory) return from_status(path, directory.error());
   directory_ = std::move(*directory);
   incarnation = directory_->incarnation();

@@ -62,17 +62,17 @@ std::shared_ptr<void> directory_view::subscribe(listener to_call) {
   return held;
 }
 
-void directory_view::replace(placement::directory state, placement::log_clock clock) {
+void directory_view::replace(placement::directory state, placement::log_clock applied) {
   {
     const std::lock_guard lock(guard_);
     std::swap(state_, state);  // the old state is freed without the lock
     ++revision_;
-    advance(clock);
+    advance(applied);
   }
   notify({true, true, {}});
 }
 
-void directory_view::update(const std::vector<directory_row>& rows, placement::log_clock clock) {
+void directory_view::update(const std::vector<directory_row>& rows, placement::log_clock applied) {
   {
     const std::lock_guard lock(guard_);
     for (const auto& [key, value] : rows) {
@@ -84,7 +84,7 @@ void directory_view::update(const std::vector<directory_row>& rows, placement::l
       }
       ++revision_;
     }
-    advance(clock);
+    advance(applied);
   }
   if (!rows.empty()) notify(change_of(rows));
 }
@@ -102,10 +102,10 @@ std::uint64_t directory_view::estimated_ms() const {
   return time_ms_ + std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
 }
 
-void directory_view::advance(placement::log_clock clock) {
-  index_ = clock.position.index;
-  if (clock.time_ms <= estimated_ms()) return;
-  time_ms_ = clock.time_ms;
+void directory_view::advance(placement::log_clock applied) {
+  index_ = applied.position.index;
+  if (applied.time_ms <= estimated_ms()) return;
+  time_ms_ = applied.time_ms;
   time_known_at_ = std::chrono::steady_clock::now();
 }
 

@@ -36,13 +36,13 @@ class directory_view {
   [[nodiscard]] std::shared_ptr<void> subscribe(listener to_call);
 
   // For the processor. Each notifies the listeners.
-  void replace(placement::directory state, placement::log_clock clock);
-  void update(const std::vector<directory_row>& rows, placement::log_clock clock);
+  void replace(placement::directory state, placement::log_clock applied);
+  void update(const std::vector<directory_row>& rows, placement::log_clock applied);
   void set_leading_term(std::optional<raft::term> term);
 
  private:
   [[nodiscard]] std::uint64_t estimated_ms() const;
-  void advance(placement::log_clock clock);
+  void advance(placement::log_clock applied);
   void notify(const directory_change& change);
 
   mutable std::shared_mutex guard_;

@@ -40,7 +40,7 @@ void gather_replies(std::uint32_t shard_count, const Send& send, Merge merge, co
     if (--all->missing != 0) return;
     lock.unlock();
     if (all->failure.code != error_code::ok) return all->done(raft::unexpected(all->failure));
-    all->done(response{raft::bytes(durable::encode_reply(*all->total)), {}, {}});
+    all->done(troupe::response{raft::bytes(durable::encode_reply(*all->total)), {}, {}});
   };
   for (std::uint32_t shard = 0; shard < shard_count; ++shard) send(shard, add);
 }
