@@ -15,6 +15,7 @@ placement_remains remains_in(const nlohmann::json& survey, const placement_choic
   placement_remains remains{true, survey.at("reached").get<node_numbers>(),
                             survey.at("given_up").get<node_numbers>(),
                             survey.at("groups").get<nodes_by_group>()};
+  remains.is_paused = survey.at("placement") == "paused";
   for (const auto& [name, nodes] : survey.at("unknown").get<nodes_by_group>()) {
     (chosen.adopts ? remains.adopted : remains.unknown).push_back(name);
     if (chosen.adopts) remains.groups.emplace(name, nodes);

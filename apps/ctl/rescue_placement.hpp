@@ -33,6 +33,7 @@ struct placement_remains {
   // Shards without survivors.
   std::vector<std::string> recreated{};
   std::vector<std::string> abandoned{};
+  bool is_paused = false;
 
   /// Even if no group needs a rescue.
   [[nodiscard]] bool needs_reset() const {

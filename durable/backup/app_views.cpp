@@ -80,7 +80,7 @@ class app_views::attempt {
 
   /// The channels that do not fit together.
   raft::expected<std::vector<broken_channel>, error> run() {
-    auto why = view.is_registered ? pin_while_held() : pin_all();
+    auto why = view.is_registered ? pin_while_held() : pin_newest();
     if (why.code != error_code::ok) return raft::unexpected(std::move(why));
     std::vector<channels_reply> channels(shards_.size());
     std::map<raft::node_id, std::vector<std::uint32_t>> held_by;
@@ -113,7 +113,7 @@ class app_views::attempt {
     std::string name;
     raft::group_id id;
     placement::node_list candidates;  ///< not tried yet, best first
-    raft::log_index held_at;
+    raft::log_index held_at;          ///< the replica must have applied this entry
   };
 
   [[nodiscard]] std::uint32_t count() const { return static_cast<std::uint32_t>(shards_.size()); }
@@ -124,11 +124,32 @@ class app_views::attempt {
     if (why.code != error_code::ok) return why;
     const auto begun = steady_clock::now();
     why = ask_all(encode(hold_command{}), true);
+    // A shard may have received what another sent after its own hold. A replica that has applied
+    // the second hold has sent everything that was received.
+    if (why.code == error_code::ok) why = ask_all(encode(hold_command{}), true);
     if (why.code == error_code::ok) why = pin_all();
     // A hold that is not released lapses.
     static_cast<void>(ask_all(encode(release_command{}), true));
     view.held = std::chrono::ceil<milliseconds>(steady_clock::now() - begun);
     return why;
+  }
+
+  /// Nothing runs, so a replica that stopped before the others stays behind.
+  error pin_newest() {
+    std::map<raft::node_id, std::vector<std::uint64_t>> asked;
+    for (const auto& shard : shards_) {
+      for (const auto node : shard.candidates) asked[node].push_back(shard.id.value());
+    }
+    for (const auto& [node, ids] : asked) {
+      const call_message request{{{"ask", "applied"}, {"view", view.name}, {"ids", ids}}};
+      const auto reply = views_.calls_.start(node, request).wait();
+      if (!reply) return reply.error();
+      for (auto& shard : shards_) {
+        const auto index = reply->fields.value(std::to_string(shard.id.value()), std::uint64_t{0});
+        shard.held_at = std::max(shard.held_at, raft::log_index{index});
+      }
+    }
+    return pin_all();
   }
 
   /// Returns the first error, once all shards have replied.
@@ -262,6 +283,11 @@ call_result app_views::answer(const call_message& request) {
       const auto shard = local_.find(view, i);
       if (!shard) return raft::unexpected(expired);
       reply.fields[std::to_string(i)] = describe_pinned(*shard);
+    }
+  } else if (ask == "applied") {
+    for (const auto id : fields.at("ids").get<std::vector<std::uint64_t>>()) {
+      const auto state = node_->inside().states->pin(raft::group_id{id});
+      if (state) reply.fields[std::to_string(id)] = state->point.index.value();
     }
   } else if (ask == "keep") {
     local_.find(view, 0);

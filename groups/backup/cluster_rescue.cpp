@@ -1,7 +1,9 @@
 #include "groups/backup/cluster_rescue.hpp"
 
 #include <algorithm>
+#include <map>
 #include <random>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/placement/app_table.hpp"
+#include "persistence/replica_record.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -165,17 +168,38 @@ call_result cluster_rescue::local_replicas() const {
   for (const auto& g : status.unregistered) {
     replicas.push_back(describe_survivor(g.stored, g.id, false));
   }
-  return call_message{{{"replicas", std::move(replicas)}}};
+  std::set<std::uint64_t> idle;  // stored, but neither running nor listed as unregistered
+  for (const auto& [id, record] : node_->inside().log->replicas()) {
+    if (record->is_live()) idle.insert(id.value());
+  }
+  for (const auto& listed_replica : replicas)
+    idle.erase(listed_replica.at("id").get<std::uint64_t>());
+  return call_message{{{"replicas", std::move(replicas)}, {"idle", idle}}};
 }
 
 raft::expected<cluster_remains, error> cluster_rescue::remains(const placement::directory& state) {
   std::vector<surviving_replica> replicas;
+  std::map<raft::group_id, raft::node_id> idle;
   for (const auto id : calls_.reached()) {
     const auto reply = calls_.start(id, {{{"ask", "replicas"}}}).wait();
     if (!reply) return raft::unexpected(reply.error());
     for (const auto& r : reply->fields.at("replicas")) replicas.push_back(survivor_in(id, r));
+    for (const auto& group : reply->fields.at("idle")) {
+      idle.emplace(raft::group_id{group.get<std::uint64_t>()}, id);
+    }
   }
-  return find_remains(state, replicas);
+  auto found = find_remains(state, replicas);
+  // Recreating such a shard would delete the only replica that is left.
+  for (const auto& [name, nodes] : found.without_survivors) {
+    const auto* const holder = placement::lookup(idle, state.group_ids.at(name));
+    if (holder == nullptr) continue;
+    return raft::unexpected(error{
+        error_code::no_leader,
+        "node " + to_string(*holder) + " stores " + name +
+            " but does not run it: its program must register the app with the same shard count",
+        {}});
+  }
+  return found;
 }
 
 raft::expected<rescue_survey, error> cluster_rescue::survey() {

@@ -41,7 +41,27 @@ std::shared_ptr<const placement::directory> placed_restore::directory() const {
   return directory_ ? directory_->snapshot() : std::make_shared<placement::directory>();
 }
 
+error placed_restore::other_restore() const {
+  const auto nodes = calls_.reached();
+  std::vector<pending_call> calls;
+  calls.reserve(nodes.size());
+  for (const auto id : nodes) calls.push_back(calls_.start(id, {{{"ask", "busy"}}}));
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    const auto reply = calls[i].wait();
+    if (!reply) continue;  // like a node that is not reached
+    const bool is_other = nodes[i] != calls_.self() && reply->fields.at("coordinating") == true;
+    if (is_other || reply->fields.at("share") == true) {
+      return {
+          error_code::change_pending,
+          "node " + to_string(nodes[i]) + " is restoring a backup; list all nodes in --endpoints",
+          {}};
+    }
+  }
+  return {};
+}
+
 error placed_restore::objection_to(const std::vector<std::string>& groups, bool replace) const {
+  if (auto why = other_restore(); why.code != error_code::ok) return why;
   const auto state = directory();
   const auto shares = share_out(*state, groups, calls_.self());
   if (!shares) return shares.error();
@@ -169,6 +189,10 @@ call_result placed_restore::answer(const call_message& request) {
     return reply_with(own_share_.take(fields.at("offset").get<std::uint64_t>(), request.bytes));
   }
   if (ask == "commit") return reply_with(own_share_.commit());
+  if (ask == "busy") {
+    return call_message{
+        {{"coordinating", is_coordinating_.load()}, {"share", own_share_.progress().is_busy()}}};
+  }
   const auto groups = fields.value("groups", std::vector<std::string>{});
   if (ask == "check") {
     for (const auto& name : groups) {

@@ -26,6 +26,10 @@ class placed_restore {
   [[nodiscard]] std::shared_ptr<const placement::directory> directory() const;
   /// Why the groups cannot be restored now: a voter is down, or one has data and not `replace`.
   [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace) const;
+  /// Error change_pending: another node coordinates a restore, or a share is being restored.
+  [[nodiscard]] error other_restore() const;
+  /// Whether this node is checking or restoring a backup. Does not block.
+  void set_coordinating(bool is_coordinating) { is_coordinating_ = is_coordinating; }
   /// Takes the next steps, and returns the groups that are restored on all their voters, with their
   /// indexes. The restore is complete when those are all. Keeps no state: call it again.
   raft::expected<std::vector<restored_group>, error> advance(const restore_plan& plan,
@@ -41,6 +45,7 @@ class placed_restore {
   std::shared_ptr<node> node_;
   std::shared_ptr<cluster_directory> directory_;
   std::atomic<bool> stopping_ = false;
+  std::atomic<bool> is_coordinating_ = false;
   restorer own_share_;
   node_calls calls_;  ///< last: its handlers use the others
 };

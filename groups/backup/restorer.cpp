@@ -244,7 +244,11 @@ void restorer::start_worker(std::function<void()> work) {
   if (worker_.joinable()) {
     worker_.join();
   }
-  worker_ = std::thread(std::move(work));
+  if (placed_) placed_->set_coordinating(true);
+  worker_ = std::thread([this, work = std::move(work)] {
+    work();
+    if (placed_) placed_->set_coordinating(false);
+  });
 }
 
 bool restorer::pause(milliseconds length) {
@@ -393,6 +397,10 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
   const auto now = status_now();
   restore_plan plan{progress().backup, {}};
   if (const auto placing = mode(); placing != placement::placement_mode::disabled) {
+    // Two uploads may have begun together. The other's pause would also pass for an operator's.
+    if (auto why = placed_->other_restore(); why.code != error_code::ok) {
+      return raft::unexpected(std::move(why.message));
+    }
     std::random_device random;
     plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
     plan.resumes_placement = placing == placement::placement_mode::running;

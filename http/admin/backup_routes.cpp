@@ -158,6 +158,13 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
              });
   routes.add("POST", "/admin/v1/groups/{group}/copies",
              [copies, &io](const exchange_ptr& call, const std::string& group) {
+               // An earlier troupectl would write a backup that cannot be restored.
+               if (codec::app_of_shard(group) != group) {
+                 return call->respond(answer_of(
+                     {error_code::refused,
+                      group + " cannot be saved by itself: use the troupectl of this release",
+                      {}}));
+               }
                const auto name = copies->offer(group);
                if (name) {
                  tidy_up_later(io, copies);

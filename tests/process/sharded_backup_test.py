@@ -1,6 +1,7 @@
 """Backup and restore of an app with several shards."""
 
 import contextlib
+import json
 import pathlib
 import signal
 import socket
@@ -11,6 +12,11 @@ from backup_test import restored
 from ctl import start_ctl
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
+
+
+def send(node, method, target, body=""):
+    with contextlib.closing(node.client()) as client:
+        return client.request(method, target, body)
 
 
 class ShardedBackupTest(unittest.TestCase):
@@ -52,6 +58,8 @@ class ShardedBackupTest(unittest.TestCase):
         self.assertNotIn("cluster:directory", [group["group"] for group in saved["groups"]])
         self.assert_exact(old.nodes[0], total)
         self.assert_rejected(old, "backup", "--group", "bank:3", file, why="use --group bank")
+        self.assertIn("troupectl of this release",
+                      str(send(old.nodes[0], "POST", "/admin/v1/groups/bank:3/copies").body))
         old.kill_all()
 
         new = self.begin(4, shards=16, is_placed=True)
@@ -110,6 +118,50 @@ class ShardedBackupTest(unittest.TestCase):
         self.assertEqual(cluster.ctl_json("backup", file)["unregistered"], shards)
         result = cluster.ctl_json("restore", "--replace", file)
         self.assertCountEqual(result["not_restored"], shards)
+
+    def test_an_unregistered_app_is_saved_from_its_newest_replicas(self):
+        cluster = self.begin(3, shards=2)
+        stale, *others = cluster.nodes
+        file = pathlib.Path(cluster.directory) / "backup"
+        total = bank.open_accounts(stale)
+        stale.terminate()
+        bank.call(others[0], "a0", "deposit", amount=1)
+        bank.audit(others[0])
+        for node in others:
+            node.terminate()
+        for node in cluster.nodes:
+            node.prefix = ["env", "BANK_SHARDS=0"]
+            node.start()
+        cluster.wait_ready(cluster.nodes)
+        wait_until(lambda: (shown := cluster.placement()) and not shown["apps"][0]["nodes"],
+                   "no node registers the app")
+        cluster.ctl("backup", "--group", "bank", file)
+        cluster.kill_all()
+        new = self.begin(1, shards=2)
+        new.ctl("restore", file)
+        self.start_restored(new, total + 1)
+
+    def test_a_second_restore_is_rejected_while_another_node_is_restoring(self):
+        cluster = self.begin(4, shards=2, is_placed=True)
+        file = pathlib.Path(cluster.directory) / "backup"
+        cluster.ctl("backup", "--group", "kv", file)
+        voters = next(group["voters"] for group in cluster.wait_converged()["groups"]
+                      if group["name"] == "cluster:directory")
+        first, = (node for node in cluster.nodes if node.id not in voters)
+        second, *stopped = map(cluster.node, voters)
+        wanted = json.dumps({"backup": "b", "groups": ["kv"], "replace": True})
+        for node in (first, second):
+            self.assertEqual(send(node, "POST", "/admin/v1/restore", wanted).status, 200)
+            send(node, "PUT", "/admin/v1/restore/backup?offset=0", file.read_bytes())
+        # Without the directory, the first restore cannot finish.
+        for node in stopped:
+            node.kill()
+        send(first, "POST", "/admin/v1/restore/commit")
+        wait_until(lambda: restored(first) == "restoring", "the first restore")
+        send(second, "POST", "/admin/v1/restore/commit")
+        wait_until(lambda: restored(second) == "failed", "the end of the second restore")
+        self.assertIn(f"node {first.id} is restoring",
+                      str(send(second, "POST", "/admin/v1/restore", wanted).body))
 
     def test_deliveries_resume_after_the_tool_is_killed_during_a_hold(self):
         cluster = self.begin(1, shards=4)

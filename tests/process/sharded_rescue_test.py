@@ -58,6 +58,26 @@ class ShardedRescueTest(unittest.TestCase):
         bank.transfer_between_all(left)
         self.assertEqual(bank.audit(left)["balance"], total)
 
+    def test_a_shard_that_is_stored_but_not_running_is_not_recreated(self):
+        cluster = self.enterContext(ShardedCluster(1, shards=2))
+        cluster.start()
+        cluster.enable_placement()
+        node, = cluster.nodes
+        total = bank.open_accounts(node)
+
+        def restart(shards):
+            node.terminate()
+            node.prefix = ["env", f"BANK_SHARDS={shards}"]
+            node.start()
+
+        restart(4)
+        wait_until(cluster.placement, "the directory")
+        done = cluster.try_ctl("rescue", "--yes", "--recreate-empty", timeout="1")
+        self.assertIn(b"stores bank:0 but does not run it", done.stderr)
+        restart(2)
+        cluster.wait_ready([node])
+        self.assertEqual(bank.audit(node)["balance"], total)
+
     def test_messages_arrive_after_a_rescue_with_placement_and_the_gap_is_reported(self):
         cluster = self.enterContext(ShardedCluster(6, shards=4))
         cluster.start()
@@ -93,7 +113,9 @@ class ShardedRescueTest(unittest.TestCase):
                          ["bank:2"])
         shown = cluster.wait_converged()
         self.assertEqual((shown["mode"], self.node_ids(cluster)), ("paused", [1, 2, 3]))
-        self.assertIn("nothing to do", cluster.ctl("rescue"))
+        done = cluster.try_ctl("rescue")
+        self.assertIn(b"nothing to do", done.stdout)
+        self.assertIn(b"placement resume", done.stderr)
         # The channels are idle, so only the backup can repair them.
         cluster.ctl("backup", file)
         before = bank.audit(first)

@@ -93,6 +93,9 @@ class hash_comparison {
     bool is_right = true;
     for (const auto& group : groups_) {
       is_right = is_right && group.is_right();
+      if (!group.is_left_out && group.replicas.empty()) {
+        print_warning("group " + group.name + " was not compared: no endpoint has a replica of it");
+      }
       if (group.is_left_out) check.left_out.push_back(group.name);
       if (group.is_right() && !group.is_unchanged()) check.written.push_back(group.name);
     }
