@@ -69,8 +69,9 @@ replica_seed seed_of(node_id self, std::uint64_t storage_id, const group_record&
   const auto* initial_storage_id = lookup(role, self);
   if (initial_storage_id != nullptr && *initial_storage_id == storage_id) {
     for (const auto& voter : group.initial_voters) seed.initial.voters.push_back(voter.first);
-    for (const auto& learner : group.initial_learners)
+    for (const auto& learner : group.initial_learners) {
       seed.initial.learners.push_back(learner.first);
+    }
   }
   return seed;
 }

@@ -151,8 +151,9 @@ phrase phrase_of(transfer_reason reason) {
 }
 
 void fill_in(std::string& text, std::string_view slot, const std::string& value) {
-  if (const auto at = text.find(slot); at != std::string::npos)
+  if (const auto at = text.find(slot); at != std::string::npos) {
     text.replace(at, slot.size(), value);
+  }
 }
 
 std::string with_node(std::string_view pattern, node_id node) {

@@ -11,9 +11,9 @@
 
 namespace {
 
-std::uint32_t count_in(const char* variable, std::uint32_t otherwise) {
+int count_in(const char* variable, int otherwise) {
   const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): no threads yet
-  return text == nullptr ? otherwise : static_cast<std::uint32_t>(std::stoul(text));
+  return text == nullptr ? otherwise : std::stoi(text);
 }
 
 }  // namespace
@@ -25,7 +25,8 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): ends th
       troupe::app(app_name).actors<counter, alarm_clock>().shards(count_in("BENCH_SHARDS", 1)));
   server.add(bank::app().shards(count_in("BANK_SHARDS", 1)));
   for (auto left = count_in("SMALL_SHARDS", 0); left > 0;) {
-    const auto shards = std::min(std::bit_floor(left), 256U);
+    const auto shards =
+        static_cast<int>(std::min(std::bit_floor(static_cast<unsigned>(left)), 256U));
     server.add(troupe::app("small" + std::to_string(left)).actors<counter>().shards(shards));
     left -= shards;
   }

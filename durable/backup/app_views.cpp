@@ -194,8 +194,9 @@ class app_views::attempt {
       for (auto& [node, call] : calls) {
         const auto reply = call.wait();
         if (!reply) continue;
-        for (const auto& i : reply->fields.at("pinned"))
+        for (const auto& i : reply->fields.at("pinned")) {
           view.holders.at(i.get<std::size_t>()) = node;
+        }
       }
     }
   }

@@ -52,8 +52,9 @@ app_host::app_host(std::shared_ptr<const app_definition> app, host_services node
 std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor_system& system) {
   auto host = std::make_shared<app_shard>(app_, shard, node_, shared_,
                                           [weak = weak_from_this()](app_shard& stopped) {
-                                            if (const auto self = weak.lock())
+                                            if (const auto self = weak.lock()) {
                                               self->remove(stopped);
+                                            }
                                           });
   std::unique_lock lock(mutex_);
   if (is_stopped_) return host;

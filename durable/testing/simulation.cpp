@@ -99,8 +99,9 @@ void simulation::upgrade(int node, const app& next) {
   }
   const auto definition = next.definition();
   if (!definition) fail(definition.error().message);
-  if ((*definition)->shard_count != cluster_->shard_count())
+  if ((*definition)->shard_count != cluster_->shard_count()) {
     fail("the number of shards cannot change");
+  }
   const auto active = cluster_->active_version();
   if (active < (*definition)->oldest_version || active > (*definition)->version) {
     fail("the app does not support the active version, " + std::to_string(active));

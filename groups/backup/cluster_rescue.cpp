@@ -172,8 +172,9 @@ call_result cluster_rescue::local_replicas() const {
   for (const auto& [id, record] : node_->inside().log->replicas()) {
     if (record->is_live()) idle.insert(id.value());
   }
-  for (const auto& listed_replica : replicas)
+  for (const auto& listed_replica : replicas) {
     idle.erase(listed_replica.at("id").get<std::uint64_t>());
+  }
   return call_message{{{"replicas", std::move(replicas)}, {"idle", idle}}};
 }
 

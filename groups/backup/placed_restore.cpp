@@ -25,7 +25,8 @@ error unreadable_backup(std::string why) {
 
 }  // namespace
 
-placed_restore::placed_restore(std::shared_ptr<node> running, std::shared_ptr<state_copies> states)
+placed_restore::placed_restore(std::shared_ptr<node> running,
+                               const std::shared_ptr<state_copies>& states)
     : node_(std::move(running)),
       directory_(node_->inside().cluster),
       own_share_(node_, states, states->lasting_directory() + "/share"),
@@ -106,6 +107,7 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
     return done;
   }
   std::vector<std::string> names;
+  names.reserve(plan.groups.size());
   for (const auto& group : plan.groups) names.push_back(group.name);
   const auto shares = share_out(*state, names, calls_.self());
   if (!shares) return raft::unexpected(shares.error());
@@ -124,8 +126,9 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
       if (!restored) return raft::unexpected(unreadable_backup(restored.error()));
       done.insert(done.end(), restored->groups.begin(), restored->groups.end());
     } else if (reply->fields.at("busy") == false) {
-      if (auto why = send(id, share, file); why.code != error_code::ok)
+      if (auto why = send(id, share, file); why.code != error_code::ok) {
         return raft::unexpected(why);
+      }
       if (reply->fields.at("failure").empty()) continue;
       return raft::unexpected(unreadable_backup(reply->fields.at("failure")[0].get<std::string>()));
     }

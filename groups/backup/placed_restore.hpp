@@ -20,7 +20,7 @@ class cluster_directory;
 
 class placed_restore {
  public:
-  placed_restore(std::shared_ptr<node> running, std::shared_ptr<state_copies> states);
+  placed_restore(std::shared_ptr<node> running, const std::shared_ptr<state_copies>& states);
 
   /// This node's view; empty if the cluster has no directory.
   [[nodiscard]] std::shared_ptr<const placement::directory> directory() const;

@@ -52,7 +52,7 @@ error check_apps(const placement::directory& cluster, const std::vector<std::str
     const auto found = std::ranges::find(apps, name, &codec::backup_app::name);
     const auto why = objection_to_app(cluster, *app, chosen.size(),
                                       found == apps.end() ? codec::backup_app{name, 1} : *found);
-    if (!why.empty()) return {error_code::refused, "app " + name + " " + why, {}};
+    if (!why.empty()) return {error_code::refused, ("app " + name + " ").append(why), {}};
   }
   return {};
 }

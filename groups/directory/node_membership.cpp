@@ -102,8 +102,9 @@ class node_change : public std::enable_shared_from_this<node_change> {
   }
 
   void remove_record() {
-    if (groups_left_ == 0)
+    if (groups_left_ == 0) {
       return propose(placement::remove_node{id_}, &node_change::report_leaving);
+    }
     if (record_ && record_->is_draining) return report_draining();
     propose(placement::set_draining{id_, true}, &node_change::report_draining);
   }

@@ -45,8 +45,9 @@ void member::found(const found_groups& groups) {
   if (level_.level() < codec::group_level::third) return;
   // The members may have changed since the cluster keeper saw them.
   const auto state = codec::decode_founding_state(groups.entry.view());
-  if (state && state->deciders && state->deciders->members != initial_members_of(core_->peers()))
+  if (state && state->deciders && state->deciders->members != initial_members_of(core_->peers())) {
     return;
+  }
   // The cluster keeper repeats a proposal that is rejected or lost.
   const std::vector<raft::bytes> entry{groups.entry};
   std::ignore = core_->propose(entry, core_->soft().term, raft::entry_type::founding);

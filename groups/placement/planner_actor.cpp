@@ -132,8 +132,9 @@ class planner {
     if (events.reports) is_collecting_ = false;
     if (!lead_) return;
     if (events.has_app_changes) lead_->apps_due = now_;
-    if (events.has_failure)
+    if (events.has_failure) {
       lead_->apps_due = std::min(lead_->apps_due, now_ + timeouts(between_plans));
+    }
     if (events.has_changes) lead_->plan_due = lead_->planned_at + timeouts(between_plans);
     if (events.reports) {
       lead_->reports = std::move(events.reports);
@@ -225,8 +226,9 @@ class planner {
     // A random id is new even to a directory that a rescue has rolled back. `apply` rejects one
     // that it knows.
     placement::create_app asked{app.name, app.active_version, {}};
-    for (auto& shard : voters)
+    for (auto& shard : voters) {
       asked.shards.push_back({raft::group_id{ids_(random_)}, std::move(shard)});
+    }
     propose(asked,
             "app " + app.name + ": created with " + std::to_string(app.shard_count) + " shard(s)");
     return std::nullopt;
@@ -253,8 +255,9 @@ class planner {
     }
     // The directory does not record transfers, so the same reports would repeat them.
     if (!plan.health.empty() || !std::exchange(lead_->are_reports_new, false)) return;
-    for (const auto& transfer : plan.transfers)
+    for (const auto& transfer : plan.transfers) {
       request(transfer, state->groups.at(transfer.group).name);
+    }
   }
 
   void request(const placement::leader_transfer& transfer, const std::string& group) {

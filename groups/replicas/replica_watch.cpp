@@ -54,8 +54,9 @@ void request_reports(const std::shared_ptr<actors::peer_links>& links,
     // The rest is needed now: by the next interval the first groups have changed again.
     const bool has_more = batch->reports.size() == codec::reports_per_batch_max;
     reports->received(peer, *std::move(batch));
-    if (const auto again = weak.lock(); again && has_more)
+    if (const auto again = weak.lock(); again && has_more) {
       request_reports(again, reports, self, peer);
+    }
   };
   ask_part(*links, peer, reports_part, raft::bytes(codec::encode_report_request({*cursor, self})),
            clock::now(), reports_timeout, std::move(receive));
@@ -103,8 +104,9 @@ void watch_turn(watch_pointer self) {
   forget_deleted_replicas(state, now);
   const auto& node = *state.node;
   for (const auto& [peer, address] : node.facts->nodes->addresses()) {
-    if (peer != node.facts->self)
+    if (peer != node.facts->self) {
       request_reports(node.links, state.reports, node.facts->self, peer);
+    }
   }
   self->delayed_send(actors::woken_actor(self), watch_interval, actors::woken{});
 }

@@ -99,8 +99,9 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
                      std::vector<metrics::MetricFamily>& all) {
   if (apps.empty()) return;
   named_reports reports;
-  for (const auto& app : apps)
+  for (const auto& app : apps) {
     reports.emplace_back(app->definition().name, local_app(app->report()));
+  }
 
   for (const auto& row : app_table) {
     metrics::MetricFamily family{row.name, row.help, row.type, {}};

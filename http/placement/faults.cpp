@@ -9,8 +9,9 @@ namespace troupe::http {
 placement_faults::placement_faults(const placement::directory& state) : state_(&state) {
   std::set<std::string_view> zones;
   for (const auto& [id, node] : state.nodes) {
-    if (node.has_registered() && !node.is_down() && !node.is_draining)
+    if (node.has_registered() && !node.is_down() && !node.is_draining) {
       zones.insert(node.description.zone);
+    }
   }
   usable_zones_ = zones.size();
 }

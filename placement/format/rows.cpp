@@ -198,8 +198,9 @@ bool load_group(directory& state, group_id id, std::string_view value) {
 template <class Map>
 bool load_record(Map& records, const typename Map::key_type& key, std::string_view value) {
   auto record = decode_record<typename Map::mapped_type>(value);
-  if (record) records[key] = *std::move(record);
-  return record.has_value();
+  if (!record) return false;
+  records[key] = *std::move(record);
+  return true;
 }
 
 }  // namespace

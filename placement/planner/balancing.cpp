@@ -130,8 +130,9 @@ bool unload(load_table& table, const node_load& source, threshold needed, plan& 
 
 void plan_layout(load_table& table, plan& out) {
   for (auto& group : table.groups()) {
-    if (is_at_rest(table, group) && !is_missing_voter(*group.record))
+    if (is_at_rest(table, group) && !is_missing_voter(*group.record)) {
       correct_layout(table, group, out);
+    }
   }
 }
 

@@ -11,6 +11,7 @@ import subprocess
 import compile_flags
 
 NPM = pathlib.Path(__file__).resolve().parent / "npm"
+SUPPRESSED_WARNINGS = NPM.parent / "suppressed_warnings.txt"
 LINE_CHARACTERS_MAX = 100
 # clang-tidy over CAF or Beast takes a processor and half a gigabyte.
 CLANG_TIDY_AT_A_TIME = 2
@@ -90,7 +91,8 @@ def clang_tidy_unit(root: pathlib.Path, paths: list[str],
     code, output = run(root, ["clang-tidy-22", "--quiet", "--warnings-as-errors=*",
                               f"--checks={checks}",
                               f"--header-filter=^{re.escape(str(root))}/({judged})$", str(unit),
-                              "--", *flags, "-Wall", "-Wextra", f"-I{root}", f"-I{include}"])
+                              "--", *flags, "-Wall", "-Wextra", f"-I{root}", f"-I{include}",
+                              f"--warning-suppression-mappings={SUPPRESSED_WARNINGS}"])
     if "[clang-diagnostic-error" in output and len(paths) > 1:
         half = len(paths) // 2
         return "".join(clang_tidy_unit(root, part, known, include)

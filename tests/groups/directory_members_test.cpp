@@ -36,7 +36,7 @@ error_code outcome_of(const operation& start) {
 void change(node& via, std::vector<codec::wanted_change> changes,
             const std::string& group = "counter") {
   const codec::membership_request wanted{raft::joint_transition::automatic, std::move(changes)};
-  const auto code = outcome_of([&](auto done) { via.change_members(group, wanted, done); });
+  const auto code = outcome_of([&](const auto& done) { via.change_members(group, wanted, done); });
   // An attempt whose outcome was unknown may have removed the node already.
   REQUIRE((code == error_code::ok || code == error_code::unknown_peer));
 }
@@ -183,7 +183,8 @@ TEST_CASE("a removed group loses its record, and its name can be used again") {
   await_records(c.at(1), ids({1}), 3);
   restart(c, 1);
   c.at(1).finish_adding();
-  REQUIRE(outcome_of([&](auto done) { c.at(1).remove_group("old", done); }) == error_code::ok);
+  REQUIRE(outcome_of([&](const auto& done) { c.at(1).remove_group("old", done); }) ==
+          error_code::ok);
   REQUIRE(eventually([&] { return c.at(1).inside().cluster->snapshot()->groups.size() == 2; }));
   c.at(1).add(std::make_shared<counter>("old"));
   await_records(c.at(1), ids({1}), 3);
@@ -215,7 +216,7 @@ TEST_CASE("with placement enabled nodes are added, replaced and removed as a who
   c.command(placement::set_paused{false});
   write_seven(c.at(1), placed_cluster::app);
   const auto add = [&](node_id id, const std::string& address) {
-    return outcome_of([&](auto done) { groups::add_node(c.at(1), id, address, done); });
+    return outcome_of([&](const auto& done) { groups::add_node(c.at(1), id, address, done); });
   };
   const auto joins = c.start_another();
   c.stop(joins);
@@ -225,7 +226,7 @@ TEST_CASE("with placement enabled nodes are added, replaced and removed as a who
   c.restart(joins);
   await_ready(c.at(4));
 
-  REQUIRE(outcome_of([&](auto done) { groups::remove_node(c.at(1), node_id{2}, done); }) ==
+  REQUIRE(outcome_of([&](const auto& done) { groups::remove_node(c.at(1), node_id{2}, done); }) ==
           error_code::ok);
   c.stop(node_id{2});
   CHECK_FALSE(table_of(c.at(1)).contains(node_id{2}));
@@ -235,7 +236,7 @@ TEST_CASE("with placement enabled nodes are added, replaced and removed as a who
   c.stop(lost);
   c.wipe(lost);
   REQUIRE(eventually([&] { return !table_of(c.at(1)).is_connected(lost); }));
-  REQUIRE(outcome_of([&](auto done) { groups::replace_node(c.at(1), lost, {}, done); }) ==
+  REQUIRE(outcome_of([&](const auto& done) { groups::replace_node(c.at(1), lost, {}, done); }) ==
           error_code::ok);
   c.restart(lost);
   c.await_placement(placed_cluster::app, ids({1, 3, 4}));

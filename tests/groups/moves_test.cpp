@@ -26,8 +26,9 @@ extern "C" int statvfs(const char* path, struct statvfs* found) noexcept {
   const int outcome = ::fstatvfs(file, found);
   ::close(file);
   const auto full = moves_test::full_node.load();
-  if (full != 0 && std::string_view(path).ends_with("/" + std::to_string(full)))
+  if (full != 0 && std::string_view(path).ends_with("/" + std::to_string(full))) {
     found->f_bavail = 0;
+  }
   return outcome;
 }
 

@@ -47,6 +47,7 @@ class placed_cluster : public cluster {
   }
   [[nodiscard]] std::vector<std::string> shards() const {
     std::vector<std::string> names;
+    names.reserve(settings_.shards);
     for (std::uint32_t i = 0; i < settings_.shards; ++i) {
       names.push_back(codec::shard_group_name(app, i, settings_.shards));
     }

@@ -201,7 +201,8 @@ TEST_CASE("shard lifecycle: an app is removed and created again while a node is 
   nodes.stop(raft::node_id{3});
   REQUIRE(eventually([&] {
     const auto done = std::make_shared<std::promise<void>>();
-    directory->propose(placement::remove_app{"shop"}, {}, [done](auto) { done->set_value(); });
+    directory->propose(placement::remove_app{"shop"}, {},
+                       [done](const auto&) { done->set_value(); });
     done->get_future().get();
     return directory->snapshot()->apps.empty();
   }));
@@ -234,7 +235,7 @@ TEST_CASE("shard lifecycle: a write that a stopped replica has accepted has an u
     std::atomic<bool> is_applying{false};
     std::atomic<bool> is_released{false};
   };
-  const auto held = std::make_shared<held_counter>("shop");
+  auto held = std::make_shared<held_counter>("shop");
   cluster nodes(1);
   auto& n = nodes.at(1);
   REQUIRE(add_shop(n, 1, [held](const std::string&) { return held; }).code == error_code::ok);

@@ -44,7 +44,7 @@ struct bell {
 
 class scripted_app final : public durable::hosted_app {
  public:
-  explicit scripted_app(std::uint32_t shards = 1)
+  explicit scripted_app(int shards = 1)
       : definition_(troupe::app("tower").actors<bell>().shards(shards).definition().value()) {}
 
   [[nodiscard]] const durable::app_definition& definition() const override { return *definition_; }

@@ -111,7 +111,7 @@ int main(int argc, char** argv) {
     return run_load(argv[2], std::stoi(argv[3]), std::stoi(argv[4]));
   }
   const char* const shards = std::getenv("BANK_SHARDS");
-  const auto count = static_cast<std::uint32_t>(shards == nullptr ? 4 : std::stoul(shards));
+  const int count = shards == nullptr ? 4 : std::stoi(shards);
   if (count == 0) return troupe::server{troupe::without_nacos}.run(argc, argv);
   return troupe::server{troupe::without_nacos}
       .add(troupe::app("bank").actors<account>().shards(count))

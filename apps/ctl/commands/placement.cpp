@@ -90,8 +90,9 @@ std::string state_of_placed_group(const json& group) {
   for (const auto& fault : group.at("faults")) {
     parts.emplace_back(fault == "zone_majority" ? "one zone has a majority" : "missing a replica");
   }
-  if (!group.at("retiring").empty())
+  if (!group.at("retiring").empty()) {
     parts.push_back("deleting on " + id_list(group.at("retiring")));
+  }
   return some_names(parts);
 }
 
@@ -171,8 +172,9 @@ outcome change_placement(session& s, const std::string& action, const json& body
 outcome enable_placement(session& s, const placement_arguments& given) {
   auto body = json::object();
   if (given.replicas != 0) body["replicas"] = given.replicas;
-  if (!given.repair_after.empty())
+  if (!given.repair_after.empty()) {
     body["repair_after_ms"] = *parse_repair_after(given.repair_after);
+  }
   return change_placement(s, "enable", body);
 }
 

@@ -110,8 +110,9 @@ class rescue_run {
     const auto& placement = plan->placement;
     if (plan->groups.empty() && !placement.needs_reset()) {
       warn_of_remains(placement);
-      if (placement.is_paused)
+      if (placement.is_paused) {
         std::cerr << "Placement is paused until: troupectl placement resume\n";
+      }
       return placement.abandoned.empty()
                  ? print_result(*plan, "nothing to do: every group has a quorum")
                  : without_survivors(placement);

@@ -346,7 +346,10 @@ class restore_run {
     }
     for (const auto& app : apps_) {
       if (left_out.contains(app)) continue;
-      summary += "; " + app + " is stopped until: troupectl app start " + app;
+      summary.append("; ")
+          .append(app)
+          .append(" is stopped until: troupectl app start ")
+          .append(app);
     }
     report_groups(session_, std::cout, saved_, sent_, summary, more);
     return check.verified;

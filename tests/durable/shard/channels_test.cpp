@@ -57,6 +57,7 @@ struct four_shards {
   }
   std::vector<broken_channel> broken() {
     std::vector<channels_reply> rows;
+    rows.reserve(all.size());
     for (const auto& one : all) rows.push_back(one.read<channels_reply>(channels_query{}));
     return broken_channels(rows);
   }
@@ -98,8 +99,9 @@ struct sending_driver {
     return remote;
   }
   void complete(const driver_request& request, const reply& replied) {
-    if (!replied.success)
+    if (!replied.success) {
       return d.completed(request.id, raft::unexpected(error{replied.code, {}, {}}));
+    }
     d.completed(request.id, response{raft::bytes(replied.data), {}, {}});
   }
   void deliver(const driver_request& request) {
@@ -253,7 +255,7 @@ TEST_CASE("shards with the same history share no random number or effect key or 
       CHECK(shard_of_id(effect.id, 4) == i);
     }
   }
-  CHECK(seen.size() == 4 * 6);
+  CHECK(seen.size() == std::size_t{4} * 6);
 }
 
 TEST_CASE("the status and an inspection show the messages for other shards") {
@@ -479,8 +481,9 @@ TEST_CASE("a driver backs off from a failing destination and keeps serving the o
     REQUIRE(other.size() == 1);
     REQUIRE(other[0].to_shard == 2);
     t.deliver(other[0]);
-    for (sent = t.run(), pause_ms = 0; sent.empty() && pause_ms < 5000; pause_ms += 50)
+    for (sent = t.run(), pause_ms = 0; sent.empty() && pause_ms < 5000; pause_ms += 50) {
       sent = t.run(50);
+    }
   }
   CHECK(pause_ms == 2000);
   t.deliver(sent.at(0));
