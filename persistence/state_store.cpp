@@ -343,6 +343,11 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
     const auto end = end_of(group);
     const rocksdb::Slice from(begin);
     const rocksdb::Slice to(end);
+    // Compacting rewrites the neighbours in the same tables, which a small group does not repay.
+    constexpr std::uint64_t compacted_bytes_min = 1U << 20U;
+    const rocksdb::Range keys(from, to);
+    std::uint64_t bytes = 0;
+    if (db_->GetApproximateSizes(&keys, 1, &bytes).ok() && bytes < compacted_bytes_min) continue;
     // If this fails, a later compaction frees the space.
     db_->CompactRange(how, &from, &to).PermitUncheckedError();
   }

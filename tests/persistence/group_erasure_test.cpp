@@ -1,6 +1,7 @@
 // Erasing a group from the log and the state, and the file of group names.
 #include <filesystem>
 #include <fstream>
+#include <random>
 
 #include "codec/unnamed_group.hpp"
 #include "persistence/group_names.hpp"
@@ -73,7 +74,15 @@ TEST_CASE("erasing a log deletes its segments, and it stays erased when the reco
 
 TEST_CASE("an erased state is empty, frees its space and leaves other groups alone") {
   state_fixture states;
-  states.apply_up_to(200);
+  states.apply_up_to(199);
+  std::string noise(2U << 20U, '\0');
+  // NOLINTNEXTLINE(bugprone-random-generator-seed): the noise must be repeatable
+  std::ranges::generate(noise, [random = std::mt19937()]() mutable { return char(random()); });
+  {
+    const auto batch = states.state->begin();
+    batch->put("noise", noise);
+    REQUIRE(batch->commit({raft::log_index{200}, state_fixture::term_of(200), {}}).ok());
+  }
   auto neighbour = *states.store->open_group(state_fixture::neighbour, voters_of({1}));
   REQUIRE(state_fixture::apply(*neighbour, 1).ok());
   neighbour.reset();
@@ -89,7 +98,19 @@ TEST_CASE("an erased state is empty, frees its space and leaves other groups alo
   CHECK_FALSE(states.state->own_view()->get("last"));
   CHECK((*states.store->open_group(state_fixture::neighbour, {}))->view()->get("sum") == "1");
   states.reopen();  // waits for the deletion of obsolete tables
-  CHECK(bytes_of_files(states.path(), ".sst") < before);
+  CHECK(bytes_of_files(states.path(), ".sst") < before - noise.size() / 2);
+}
+
+TEST_CASE("erasing a small state rewrites no table") {
+  state_fixture states;
+  states.apply_up_to(200);
+  REQUIRE(states.store->flush().ok());
+  const auto before = bytes_of_files(states.path(), ".sst");
+  REQUIRE(states.store->erase(state_fixture::group).ok());
+  CHECK(bytes_of_files(states.path(), ".sst") == before);
+  states.reopen();
+  CHECK(states.state->applied().is_none());
+  CHECK_FALSE(states.state->view()->get("sum"));
 }
 
 TEST_CASE("erasing a state on a full disk is rejected, and the store stays writable") {
