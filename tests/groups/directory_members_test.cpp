@@ -181,6 +181,7 @@ TEST_CASE("a removed group loses its record, and its name can be used again") {
   cluster c(1);
   c.at(1).add(std::make_shared<counter>("old"));
   await_records(c.at(1), ids({1}), 3);
+  write_seven(c.at(1), "old");
   restart(c, 1);
   c.at(1).finish_adding();
   REQUIRE(outcome_of([&](const auto& done) { c.at(1).remove_group("old", done); }) ==

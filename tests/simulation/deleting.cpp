@@ -8,6 +8,9 @@ namespace troupe::simulation {
 /// the node again until the deletion is confirmed.
 void world::delete_removed_replicas(std::uint32_t group) {
   const auto& truth = groups_[group];
+  if (truth.peers_at().is_none()) {
+    return;  // no configuration entry is committed yet
+  }
   for (auto& n : nodes_) {
     const auto& log = n->members[group]->log;
     if (log.last().is_none() || truth.peers().contains(n->id) || truth.is_wanted(n->id)) {
