@@ -109,7 +109,7 @@ class StatefulSetTest(unittest.TestCase):
                     kubectl(cluster, *command)
                 self.assertEqual(len(cluster.nodes), size)
                 for node in cluster.nodes:
-                    wait_until(lambda: probe(node, "readiness") == 200, f"node {node.id} is ready")
+                    wait_until(node.is_ready, f"node {node.id} is ready")
                     wait_until(lambda: len(node.get_json("/admin/v1/node")["members"]) == size,
                                f"node {node.id} has {size} members")
 
