@@ -7,6 +7,8 @@ from browser import Browser
 from console_case import PHONE, WIDE, ConsoleCase, label
 from sharded_cluster import ShardedCluster
 
+# A stopped node must not be marked down before it is given a replica.
+SLOW_DETECTION = ("--election-timeout-ms", "5000")
 MARKUP = "<img src=x onerror=alert(1)>" + "x" * 80
 # A program that opens a node itself can give it any zone.
 RENAME_ZONE = """
@@ -25,7 +27,8 @@ window.fetch = async (target, ...more) => {
 class ConsoleShardsTest(ConsoleCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(ShardedCluster(3, shards=8, zones="abc"))
+        cls.cluster = cls.enterClassContext(
+            ShardedCluster(3, shards=8, zones="abc", flags=SLOW_DETECTION))
         cls.cluster.start()
         cls.browser = cls.enterClassContext(Browser())
 
