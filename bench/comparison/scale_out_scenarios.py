@@ -203,7 +203,8 @@ def seconds_until_led(nodes: PlacedCluster, since: float, count: int) -> float:
     """Asks each node for its own leaders: a cluster-wide report would wait for the dead nodes."""
     while time.monotonic() < since + 60:
         led = {group["name"] for node in nodes.nodes
-               for group in nodes.get("node", node).get("groups", []) if group["role"] == "leader"}
+               for group in nodes.get("groups", node).get("groups", [])
+               if group["role"] == "leader"}
         if len(led) >= count:
             return time.monotonic() - since
         time.sleep(0.1)
