@@ -55,6 +55,7 @@ class PlacedCluster(clusters.Troupe):
     def lose(self, nodes: list[int]) -> None:
         for node in nodes:
             self.kill(node)
+            del self.processes[node]
         self.nodes = tuple(node for node in self.nodes if node not in nodes)
 
     def get(self, path: str, node: int | None = None) -> dict[str, Any]:
