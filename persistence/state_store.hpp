@@ -84,9 +84,9 @@ class state_store {
   /// What the group holds is not what its entries make: the next snapshot that is installed may be
   /// of the very entry that was applied last.
   void distrust(raft::group_id group);
-  /// Deletes all of the group's state in one synced write, and compacts its key range to free the
-  /// space. The group must not be running; it counts as new when it is next opened. Views that its
-  /// earlier openers take afterwards fail with fenced.
+  /// Deletes all of the group's state in one synced write. From 1 MiB on, it also compacts the key
+  /// range to free the space. The group must not be running; it counts as new when it is next
+  /// opened. Views that its earlier openers take afterwards fail with fenced.
   status erase(raft::group_id group) { return erase_all({&group, 1}); }
   /// The same with one sync for all.
   status erase_all(std::span<const raft::group_id> groups);
