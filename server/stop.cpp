@@ -43,6 +43,12 @@ void stop_or_exit(node& running, int exit_code) {
     std::_Exit(exit_code);
   }
   stopped.get();
+  // After a failed write, a thread of RocksDB keeps trying to recover, and would crash in the
+  // static objects that a normal exit destroys.
+  if (!running.inside().states->flush().ok()) {
+    spdlog::default_logger()->flush();
+    std::_Exit(exit_code);
+  }
 }
 
 }  // namespace troupe::apps

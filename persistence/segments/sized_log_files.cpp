@@ -114,11 +114,9 @@ class file_system final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 rocksdb::Env* sized_log_files() {
-  // Never destroyed: RocksDB's recovery from a full disk may still use it while the process exits.
-  static auto* const env =
-      rocksdb::NewCompositeEnv(std::make_shared<file_system>(rocksdb::FileSystem::Default()))
-          .release();
-  return env;
+  static const auto env =
+      rocksdb::NewCompositeEnv(std::make_shared<file_system>(rocksdb::FileSystem::Default()));
+  return env.get();
 }
 
 }  // namespace troupe::persistence
