@@ -13,7 +13,7 @@
 namespace troupe::durable {
 namespace {
 
-/// Whoever lets go of it last completes it.
+/// Completes when its last reference is released.
 class app_survey {
  public:
   app_survey(std::vector<shard_report> by_shard,

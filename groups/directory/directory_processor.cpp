@@ -48,7 +48,7 @@ class directory_processor final : public processor {
     const auto decoded = placement::decode_entry(entry.data.view());
     if (!decoded) return reply::refused(decoded.error().what);
 
-    // Put back only when it matches the batch again, so an exception leaves nothing half done.
+    // Restored only once it matches the batch again, so an exception leaves no partial state.
     auto working = working_ ? std::move(working_) : load_directory(batch);
     if (!working) return reply::refused("the directory cannot be read");
     const placement::log_clock clock{{entry.term, entry.index},

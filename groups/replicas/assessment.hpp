@@ -25,7 +25,7 @@ struct replica_set {
   /// Members that respond, but run a release without reports. They count as healthy.
   std::vector<raft::node_id> unreported{};
   /// Of a shard: the version that the directory has made active for its app, or 0 if some member
-  /// has not registered it. That stands in for the reports of members that are down.
+  /// has not registered it. It replaces the reports of members that are down.
   std::optional<std::uint32_t> app_version{};
 
   [[nodiscard]] const codec::replica_report& own() const { return *replicas.front().report; }

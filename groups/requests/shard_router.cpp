@@ -133,7 +133,7 @@ void shard_router::attempt(const pending_ptr& p) {
            facts_->address_of(to)});
 }
 
-/// True if the name is that of a shard. Otherwise the request was completed or is under way.
+/// True if the name is that of a shard. Otherwise the request was completed or is in progress.
 bool shard_router::check_name(const pending_ptr& p) {
   const std::string app(app_named_by(p->group));
   std::uint32_t shard_count = 0;

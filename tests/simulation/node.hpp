@@ -65,8 +65,8 @@ struct member {
   state_store state;
   std::vector<staged_snapshot> staged;
   std::optional<placement::tombstone> tombstone;
-  /// Its last entry before the disks were put back or the replica was deleted, until it has as many
-  /// again: so far it has acknowledged.
+  /// The last entry that it may have acknowledged before its disks were restored or the replica was
+  /// deleted. Kept until its log is that long again.
   raft::log_index held_once;
   raft::log_origin origin = raft::log_origin::own;  ///< what its node finds when it starts
 
