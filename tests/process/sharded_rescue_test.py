@@ -4,9 +4,10 @@ import contextlib
 import json
 import pathlib
 import unittest
+from concurrent import futures
 
 import bank
-from cluster import KV
+from cluster import KV, Cluster
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -125,6 +126,72 @@ class ShardedRescueTest(unittest.TestCase):
         self.assertGreater(bank.status(first)["channel_gaps"], 0)
         cluster.ctl("placement", "resume")
         cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 3] for g in now["groups"]))
+
+    def forget_the_app(self, cluster):
+        """Creates the app while node 1 is down, and rescues the directory from that node's log.
+        troupectl would choose the log of node 2, which keeps the shards. Returns the total."""
+        behind, holder, *lost = cluster.nodes
+        cluster.kill_all()
+        for node in cluster.nodes:
+            node.prefix = ["env", "BANK_SHARDS=2"]
+        for node in holder, *lost:
+            node.start()
+        cluster.wait_converged(lambda shown: shown["apps"], "the app")
+        total = bank.open_accounts(holder)
+        for shard in "bank:0", "bank:1":
+            end = cluster.leader_of(shard).group(shard)["last"]
+            wait_until(lambda: (holder.group(shard) or {}).get("stable", 0) >= end,
+                       "the survivor has all writes")
+        for node in lost:
+            node.kill()
+        behind.start()
+        wait_until(lambda: rescue_view(behind, DIRECTORY).get("reached") == [1, 2], "the link")
+        answer = post(behind, f"/admin/v1/groups/{DIRECTORY}/rescue",
+                      rescue_view(behind, DIRECTORY))
+        self.assertEqual(answer.status, 200, answer.body)
+
+        # Only a snapshot replaces the entries that node 2 has committed.
+        holder.kill()
+        cluster.leader_of(DIRECTORY)
+        with futures.ThreadPoolExecutor(8) as pool:
+            def is_compacted():
+                list(pool.map(lambda _: post(behind, "/admin/v1/placement/pause", {}), range(100)))
+                return behind.group(DIRECTORY)["first"] > 100
+
+            wait_until(is_compacted, "a compacted directory log")
+        holder.start()
+        wait_until(lambda: (holder.get_json("/admin/v1/groups") or {}).get("unknown"), "the report")
+        return total
+
+    def test_shards_that_the_directory_has_lost_are_kept_fail_a_backup_and_are_adopted(self):
+        flags = "--election-timeout-ms 600 --heartbeat-ms 60 --log-entries-max 1000".split()
+        cluster = self.enterContext(ShardedCluster(4, shards=0, flags=flags))
+        Cluster.start(cluster)
+        file = pathlib.Path(cluster.directory) / "backup"
+        wait_until(lambda: len(self.node_ids(cluster)) == 4, "a directory of all nodes")
+        cluster.enable_placement()
+        cluster.wait_settled()
+        self.place(cluster, DIRECTORY, [1, 3, 4])
+        total = self.forget_the_app(cluster)
+
+        result = cluster.ctl_json("rescue", "--yes")
+        self.assertEqual((result["unknown"], result["adopted"]), (["bank:0", "bank:1"], []))
+        done = cluster.try_ctl("backup", file)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn(b"rescue --adopt", done.stderr)
+        self.assertFalse(file.exists())
+        cluster.ctl("backup", "--group", KV, file)
+
+        self.assertEqual(cluster.ctl_json("rescue", "--yes", "--adopt")["adopted"],
+                         ["bank:0", "bank:1"])
+        self.assertEqual(cluster.ctl_json("backup", file)["apps"][0]["shards"], 2)
+        cluster.env["BANK_SHARDS"] = 2
+        cluster.join()
+        cluster.ctl("placement", "resume")
+        cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 5] for g in now["groups"]))
+        count = bank.transfer_between_all(cluster.node(1))
+        sums = bank.audit(cluster.node(1))
+        self.assertEqual((sums["balance"], sums["received"]), (total, count))
 
 
 if __name__ == "__main__":

@@ -327,13 +327,20 @@ class backup_run {
 
 /// Replaces the shards that the endpoints list with a view of each of the `apps`.
 outcome plan_apps(session& s, const shard_counts& apps, backup_plan& plan) {
-  std::erase_if(plan.groups, [&](const auto& group) {
-    const std::string app(codec::app_of_shard(group.first));
-    if (app != group.first && !apps.contains(app)) {
-      print_warning(group.first + " is skipped: the directory does not know it");
+  for (const auto& [name, planned] : plan.groups) {
+    const std::string app(codec::app_of_shard(name));
+    if (app == name || apps.contains(app)) continue;
+    if (!planned.is_unregistered) {
+      return backup_fails(exit_refused, "shard " + name +
+                                            " cannot be saved: the directory does not know it. Run "
+                                            "troupectl rescue --adopt, or select the other groups "
+                                            "with --group");
     }
-    return app != group.first;
-  });
+    // It takes no writes and cannot be adopted, so it must not block every later backup.
+    print_warning(name + " is skipped: no node runs it, and the directory does not know it");
+  }
+  std::erase_if(plan.groups,
+                [](const auto& group) { return codec::app_of_shard(group.first) != group.first; });
   for (const auto& [app, count] : apps) {
     if (count == 1 && !plan.groups.contains(app)) {
       return backup_fails(exit_unreachable, "no endpoint has a replica of app " + app +
