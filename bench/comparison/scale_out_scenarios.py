@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from comparison.actor_scenarios import Results, Run, ratio
+from comparison.actor_scenarios import BUSY, Results, Run, ratio
 from comparison.placed_cluster import PlacedCluster, Placement
 
 ZONES = "abc"
@@ -62,13 +62,17 @@ def flat(run: Run) -> None:
     """One cluster at a time, because idle nodes take CPU time too."""
     keys = run.args.actors or 100_000
     for _ in range(run.args.rounds):
-        by_size = {}
+        same, scaled = {}, {}
         for size in (3, 5, 7):
             with nodes_of(run, "nodes", size, bench=16) as nodes:
                 nodes.place()
                 run.load(nodes, "call", keys, fill=True)
-                by_size[size] = run.record(f"{size} nodes", run.load(nodes, "call", keys))
-        run.found.add("CPU per call, 7 nodes / 3 nodes", ratio(by_size[7], by_size[3], "cpu_us"))
+                for results, clients in ((same, BUSY), (scaled, BUSY * size // 3)):
+                    results[size] = run.record(f"{size} nodes, {clients} clients",
+                                               run.load(nodes, "call", keys, clients))
+        for name, results in (("same clients", same), ("same clients per node", scaled)):
+            run.found.add(f"CPU per call, 7 nodes / 3 nodes, {name}",
+                          ratio(results[7], results[3], "cpu_us"))
 
 
 # ---- backup ----------------------------------------------------------------------------------
@@ -150,6 +154,17 @@ def apply_us_per_call(run: Run, nodes: PlacedCluster, keys: int) -> float:
     return max(ns - before[node] for node, ns in sample().items()) / 1_000 / calls
 
 
+def compare_apply_cpu(run: Run, grown: PlacedCluster, keys: int) -> None:
+    """Alternates with three nodes. Both are filled first, because a moved replica has no cache."""
+    with nodes_of(run, "three", 3, bench=64) as three:
+        three.place()
+        for nodes in (three, grown):
+            run.load(nodes, "call", keys, fill=True)
+        for _ in range(run.args.rounds):
+            before, after = (apply_us_per_call(run, nodes, keys) for nodes in (three, grown))
+            run.found.add("apply CPU of a node per call, 6 / 3", after / before, at_most=0.6)
+
+
 def largest_share(shown: Placement) -> float:
     """The part of all shard bytes that the fullest node holds. With three nodes it is 1."""
     total = sum(group["bytes"] or 0 for group in shown["groups"] if group["app"])
@@ -161,7 +176,6 @@ def grow(run: Run) -> None:
     with nodes_of(run, "nodes", 3, bench=64) as nodes:
         run.load(nodes, "call", keys, fill=True)
         share = largest_share(nodes.place())
-        apply_us = apply_us_per_call(run, nodes, keys)
         loads: list[Results] = []
         first_nodes = ",".join(nodes.peer_endpoints)
 
@@ -176,8 +190,7 @@ def grow(run: Run) -> None:
             grown = nodes.settle()
             run.found.add("grown to 6 nodes, s", time.monotonic() - started)
         run.found.add("shard bytes of a node, 6 / 3", largest_share(grown) / share, at_most=0.6)
-        run.found.add("apply CPU of a node per call, 6 / 3",
-                      apply_us_per_call(run, nodes, keys) / apply_us, at_most=0.6)
+        compare_apply_cpu(run, nodes, keys)
         with repeating(load):
             started = time.monotonic()
             nodes.ctl("node", "drain", 1)
