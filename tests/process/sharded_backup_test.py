@@ -5,9 +5,11 @@ import json
 import pathlib
 import signal
 import socket
+import subprocess
 import unittest
 
 import bank
+import file_gate
 from backup_test import restored
 from ctl import start_ctl
 from sharded_cluster import ShardedCluster
@@ -188,6 +190,38 @@ class ShardedBackupTest(unittest.TestCase):
         self.assertEqual(run.returncode, -signal.SIGKILL)
         bank.transfer_between_all(node)
         self.assert_exact(node, total)
+        cluster.ctl("backup", file)
+
+    def test_a_backup_fails_and_deliveries_resume_if_its_node_is_killed_during_the_hold(self):
+        cluster = self.enterContext(ShardedCluster(3, 2, flags=["--disk-stall-max-ms", "0"]))
+        killed, *others = cluster.nodes
+        for node in others:
+            file_gate.prepare(node)
+            node.prefix.append("BANK_SHARDS=2")
+        cluster.start()
+        file = pathlib.Path(cluster.directory) / "backup"
+        total = bank.open_accounts(killed)
+        bank.audit(killed)
+
+        def log_ends(nodes):
+            return [max(node.group(f"bank:{shard}")["last"] for node in nodes) for shard in (0, 1)]
+
+        before = log_ends(cluster.nodes)
+        # The hold reaches the other nodes, but cannot commit until the node is dead.
+        with contextlib.ExitStack() as gates:
+            for node in others:
+                gates.enter_context(file_gate.Gate(node, lambda one: one.path.startswith("log")))
+            run = self.enterContext(start_ctl(killed.http_address, "backup", file,
+                                              stderr=subprocess.PIPE))
+            self.addCleanup(run.kill)
+            wait_until(lambda: all(now > then for now, then in zip(log_ends(others), before)),
+                       "the hold in both shards")
+            killed.kill()
+        count = bank.transfer_between_all(others[0])
+        self.assertIn(b"app bank was not saved", run.communicate(timeout=PATIENCE_S)[1])
+        self.assertEqual(run.returncode, 3)
+        self.assertEqual(list(file.parent.glob("backup*")), [])
+        self.assertEqual(self.assert_exact(others[0], total), count)
         cluster.ctl("backup", file)
 
 

@@ -56,8 +56,11 @@ class ShardedCluster(Cluster):
 
     def join(self, *flags, zone=None):
         """Starts a new node and adds it. Shards move to it later; see wait_settled()."""
+        return self.admit(self.add_node(*flags, zone=zone))
+
+    def admit(self, node):
+        """Like join(), for a node from add_node()."""
         endpoints = self.running_endpoints()
-        node = self.add_node(*flags, zone=zone)
         node.start()
         self.ctl("member", "add", node.id, node.peer_address, "--promote", at=endpoints)
         self.wait_ready([node])
