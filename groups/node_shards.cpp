@@ -39,7 +39,7 @@ error node::internals::add_app(groups::app_spec app) {
 void node::internals::start_replica_keeper() {
   class host : public groups::replica_host {
    public:
-    host(internals& node, bool is_copy) : node_(node), is_copy_(is_copy) {}
+    explicit host(internals& node) : node_(node) {}
 
     void read_directory(const std::function<void(const placement::directory&)>& reader) override {
       node_.cluster->read(reader);
@@ -55,9 +55,9 @@ void node::internals::start_replica_keeper() {
       if (node_.groups->find(shard.name())) return false;
       const auto app = node_.apps->find(shard.app);
       node_.monitors->declare(id, {app->versions.first, app->versions.last});
-      node_.nodes_->set_founding(
-          id,
-          {.start = start_of_shard(shard.initial, is_copy_), .is_founded = true, .is_shard = true});
+      if (has_unknown_shards()) mark_as_copies({id});
+      const auto start = start_of_shard(shard.initial, is_copy(id));
+      node_.nodes_->set_founding(id, {.start = start, .is_founded = true, .is_shard = true});
       auto spec = app->make_replica(shard.shard, id);
       spec.name = shard.name();
       spec.id = id;
@@ -70,15 +70,25 @@ void node::internals::start_replica_keeper() {
       node_.nodes_->forget(id);
       node_.monitors->faults().forget(id);
     }
+    bool has_unknown_shards() override { return is_copy(groups::unknown_shards); }
+    void resolve_unknown_shards(const groups::group_ids& ids) override {
+      mark_as_copies(ids);
+      node_.nodes_->forget(groups::unknown_shards);  // also has the marks stored
+    }
 
    private:
+    [[nodiscard]] bool is_copy(raft::group_id id) const {
+      return node_.nodes_->origin_of(id) != raft::log_origin::own;
+    }
+    void mark_as_copies(const groups::group_ids& ids) {
+      node_.nodes_->set_copied({node_.nodes_->origin_of(groups::unknown_shards), ids});
+    }
+
     internals& node_;
-    const bool is_copy_;  ///< at the start: the mark ends when the copied groups have caught up
   };
-  const bool is_copy = nodes_->copied().origin != raft::log_origin::own;
   replicas = std::make_shared<groups::replica_keeper>(
       groups::shard_replicas::parts{facts->self, facts->birth, log, states,
-                                    std::make_shared<host>(*this, is_copy)},
+                                    std::make_shared<host>(*this)},
       cluster, fatal);
 }
 

@@ -9,6 +9,7 @@
 #include "groups/cluster/lineage_file.hpp"
 #include "groups/cluster/roster_keeper.hpp"
 #include "groups/node_internals.hpp"
+#include "groups/placement/shard_replicas.hpp"
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/remedy.hpp"
@@ -67,7 +68,11 @@ std::optional<start_failure> node::internals::open_stores() {
 
 std::optional<start_failure> node::internals::look_for_copy() {
   const auto& path = options.data_directory;
-  auto found = persistence::find_copied_logs(path, log->groups_with_history());
+  auto in_doubt = log->groups_with_history();
+  if (!in_doubt.empty() && options.level_max >= codec::group_level::third) {
+    in_doubt.insert(groups::unknown_shards);
+  }
+  auto found = persistence::find_copied_logs(path, in_doubt);
   if (!found) return from_status(path, found.error());
   if (found->groups.empty()) return std::nullopt;
   if (!options.refuses_old_copies) found->origin = raft::log_origin::moved;

@@ -47,7 +47,9 @@ bool vote_guard::may_vote(const replica& r, term election, log_position candidat
   const bool may_have_voted = r.hard.vote.is_none() && election <= abstains_through_;
   const bool may_have_acknowledged =
       may_have_lost_all_ && r.last.index.is_none() && !candidate.index.is_none();
-  return !may_have_voted && !may_have_acknowledged && is_complete(r, candidate);
+  // A copy from before the replica was added does not name the voters that it would have to ask.
+  const bool misses_voters = is_copy() && !r.peers->contains(self_);
+  return !may_have_voted && !may_have_acknowledged && !misses_voters && is_complete(r, candidate);
 }
 
 bool vote_guard::may_lead(const replica& r) const {

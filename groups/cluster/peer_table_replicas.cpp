@@ -122,7 +122,8 @@ std::vector<raft::node_id> peer_table::other_foundings_of(raft::group_id group) 
 
 void peer_table::set_copied(persistence::copied_logs logs) {
   const std::lock_guard lock(guard_);
-  copied_ = std::move(logs);
+  copied_.origin = logs.origin;
+  copied_.groups.merge(logs.groups);
 }
 
 persistence::copied_logs peer_table::copied() const {

@@ -76,6 +76,13 @@ group_ids shard_replicas::all() const {
 shard_replicas::outcome shard_replicas::settle(const group_ids& due, const group_ids& current) {
   auto all = look_up(due, current);
   outcome next;
+  if (node_.host->has_unknown_shards()) {
+    if (current.empty()) {
+      next.to_read.insert(unknown_shards);
+    } else {
+      node_.host->resolve_unknown_shards(missing());
+    }
+  }
   const auto note = [&next](persistence::status done) {
     if (next.failure.ok()) next.failure = std::move(done);
   };
@@ -129,6 +136,16 @@ group_ids shard_replicas::needing(replica_action action, const shards& all) cons
   return ids;
 }
 
+group_ids shard_replicas::missing() const {
+  group_ids ids;
+  node_.host->read_directory([&](const placement::directory& state) {
+    for (const auto& [id, group] : state.groups) {
+      if (group.is_shard() && group.counts_on(node_.self) && !running_.contains(id)) ids.insert(id);
+    }
+  });
+  return ids;
+}
+
 persistence::status shard_replicas::write(const persistence::replica_records& records,
                                           shards& all) {
   if (records.empty()) return {};
@@ -155,6 +172,7 @@ persistence::status shard_replicas::write_tombstones(shards& all) {
   persistence::replica_records records;
   for (const auto id : ids) {
     const auto& each = all.at(id);
+    if (!each.stored.created) node_.host->erased(id);  // it may be marked as a copy
     const auto logged = node_.log->load(id, {});
     if (!logged) return logged.error();
     auto record = std::make_shared<replica_record>(each.stored);

@@ -21,6 +21,10 @@ namespace troupe::groups {
 
 using group_ids = std::set<raft::group_id>;
 
+/// A copy of a data directory does not show which shards the node got later. Among the groups that
+/// are marked as copies, this id stands for them until a linearizable read has named them.
+inline constexpr raft::group_id unknown_shards{};
+
 /// What shard_replicas needs from its node. Every function may block.
 class replica_host {
  public:
@@ -39,8 +43,12 @@ class replica_host {
   virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
   /// True once these replicas can write no more. False: call it again later.
   virtual bool stop(const group_ids& ids) = 0;
-  /// The replica's state was erased.
+  /// The node has no state of the replica any more.
   virtual void erased(raft::group_id id) = 0;
+  /// Whether `unknown_shards` is marked as a copy.
+  [[nodiscard]] virtual bool has_unknown_shards() = 0;
+  /// Marks `ids` as copies in place of `unknown_shards`.
+  virtual void resolve_unknown_shards(const group_ids& ids) = 0;
 };
 
 class shard_replicas {
@@ -75,6 +83,8 @@ class shard_replicas {
 
   [[nodiscard]] shards look_up(const group_ids& due, const group_ids& current) const;
   [[nodiscard]] group_ids needing(placement::replica_action action, const shards& all) const;
+  /// The shards that count on this node and do not run on it.
+  [[nodiscard]] group_ids missing() const;
   persistence::status write(const persistence::replica_records& records, shards& all);
   persistence::status stop(const group_ids& ids);
   persistence::status write_tombstones(shards& all);

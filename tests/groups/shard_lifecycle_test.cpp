@@ -6,6 +6,7 @@
 #include "groups/placement/app_table.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "persistence/replica_record.hpp"
+#include "placed_cluster.hpp"
 
 namespace troupe::testing::shard_lifecycle_test {
 namespace {
@@ -62,6 +63,11 @@ std::vector<raft::group_id> stored_shards(node& n) {
 bool has_reason(node& n, const std::string& prefix) {
   return std::ranges::any_of(cluster::reasons_of(n),
                              [&](const std::string& why) { return why.starts_with(prefix); });
+}
+
+/// The groups whose logs may be incomplete, because the data directory is a copy.
+std::set<raft::group_id> marked_groups(node& n) {
+  return n.inside().facts->nodes->copied().groups;
 }
 
 void restart(cluster& nodes, std::uint64_t id) {
@@ -148,16 +154,54 @@ TEST_CASE("shard lifecycle: an old copy elects no leader with a voter that has m
     WARN("copies cannot be detected on this file system");
     return;
   }
-  for (const auto id : {1, 3}) REQUIRE(add_shop(nodes.at(id), 1).code == error_code::ok);
-  for (const auto id : {1, 3}) {
-    auto& n = nodes.at(id);
-    REQUIRE(eventually([&] { return n.inside().groups->find("shop") != nullptr; }));
-    // Ready once it has a leader, or has had time to find one.
-    REQUIRE(eventually([&] { return !has_reason(n, "shop"); }));
-    REQUIRE(cluster::group_of(n, "shop").core.last.is_none());
+  REQUIRE(add_shop(nodes.at(3), 1).code == error_code::ok);
+  for (const bool restarts : {false, true}) {
+    CAPTURE(restarts);
+    if (restarts) {
+      REQUIRE(eventually([&] { return marked_groups(nodes.at(1)).size() <= 1; }));
+      restart(nodes, 1);
+    }
+    REQUIRE(add_shop(nodes.at(1), 1).code == error_code::ok);
+    for (const auto id : {1, 3}) {
+      auto& n = nodes.at(id);
+      REQUIRE(eventually([&] { return n.inside().groups->find("shop") != nullptr; }));
+      // Ready once it has a leader, or has had time to find one.
+      REQUIRE(eventually([&] { return !has_reason(n, "shop"); }));
+      REQUIRE(cluster::group_of(n, "shop").core.last.is_none());
+    }
   }
   REQUIRE(add_shop(nodes.at(2), 1).code == error_code::ok);
   CHECK(eventually([&] { return sum_on(nodes.at(1), "shop") == "5"; }));
+  CHECK(eventually([&] { return marked_groups(nodes.at(1)).empty(); }));
+}
+
+TEST_CASE("shard lifecycle: a shard that moved to a node after its copy is marked as a copy") {
+  namespace fs = std::filesystem;
+  placed_cluster nodes({});
+  const raft::node_id copied{4};
+  const auto path = nodes.at(4).inside().options.data_directory;
+  nodes.stop(copied);
+  fs::copy(path, path + ".old", fs::copy_options::recursive);
+  nodes.restart(copied);
+  nodes.move("shop", placed_cluster::ids({1, 2, 4}));
+  nodes.await_placement("shop", placed_cluster::ids({1, 2, 4}));
+  REQUIRE(propose_to(nodes.at(1), "shop", "5").get());
+  const std::set shard{nodes.record("shop").id};
+
+  nodes.stop(copied);
+  nodes.wipe(copied);
+  fs::rename(path + ".old", path);
+  nodes.start(copied);  // without the app, so the replica is not created yet
+  if (nodes.at(4).inside().facts->nodes->copied().origin == raft::log_origin::own) {
+    WARN("copies cannot be detected on this file system");
+    return;
+  }
+  REQUIRE(eventually([&] { return marked_groups(nodes.at(4)) == shard; }));
+  restart(nodes, 4);
+  CHECK(eventually([&] { return marked_groups(nodes.at(4)) == shard; }));
+  nodes.add_app(copied);
+  CHECK(eventually([&] { return sum_on(nodes.at(4), "shop") == "5"; }));
+  CHECK(eventually([&] { return marked_groups(nodes.at(4)).empty(); }));
 }
 
 TEST_CASE("shard lifecycle: an app is created although all nodes run on copies") {

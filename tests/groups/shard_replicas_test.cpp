@@ -32,6 +32,7 @@ struct fake_host : replica_host {
   bool can_stop = true;
   std::map<std::string, group_id> running;
   std::size_t writes = 0;
+  group_ids copies;
 
   void read_directory(const std::function<void(const placement::directory&)>& reader) override {
     reader(state);
@@ -48,7 +49,9 @@ struct fake_host : replica_host {
     if (can_stop) std::erase_if(running, [&](const auto& r) { return ids.contains(r.second); });
     return can_stop;
   }
-  void erased(group_id) override {}
+  void erased(group_id id) override { copies.erase(id); }
+  bool has_unknown_shards() override { return copies.contains(unknown_shards); }
+  void resolve_unknown_shards(const group_ids& ids) override { copies = ids; }
 };
 
 /// Node 1, with the app `shop` of two shards.
@@ -165,6 +168,30 @@ TEST_CASE("shard replicas: they are created only after a linearizable read, with
   CHECK(n.host->writes == 1);
   CHECK(n.host->running == std::map<std::string, group_id>{{"shop:0", first}, {"shop:1", second}});
   CHECK(n.log->replica(second)->initial == voters_of({1, 2}));
+}
+
+TEST_CASE("shard replicas: a copy marks those that count on it at its first linearizable read") {
+  shard_node n;
+  n.host->copies = {unknown_shards};
+  n.host->has_app = false;
+  const auto next = n.replicas->settle(n.replicas->all(), {});
+  CHECK(n.host->copies == group_ids{unknown_shards});
+
+  // The move may be cancelled.
+  n.state.groups.at(second).desired = voters_of({2, 3});
+  n.state.groups.at(second).leaving = {self};
+  n.replicas->settle({}, next.to_read);
+  CHECK(n.host->copies == group_ids{first, second});
+
+  n.retire(second, at(2));
+  n.settle();
+  CHECK(n.host->copies == group_ids{first});
+
+  n.host->has_app = true;
+  n.place_here(second, at(3));
+  n.settle();
+  CHECK(n.running() == group_ids{first, second});
+  CHECK(n.host->copies == group_ids{first});
 }
 
 TEST_CASE("shard replicas: none is created or started while the program lacks the app") {

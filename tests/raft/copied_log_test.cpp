@@ -78,6 +78,37 @@ TEST_CASE("copied log: it stays a copy until it matches its leader, even with ot
   CHECK(!group[3]->is_copy());
 }
 
+TEST_CASE("copied log: a member that was added after the copy does not vote on a partial log") {
+  auto options = options_of(4);
+  options.asks_what_is_committed = options.may_have_lost_all = true;
+  options.check_quorum = false;
+  options.origin = log_origin::put_back;
+  disk held;
+  if (GENERATE(false, true)) held.hard = {term{1}, node_id{1}};  // from a tombstone
+  host added(options, held);
+  std::uint64_t election = 2;
+  const auto votes_for = [&](std::uint64_t last) {
+    added.receive(2, ++election, vote_request{false, false, log_index{last}, term{2}});
+    return added.take_sent<vote_response>().at(0).granted;
+  };
+
+  // It has acknowledged entry 9, which node 2 does not have.
+  added.receive(1, 2, append_of(0, 0, 0, {make_entry(1, 2)}));
+  REQUIRE(added.durable.last() == log_index{1});
+  CHECK_FALSE(votes_for(8));
+  added.crash();
+  added.start();
+  added->tick(options.election_timeout_ticks);
+  CHECK_FALSE(votes_for(8));
+
+  const auto peers = make_configuration(ids({1, 2}), ids({4}));
+  added.receive(1, ++election, append_of(1, 2, 0, {make_configuration_entry(2, 2, peers)}));
+  added.receive(1, election, log_end_response{.index = log_index{9}, .term = term{2}});
+  added.receive(2, election, log_end_response{.index = log_index{8}, .term = term{2}});
+  CHECK_FALSE(votes_for(8));
+  CHECK(votes_for(9));
+}
+
 TEST_CASE("copied log: a write left on one disk survives, whichever nodes get old copies") {
   for (std::uint32_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
