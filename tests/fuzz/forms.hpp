@@ -14,7 +14,7 @@ enum class request_form : std::uint8_t { requests, replies, members, count };
 
 enum class membership_form : std::uint8_t { book, change, roster, foundings, peer_report, count };
 
-enum class snapshot_form : std::uint8_t { part, manifest, manifest_body, count };
+enum class snapshot_form : std::uint8_t { part, manifest, manifest_body, backup_head, count };
 
 enum class state_record_form : std::uint8_t {
   applied_point,

@@ -1,6 +1,10 @@
-// The parts in which a snapshot travels, and the manifest that its directory begins with.
+// The parts in which a snapshot travels, the manifest that its directory begins with, and the
+// header of a backup.
 #include <algorithm>
 
+#include "codec/backup_format.hpp"
+#include "codec/big_endian.hpp"
+#include "codec/checksum.hpp"
 #include "codec/snapshot_codec.hpp"
 #include "persistence/sealed_record.hpp"
 #include "persistence/snapshot.hpp"
@@ -34,6 +38,27 @@ void check_manifest(std::string_view record) {
   }
 }
 
+auto read_backup_head(std::string_view file) {
+  return codec::backup_reader([&file](std::size_t bytes) {
+           const auto piece = file.substr(0, bytes);
+           file.remove_prefix(piece.size());
+           return std::string(piece);
+         })
+      .begin();
+}
+
+/// In a frame of format 2 with a valid checksum, or no mutated header would be read.
+void check_backup_head(std::string_view body) {
+  auto frame = "b" + std::string(sizeof(std::uint32_t), '\0') + std::string(body);
+  codec::store_big_endian(static_cast<std::uint32_t>(body.size()), &frame[1]);
+  std::string sum(sizeof(std::uint64_t), '\0');
+  codec::store_big_endian(codec::checksum64(sum, frame), sum.data());
+  const auto head = read_backup_head("TROUPEBK" + std::string{0, 0, 0, 2} + frame + sum);
+  if (!head) return;
+  const auto again = read_backup_head(codec::backup_writer().begin(*head));
+  fuzz::demand(again && *again == *head, "a header is equal after it was written and read");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -47,6 +72,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case fuzz::snapshot_form::manifest:
       check_manifest(rest);
+      break;
+    case fuzz::snapshot_form::backup_head:
+      check_backup_head(rest);
       break;
     default:
       check_manifest(persistence::seal(manifest_seal, std::string(rest)));
