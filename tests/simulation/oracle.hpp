@@ -50,6 +50,7 @@ class oracle {
 
   [[nodiscard]] raft::log_index chosen() const { return raft::log_index{chosen_.size()}; }
   [[nodiscard]] raft::term chosen_term(raft::log_index i) const {
+    require(!i.is_none() && i <= chosen(), "only a chosen entry has a chosen term");
     return chosen_[i.value() - 1].term;
   }
   [[nodiscard]] std::uint64_t state_hash() const { return reference_.hash(); }
