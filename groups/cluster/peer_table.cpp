@@ -160,6 +160,18 @@ std::vector<node_id> peer_table::set_configuration(raft::group_id group,
   return before;
 }
 
+void peer_table::announce(voter_change change) {
+  const std::lock_guard lock(guard_);
+  announced_ = std::move(change);
+  ++groups_version_;
+}
+
+std::vector<node_id> peer_table::voters_after(const std::vector<node_id>& voters,
+                                              clock::time_point now) const {
+  const std::lock_guard lock(guard_);
+  return announced_.from == voters && now < announced_.expires ? announced_.to : voters;
+}
+
 void peer_table::set_source(node_source source) {
   const std::lock_guard lock(guard_);
   source_ = source;

@@ -17,6 +17,8 @@ constexpr std::string_view has_followed = "d";
 constexpr std::string_view is_following = "b";
 
 constexpr std::chrono::seconds following_max{5};
+/// Election timeouts for which the directory heeds the announcement of a change.
+constexpr int announcement_timeouts = 2;
 
 void respond_with(const completion& done, std::string_view text) {
   done(response{raft::bytes(std::string(text)), {}, {}});
@@ -45,7 +47,46 @@ raft::configuration members_in(const codec::address_book& book) {
   return followed_members(raft::make_configuration(marked_to_vote(book)), members);
 }
 
+/// As a rule, the group that founded the directory. A program with only apps uses a shard.
+group_entry_ptr reference_of(const peer_table& nodes, const local_groups& groups,
+                             const cluster_directory& cluster) {
+  if (auto oldest = groups.find(nodes.oldest_group())) return oldest;
+  group_entry_ptr first;
+  cluster.read([&](const placement::directory& state) {
+    for (const auto& [name, app] : state.apps) {
+      if (!first) first = groups.find(codec::shard_group_name(name, 0, app.shard_count));
+    }
+  });
+  return first;
+}
+
+placement::node_list unreachable_members(const node_facts& facts,
+                                         const raft::configuration& peers) {
+  auto members = peers.members();
+  std::erase_if(members,
+                [&](auto id) { return id == facts.self || facts.nodes->is_connected(id); });
+  return members;
+}
+
 }  // namespace
+
+bool prepare_directory(const node_parts& node, raft::group_id group,
+                       const raft::configuration& from, const raft::configuration& to) {
+  const auto& before = followed_voters(from);
+  const auto& after = followed_voters(to);
+  if (before == after || !node.cluster) return true;
+  if (node.cluster->mode() != placement::placement_mode::disabled) return true;
+  const auto& facts = *node.facts;
+  if (!facts.nodes->founding_of(placement::directory_group).is_founded) return true;
+  const auto reference = reference_of(*facts.nodes, *node.groups, *node.cluster);
+  if (!reference || reference->id() != group) return true;
+
+  const auto validity = facts.tick * facts.election_timeout_ticks * announcement_timeouts;
+  facts.nodes->announce({before, after, clock::now() + validity});
+  const auto directory = facts.nodes->configuration_of(placement::directory_group);
+  const auto all = followed_members(to, directory.members());
+  return may_change_voters(before, after, directory, unreachable_members(facts, all));
+}
 
 directory_follower::directory_follower(const node_parts& node,
                                        std::shared_ptr<local_backend> backend,
@@ -68,16 +109,16 @@ void directory_follower::serve() {
       });
 }
 
-/// As a rule, the group that founded the directory. A program with only apps uses a shard.
 group_entry_ptr directory_follower::reference() const {
-  if (auto oldest = groups_->find(facts_->nodes->oldest_group())) return oldest;
-  group_entry_ptr first;
-  cluster_->read([&](const placement::directory& state) {
-    for (const auto& [name, app] : state.apps) {
-      if (!first) first = groups_->find(codec::shard_group_name(name, 0, app.shard_count));
-    }
-  });
-  return first;
+  return reference_of(*facts_->nodes, *groups_, *cluster_);
+}
+
+raft::configuration directory_follower::wanted_members(
+    const raft::configuration& of_reference) const {
+  const auto& nodes = *facts_->nodes;
+  const auto present = followed_members(of_reference, nodes.nodes_of_groups());
+  auto voters = nodes.voters_after(present.voters, clock::now());
+  return followed_members(raft::make_configuration(std::move(voters)), present.members());
 }
 
 bool directory_follower::is_behind() const {
@@ -85,8 +126,8 @@ bool directory_follower::is_behind() const {
   if (!nodes.founding_of(placement::directory_group).is_founded || !can_follow()) return false;
   const auto group = reference();
   const auto peers = group ? nodes.configuration_of(group->id()) : raft::configuration{};
-  return !peers.voters.empty() && followed_members(peers, nodes.nodes_of_groups()) !=
-                                      nodes.configuration_of(placement::directory_group);
+  return !peers.voters.empty() &&
+         wanted_members(peers) != nodes.configuration_of(placement::directory_group);
 }
 
 bool directory_follower::can_follow() const {
@@ -99,8 +140,7 @@ bool directory_follower::can_follow() const {
            nodes.founding_waits_for().empty();
   }
   const auto peers = nodes.configuration_of(placement::directory_group);
-  auto away = peers.members();
-  std::erase_if(away, [&](auto id) { return id == facts_->self || nodes.is_connected(id); });
+  const auto away = unreachable_members(*facts_, peers);
   // A node that the directory has yet to add knows no voters.
   return reference() && (peers.voters.empty() || raft::has_quorum_without(peers, away));
 }
@@ -117,10 +157,7 @@ void directory_follower::follow_until(clock::time_point deadline, std::function<
     pauses::of_process().after(self->facts_->tick, self->backend_.get(),
                                [self, deadline, done] { self->follow_until(deadline, done); });
   };
-  ask_all({}, [self, after_step](std::string_view wanted) {
-    if (wanted.empty()) return after_step({});
-    self->ask_all(std::string(wanted), after_step);
-  });
+  ask_all({}, after_step);
 }
 
 /// `done` gets the first response that is not empty, or else an empty one.
@@ -149,17 +186,17 @@ void directory_follower::ask_all(const std::string& request, responded done) con
 }
 
 void directory_follower::send_wanted(completion done) const {
-  as_leader_of(reference(), std::move(done),
-               [nodes = facts_->nodes](const group_status& status, const completion& reply) {
-                 const auto& peers = status.core.peers;
-                 const bool is_changing =
-                     !status.core.peers_applied || (peers.is_joint() && peers.auto_leave);
-                 if (is_changing) return respond_with(reply, {});
-                 const auto wanted = followed_members(peers, nodes->nodes_of_groups());
-                 auto book = nodes->book_of(wanted.members());
-                 mark_to_vote(book, wanted.voters);
-                 respond_with(reply, codec::encode_book(book));
-               });
+  auto send = [self = shared_from_this()](const group_status& status, const completion& reply) {
+    const auto& peers = status.core.peers;
+    const bool is_changing = !status.core.peers_applied || (peers.is_joint() && peers.auto_leave);
+    if (is_changing) return respond_with(reply, {});
+    const auto wanted = self->wanted_members(peers);
+    auto book = self->facts_->nodes->book_of(wanted.members());
+    mark_to_vote(book, wanted.voters);
+    self->ask_all(codec::encode_book(book),
+                  [reply](std::string_view progress) { respond_with(reply, progress); });
+  };
+  as_leader_of(reference(), std::move(done), std::move(send));
 }
 
 void directory_follower::take_step(const codec::address_book& book, completion done) const {

@@ -2,8 +2,10 @@
 // groups (following_rules.hpp). Independent of the directory's records.
 //
 // Only leaders are sure to know a current configuration. So any node asks the reference group's
-// leader for the wanted members, and passes them to the directory's leader, which takes one step
-// (part `#directory`). Thread-safe and non-blocking; each call has one request per node in flight.
+// leader to send the wanted members to the directory's leader, which takes one step (part
+// `#directory`). With one sender, an older list cannot overtake a newer one and undo its step.
+//
+// Thread-safe and non-blocking; each call has at most two requests per node in flight.
 #pragma once
 
 #include <atomic>
@@ -17,6 +19,13 @@
 #include "groups/requests/neighbours.hpp"
 
 namespace troupe::groups {
+
+/// For the leader of `group`, before it changes its configuration `from` one `to` another. False if
+/// the directory has to change its voters first. The directory keeper then sees to that for as long
+/// as the leader keeps asking, and undoes it if the leader gives up.
+[[nodiscard]] bool prepare_directory(const node_parts& node, raft::group_id group,
+                                     const raft::configuration& from,
+                                     const raft::configuration& to);
 
 class directory_follower : public std::enable_shared_from_this<directory_follower> {
  public:
@@ -39,6 +48,7 @@ class directory_follower : public std::enable_shared_from_this<directory_followe
 
   [[nodiscard]] bool can_follow() const;
   [[nodiscard]] group_entry_ptr reference() const;
+  [[nodiscard]] raft::configuration wanted_members(const raft::configuration& of_reference) const;
   void follow_until(clock::time_point deadline, std::function<void()> done);
   void ask_all(const std::string& request, responded done) const;
   void send_wanted(completion done) const;

@@ -117,9 +117,10 @@ void directory_keeper::look() {
   }
 }
 
-/// Covers what no caller waits for: automatic promotions, rescues and interrupted changes.
+/// Covers announced changes of voters, rescues and interrupted changes.
 void directory_keeper::follow_groups(bool has_changed) {
-  if ((!has_changed && clock::now() < follow_at_) || !follower_->is_behind()) return;
+  if (has_changed) follow_at_ = {};
+  if (clock::now() < follow_at_ || !follower_->is_behind()) return;
   {
     const std::lock_guard lock(guard_);
     if (std::exchange(is_following_, true)) return;

@@ -32,8 +32,8 @@ class directory_keeper : public std::enable_shared_from_this<directory_keeper> {
   /// Idempotent.
   void stop();
 
-  /// Changes the members of an ordinary group. `done` waits until the directory has followed, so
-  /// that the caller may stop a removed node, or add it again with new data.
+  /// Changes the members of an ordinary group. `done` waits until the directory's learners have
+  /// followed, so that the caller may add a removed node again with new data.
   void change_members(const std::string& group, codec::membership_request wanted,
                       std::function<void(error)> done);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "placement/reconcile.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -15,12 +16,31 @@ raft::configuration with_voters(placement::node_list voters, placement::node_lis
 
 }  // namespace
 
+const placement::node_list& followed_voters(const raft::configuration& reference) {
+  return reference.is_joint() && !reference.auto_leave ? reference.outgoing : reference.voters;
+}
+
 raft::configuration followed_members(const raft::configuration& reference,
                                      const placement::node_list& nodes_of_groups) {
   auto members = reference.members();
   members.insert(members.end(), nodes_of_groups.begin(), nodes_of_groups.end());
-  return with_voters(reference.is_joint() ? reference.outgoing : reference.voters,
-                     std::move(members));
+  return with_voters(followed_voters(reference), std::move(members));
+}
+
+bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
+                       const raft::configuration& directory,
+                       const placement::node_list& unreachable) {
+  using placement::has;
+  if (directory.voters.empty()) return false;  // not loaded yet
+  if (!raft::has_quorum_without(directory, unreachable)) return true;
+  const auto awaits_promotion = [&](raft::node_id id) {
+    return !has(from, id) && !directory.is_voter(id) && !has(unreachable, id);
+  };
+  const auto awaits_demotion = [&](raft::node_id id) {
+    return !has(to, id) && directory.is_voter(id);
+  };
+  return !directory.is_joint() && std::ranges::none_of(to, awaits_promotion) &&
+         std::ranges::none_of(from, awaits_demotion);
 }
 
 following_step next_following_step(const raft::configuration& wanted,

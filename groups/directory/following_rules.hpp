@@ -2,7 +2,9 @@
 // next change towards them. Pure: independent of who asks and of how changes are proposed.
 //
 // The directory has the voters of one ordinary group, the *reference*, so it has a quorum whenever
-// that group has. The other members of any group are its learners.
+// that group has. The other members of any group are its learners. Voters change in the directory
+// first: tools watch only the ordinary groups, and an operator may destroy the next node as soon as
+// those show the change.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +15,16 @@
 
 namespace troupe::groups {
 
-/// During a joint phase the directory stays with the old voters.
+/// During an explicit joint phase the directory stays with the old voters.
+const placement::node_list& followed_voters(const raft::configuration& reference);
 raft::configuration followed_members(const raft::configuration& reference,
                                      const placement::node_list& nodes_of_groups);
+
+/// Whether the reference may change its voters `from` one set `to` another. It waits neither for a
+/// directory without a quorum, nor for the promotion of a node that is `unreachable`.
+bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
+                       const raft::configuration& directory,
+                       const placement::node_list& unreachable);
 
 struct following_step {
   bool is_done = false;  ///< the rest, if any, has to wait for a node that is down

@@ -8,6 +8,7 @@
 #include "actors/system_clock.hpp"
 #include "codec/configuration_context.hpp"
 #include "groups/cluster/next_book.hpp"
+#include "groups/directory/directory_follower.hpp"
 #include "groups/member/member.hpp"
 #include "groups/member/staged_change.hpp"
 #include "groups/replicas/problems.hpp"
@@ -105,7 +106,10 @@ void member::change(change_request&& r) {
     if (!book) return r.done->fail(error_code::invalid_argument, book.error());
     wanted.context = context_of(*std::move(book), step.to_vote);
   }
-  if (!gate_.admit(*core_, wanted, r)) return;
+  const auto prepare = [this](const raft::configuration& next) {
+    return prepare_directory(node_, spec_.id, core_->peers(), next);
+  };
+  if (!gate_.admit(*core_, wanted, r, prepare)) return;
   const auto at = core_->propose_configuration(wanted);
   if (!at) return refuse_change(std::move(r), at.error());
   actors::log_info("group {}: changing its members at index {}", spec_.name, to_string(at->first));
@@ -142,7 +146,10 @@ void member::promote_learner(clock::time_point now) {
   if (desired_placement()) return;
   const auto ready =
       raft::next_to_vote(core_->status(), to_vote_, node_.facts->core.promotion_lag_max);
-  if (!gate_.may_promote(*core_, ready)) return;
+  const auto prepare = [this](const raft::configuration& next) {
+    return prepare_directory(node_, spec_.id, core_->peers(), next);
+  };
+  if (!gate_.may_promote(*core_, ready, prepare)) return;
   // Its voice counts from here on, so all are told whose it is: whoever never met this node would
   // take one that has lost its data for it.
   auto others = to_vote_;

@@ -83,6 +83,15 @@ const groups::peer_table& table_of(node& on) {
   return *on.inside().facts->nodes;
 }
 
+placement::node_list voters_on(node& on, const std::string& group) {
+  return table_of(on).configuration_of(codec::group_id_of(group)).voters;
+}
+
+/// The directory then keeps its members until a node restarts.
+void stop_keepers(cluster& c) {
+  for (auto& [id, each] : c.nodes()) each->inside().upkeep->stop();
+}
+
 void add_shop(node& on) {
   auto make_replica = [queries = on.inside().queries](std::uint32_t shard, raft::group_id id) {
     const auto name = codec::shard_group_name("shop", shard, 2);
@@ -160,12 +169,53 @@ TEST_CASE("the directory keeps its quorum when all nodes are replaced and stoppe
   await_records(c.at(4), ids({3, 4}));
 }
 
+TEST_CASE("a learner is promoted automatically only once it votes in the directory") {
+  cluster c(1);
+  await_records(c.at(1), ids({1}));
+  const auto joins = c.start_another();
+  change(c.at(1), {{change_kind::add_learner, joins, c.members().at(joins)}});
+  stop_keepers(c);
+  change(c.at(1), {{change_kind::add_voter, joins, c.members().at(joins)}});
+  const auto is_promoted = [&] { return voters_on(c.at(1), "counter") == ids({1, 2}); };
+  REQUIRE(eventually([&] {
+    const auto now = std::chrono::steady_clock::now();
+    return is_promoted() || table_of(c.at(1)).voters_after(ids({1}), now) == ids({1, 2});
+  }));
+  write_seven(c.at(1), "counter");  // follows any promotion in the log
+  await_sum(c.at(1), "7");
+  REQUIRE_FALSE(is_promoted());
+
+  restart(c, 1);
+  REQUIRE(eventually(is_promoted));
+  CHECK(voters_on(c.at(1), directory_name) == ids({1, 2}));
+}
+
+TEST_CASE("a voter is not removed while the directory needs its vote") {
+  cluster c(2);
+  await_records(c.at(1), ids({1, 2}));
+  stop_keepers(c);
+  const std::vector<codec::wanted_change> removal{{change_kind::remove, node_id{2}, {}}};
+  std::promise<error> outcome;
+  c.at(1).change_members("counter", {raft::joint_transition::automatic, removal},
+                         [&](error why) { outcome.set_value(std::move(why)); });
+  REQUIRE(outcome.get_future().get().code != error_code::ok);
+  REQUIRE(voters_on(c.at(1), "counter") == ids({1, 2}));
+
+  for (const auto id : {1U, 2U}) restart(c, id);
+  change(c.at(1), removal);
+  c.stop(node_id{2});
+  await_records(c.at(1), ids({1}));
+}
+
 TEST_CASE("a directory without a quorum holds up neither readiness nor a membership change") {
   cluster c(3);
   await_records(c.at(1), ids({1, 2, 3}));
-  for (auto& [id, each] : c.nodes()) each->inside().upkeep->stop();
+  stop_keepers(c);
   for (const auto id : ids({1, 2})) {
     change(c.at(3), {{change_kind::add_learner, id, {}}}, directory_name);
+  }
+  for (const auto id : {1U, 2U}) {
+    REQUIRE(eventually([&] { return voters_on(c.at(id), directory_name) == ids({3}); }));
   }
   c.stop(node_id{3});
   for (const auto id : {1U, 2U}) restart(c, id);

@@ -83,6 +83,32 @@ TEST_CASE("the directory takes the reference group's voters, and all other nodes
   CHECK(groups::followed_members(joint, {}) == peers({1, 2}, {3, 4}));
 }
 
+TEST_CASE("the reference group changes its voters only after the directory") {
+  const auto may_swap = [](const raft::configuration& directory, const numbers& unreachable) {
+    return groups::may_change_voters(ids({1, 2, 3}), ids({1, 2, 4}), directory, ids(unreachable));
+  };
+  CHECK(may_swap(peers({1, 2, 4}, {3}), {}));
+  CHECK_FALSE(may_swap(peers({1, 2, 3, 4}), {3}));
+  CHECK_FALSE(may_swap(peers({1, 2}, {3, 4}), {}));
+  auto joint = peers({1, 2, 4});
+  joint.outgoing = ids({1, 2});
+  CHECK_FALSE(may_swap(joint, {}));
+  CHECK_FALSE(may_swap({}, {}));
+  // Waiting would not help.
+  CHECK(may_swap(peers({1, 2}, {3, 4}), {4}));
+  CHECK(may_swap(peers({1, 3}, {2, 4}), {3}));
+}
+
+TEST_CASE("an announced change of voters ends when it expires or the voters change") {
+  groups::peer_table table({}, {});
+  const groups::peer_table::clock::time_point now;
+  const auto later = now + std::chrono::seconds{1};
+  table.announce({ids({1}), ids({1, 2}), later});
+  CHECK(table.voters_after(ids({1}), now) == ids({1, 2}));
+  CHECK(table.voters_after(ids({1}), later) == ids({1}));
+  CHECK(table.voters_after(ids({3}), now) == ids({3}));
+}
+
 TEST_CASE("a new voter of the directory catches up as a learner first") {
   const auto wanted = peers({1, 2, 4});
   CHECK(step(wanted, peers({1, 2, 3}), {1, 2, 3, 4}, {}).change.changes ==
