@@ -91,12 +91,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   if (base.is_none()) logged_initial_ = loaded.state->snapshot.peers;
   compaction_.loaded(loaded.log_bytes, node_.logs);
   last_term_ = raft::term_runs(*loaded.state).last_term();
-  auto options = options_for(node_, spec_, level_.level(), start_);
-  if (spec_.is_shard() && !start_.initial.voters.empty() && loaded.state->last.is_none()) {
-    // A copy of the data directory that is older than the shard has no mark for it.
-    options.origin = node_.facts->nodes->copied().origin;
-  }
-  core_.emplace(options, std::move(*loaded.state));
+  core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
   report_replica();
   if (spec_.gate) spec_.gate->configured(core_->peers().voters);
   origin_ = node_.facts->nodes->origin_of(spec_.id);
@@ -532,6 +527,11 @@ void member::rearm() {
   }
   if (node_.cluster && core_->soft().role == raft::role::leader) {
     deadline = std::min(deadline, reconciler_.next_look());
+  }
+  // Changes that wait for the directory must go on while the group is quiescent.
+  if (gate_.is_holding()) deadline = std::min(deadline, ticks_->after(1));
+  if (!to_vote_.empty() && core_->soft().role == raft::role::leader) {
+    deadline = std::min(deadline, look_at_learners_at_);
   }
   if (deadline >= armed_) return;
   armed_ = deadline;
