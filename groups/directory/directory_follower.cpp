@@ -83,9 +83,9 @@ bool prepare_directory(const node_parts& node, raft::group_id group,
 
   const auto validity = facts.tick * facts.election_timeout_ticks * announcement_timeouts;
   facts.nodes->announce({before, after, clock::now() + validity});
-  const auto directory = facts.nodes->configuration_of(placement::directory_group);
-  const auto all = followed_members(to, directory.members());
-  return may_change_voters(before, after, directory, unreachable_members(facts, all));
+  const auto of_directory = facts.nodes->configuration_of(placement::directory_group);
+  const auto all = followed_members(to, of_directory.members());
+  return may_change_voters(before, after, of_directory, unreachable_members(facts, all));
 }
 
 directory_follower::directory_follower(const node_parts& node,
@@ -116,9 +116,8 @@ group_entry_ptr directory_follower::reference() const {
 raft::configuration directory_follower::wanted_members(
     const raft::configuration& of_reference) const {
   const auto& nodes = *facts_->nodes;
-  const auto present = followed_members(of_reference, nodes.nodes_of_groups());
-  auto voters = nodes.voters_after(present.voters, clock::now());
-  return followed_members(raft::make_configuration(std::move(voters)), present.members());
+  return followed_members(of_reference, nodes.nodes_of_groups(),
+                          nodes.voters_after(followed_voters(of_reference), clock::now()));
 }
 
 bool directory_follower::is_behind() const {

@@ -21,25 +21,30 @@ const placement::node_list& followed_voters(const raft::configuration& reference
 }
 
 raft::configuration followed_members(const raft::configuration& reference,
-                                     const placement::node_list& nodes_of_groups) {
+                                     const placement::node_list& nodes_of_groups,
+                                     const placement::node_list& announced) {
   auto members = reference.members();
   members.insert(members.end(), nodes_of_groups.begin(), nodes_of_groups.end());
-  return with_voters(followed_voters(reference), std::move(members));
+  const auto is_member = [&](raft::node_id id) { return reference.contains(id); };
+  const bool is_heeded = !announced.empty() && std::ranges::all_of(announced, is_member);
+  return with_voters(is_heeded ? announced : followed_voters(reference), std::move(members));
 }
 
 bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
-                       const raft::configuration& directory,
+                       const raft::configuration& of_directory,
                        const placement::node_list& unreachable) {
   using placement::has;
-  if (directory.voters.empty()) return false;  // not loaded yet
-  if (!raft::has_quorum_without(directory, unreachable)) return true;
+  // A node may have died since the leader polled the members.
+  if (!raft::has_quorum_without(raft::make_configuration(to), unreachable)) return false;
+  if (of_directory.voters.empty()) return false;  // not loaded yet
+  if (!raft::has_quorum_without(of_directory, unreachable)) return true;
   const auto awaits_promotion = [&](raft::node_id id) {
-    return !has(from, id) && !directory.is_voter(id) && !has(unreachable, id);
+    return !has(from, id) && !of_directory.is_voter(id) && !has(unreachable, id);
   };
   const auto awaits_demotion = [&](raft::node_id id) {
-    return !has(to, id) && directory.is_voter(id);
+    return !has(to, id) && of_directory.is_voter(id);
   };
-  return !directory.is_joint() && std::ranges::none_of(to, awaits_promotion) &&
+  return !of_directory.is_joint() && std::ranges::none_of(to, awaits_promotion) &&
          std::ranges::none_of(from, awaits_demotion);
 }
 

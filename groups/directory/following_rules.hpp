@@ -17,13 +17,16 @@ namespace troupe::groups {
 
 /// During an explicit joint phase the directory stays with the old voters.
 const placement::node_list& followed_voters(const raft::configuration& reference);
+/// `announced`: the reference's next voters, if any. Ignored once one of them has been removed.
 raft::configuration followed_members(const raft::configuration& reference,
-                                     const placement::node_list& nodes_of_groups);
+                                     const placement::node_list& nodes_of_groups,
+                                     const placement::node_list& announced = {});
 
-/// Whether the reference may change its voters `from` one set `to` another. It waits neither for a
-/// directory without a quorum, nor for the promotion of a node that is `unreachable`.
+/// Whether the reference may change its voters `from` one set `to` another, which must still have a
+/// majority. It waits neither for a directory without a quorum, nor for the promotion of a node
+/// that is `unreachable`.
 bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
-                       const raft::configuration& directory,
+                       const raft::configuration& of_directory,
                        const placement::node_list& unreachable);
 
 struct following_step {

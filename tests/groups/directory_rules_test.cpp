@@ -94,9 +94,15 @@ TEST_CASE("the reference group changes its voters only after the directory") {
   joint.outgoing = ids({1, 2});
   CHECK_FALSE(may_swap(joint, {}));
   CHECK_FALSE(may_swap({}, {}));
+  CHECK_FALSE(may_swap(peers({1, 2, 4}, {3}), {2, 4}));  // the new voters have no majority
   // Waiting would not help.
   CHECK(may_swap(peers({1, 2}, {3, 4}), {4}));
   CHECK(may_swap(peers({1, 3}, {2, 4}), {3}));
+}
+
+TEST_CASE("the directory takes announced voters only while they are members of the reference") {
+  CHECK(groups::followed_members(peers({1}, {2}), {}, ids({1, 2})) == peers({1, 2}));
+  CHECK(groups::followed_members(peers({1}), ids({1, 2}), ids({1, 2})) == peers({1}, {2}));
 }
 
 TEST_CASE("an announced change of voters ends when it expires or the voters change") {
