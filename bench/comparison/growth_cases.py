@@ -17,9 +17,12 @@ NOT_TIMED = {
     r"(POST|PUT) .*/(transfer|rescue|restore|members$|start$|reset-time|raft|node/list|report)"
     r"|DELETE /admin/v1/groups/|troupectl (leader|member (?!list)|rescue|restore"
     r"|group (remove|pin|unpin|skip|keep)|app (start|reset-time))": "changes the cluster",
+    r"(POST|PUT|DELETE) /admin/v1/(placement|nodes)/|/move$|troupectl (placement (enable|pause"
+    r"|resume)|node drain|group move|app remove)|DELETE /admin/v1/apps/": "changes the placement",
     r"/(retry|drop|admin|clone|import|batch)$(?<!metadata/batch)|/beta|first-admin"
     r"|troupectl (app (retry|drop)|import)": "cannot be repeated on the same data",
-    r"/copies": "timed as troupectl backup",
+    r"troupectl node can-stop": "timed as its route",
+    r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
     r"DELETE .*/auth/users?$|troupectl user delete": "timed after POST /admin/v1/import/user",
@@ -34,10 +37,12 @@ PROPORTIONAL = (r"/content$|/health/(ready|restore)|readiness|liveness|actuator|
                 r"|/serverlist|/servers$|/raft/|server/state|cs/health|members/check"
                 r"|/client(/|$)(?!ns|cs)|/search$|/names$|/subscribers|onlyStatus|search=blur"
                 r"|searchDetail|naming/services|/catalog/(service$|instances)|GET .*/ns/service$"
-                r"|GET .*/auth/|DELETE .*/roles\?|troupectl (doctor|group show|service show)")
+                r"|GET .*/auth/|DELETE .*/roles\?|troupectl (doctor|group show|service show)"
+                r"|placement|can-stop|/drain$|/rescue$")
 
 PLACEHOLDERS = {"{app}": "bench", "{type}": "alarm_clock", "{key}": "k1", "{name}": "arm",
-                "{group}": "kv", "{}": "DEFAULT_GROUP@@large", "{...}": "public/service/s1"}
+                "{group}": "kv", "{id}": "1",
+                "{}": "DEFAULT_GROUP@@large", "{...}": "public/service/s1"}
 
 PAGE = "pageNo=1&pageSize=50"
 HOST = "ip=127.1.0.1&port=80&clusterName=DEFAULT"
@@ -93,7 +98,7 @@ ADDRESS = "--service large --ip 127.2.0.1 --port 80"
 # Commands that are separated by a semicolon are called in order. Their input is "{}".
 COMMANDS = [[f"troupectl {one}" for one in line.split("; ")] for line in (
     "status", "top --screens 1 --interval 0.1", "doctor", "backup -",
-    "group list", "group show kv", "member list",
+    "group list", "group show kv", "member list", "placement show", "placement plan",
     "actor call bench counter k1 increment", "actor list bench counter",
     "actor show bench counter k1", "app list", "app openapi bench", "app effects bench",
     "app dead-letters bench", "kv list", "kv transact",

@@ -7,6 +7,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "bench"))
 
+from comparison import growth_cases  # noqa: E402  (found through the path above)
 from report import page, targets  # noqa: E402  (found through the path above)
 
 MACHINE = {"cores": 2, "processor": "one", "memory_gib": 4, "kernel": "6", "file_system": "ext4"}
@@ -97,6 +98,13 @@ class ReportTest(unittest.TestCase):
         self.assertIn("![gaps](../images/bench-failover.svg)", text)
         self.assertNotIn("bench-memory.svg", text)
         self.assertIn("failed: no room", text)
+
+
+class GrowthTest(unittest.TestCase):
+    def test_each_documented_route_and_command_is_timed_or_has_a_reason(self):
+        _, left_out = growth_cases.plan()
+        self.assertEqual([name for name in left_out if not growth_cases.reason_not_to_time(name)],
+                         [])
 
 
 if __name__ == "__main__":
