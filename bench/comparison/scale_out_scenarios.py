@@ -62,7 +62,8 @@ def flat(run: Run) -> None:
     """One cluster at a time, because idle nodes take CPU time too."""
     keys = run.args.actors or 100_000
     for _ in range(run.args.rounds):
-        same, scaled = {}, {}
+        same: dict[int, Results] = {}
+        scaled: dict[int, Results] = {}
         for size in (3, 5, 7):
             with nodes_of(run, "nodes", size, bench=16) as nodes:
                 nodes.place()
