@@ -76,6 +76,10 @@ std::optional<start_failure> node::internals::look_for_copy() {
   if (!found) return from_status(path, found.error());
   if (found->groups.empty()) return std::nullopt;
   if (!options.refuses_old_copies) found->origin = raft::log_origin::moved;
+  if (!groups::is_in_doubt(found->groups, directory_->level())) {
+    copied_ = std::move(*found);
+    return std::nullopt;
+  }
   if (found->origin == raft::log_origin::put_back && !is_one_of_several()) {
     if (const auto roster = groups::read_roster(roster_path); !roster) {
       return start_failure{"data-dir", roster.error()};

@@ -4,6 +4,7 @@
 
 #include "actors/logging.hpp"
 #include "groups/cluster/lineage_file.hpp"
+#include "groups/placement/shard_replicas.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
@@ -46,7 +47,9 @@ void keep_origin(keeper_self self, const std::string& directory, const peer_tabl
   const auto done = persistence::note_copied_logs(directory, left);
   if (!done.ok())
     return actors::log_warning("{} is still marked as a copy: {}", directory, done.message());
-  if (left.groups.empty()) actors::log_info("{} is no longer marked as a copy", directory);
+  if (!is_in_doubt(left.groups, nodes.agreed())) {
+    actors::log_info("{} is no longer marked as a copy", directory);
+  }
   self->state.written_copies = std::move(left);
 }
 

@@ -11,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "codec/group_level.hpp"
 #include "groups/cluster_view.hpp"
 #include "persistence/log_store.hpp"
 #include "persistence/replica_record.hpp"
@@ -24,6 +25,12 @@ using group_ids = std::set<raft::group_id>;
 /// A copy of a data directory does not show which shards the node got later. Among the groups that
 /// are marked as copies, this id stands for them until a linearizable read has named them.
 inline constexpr raft::group_id unknown_shards{};
+
+/// Whether the groups that are marked as copies include one that can exist at `level`.
+inline bool is_in_doubt(const group_ids& marked, codec::group_level level) {
+  const bool is_placeholder = marked.size() == 1 && marked.contains(unknown_shards);
+  return !marked.empty() && (!is_placeholder || level >= codec::group_level::third);
+}
 
 /// What shard_replicas needs from its node. Every function may block.
 class replica_host {

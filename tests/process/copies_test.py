@@ -259,6 +259,22 @@ class DetectedCopiesTest(unittest.TestCase):
                 wait_for_line(node, "no longer marked as a copy")
                 self.assertEqual(shown(node), 1 + WRITES)
 
+    def test_a_moved_directory_is_cleared_while_other_nodes_hold_the_cluster_at_level_1(self):
+        cluster = self.enterContext(Cluster(3, ["--level-max", "1"]))
+        node = cluster.nodes[0]
+        node.flags = []
+        cluster.start()
+        wait_for_level(node)
+        node.terminate()
+        node.data = shutil.copytree(node.data, node.data.with_suffix(".moved"))
+        node.start()
+        wait_for_line(node, "no longer marked as a copy")
+        node.terminate()
+        node.log.unlink()
+        node.start()
+        cluster.wait_ready()
+        self.assertNotIn("is a copy", node.log.read_text())
+
 
 if __name__ == "__main__":
     unittest.main()
