@@ -179,6 +179,8 @@ TEST_CASE("the placement simulation finds each planted bug") {
     return false;
   };
   CHECK(finds(planted_bug::forgets_creation, violation::deleted_without_order));
+  CHECK(finds(planted_bug::starts_from_desired, violation::second_start));
+  CHECK(finds(planted_bug::ignores_tombstone, violation::second_start));
   CHECK(finds(planted_bug::deletes_unknown, violation::deleted_without_order));
   CHECK(finds(planted_bug::loses_move_counts, violation::over_limit));
   CHECK(finds(planted_bug::reports_converged_once, violation::not_converged));

@@ -14,6 +14,7 @@ enum class violation : std::uint8_t {
   none,
   deleted_without_order,  ///< or by an order older than the replica
   deleted_member,
+  second_start,  ///< another initial configuration, or a node that starts from it twice
   over_limit,
   unsafe_change,  ///< a configuration without a running majority was proposed
   lost_entries,

@@ -1,4 +1,6 @@
 // The nodes' use of decide_replica().
+#include <algorithm>
+
 #include "tests/placement/simulation/world.hpp"
 
 namespace troupe::placement::testing {
@@ -81,7 +83,12 @@ bool world::step_replica(model_group& group, node_id node, const group_record* s
 
 void world::create_replica(model_group& group, node_id node) {
   auto& replica = group.replicas.at(node);
-  const auto seed = seed_of(node, storage_id_of(node), log_.group(group.id), replica.stored);
+  const auto& record = log_.group(group.id);
+  auto seed =
+      seed_of(node, storage_id_of(node), record,
+              options_.bug == planted_bug::ignores_tombstone ? stored_replica{} : replica.stored);
+  if (options_.bug == planted_bug::starts_from_desired) seed.initial.voters = record.desired.voters;
+  audit_start(group, node, seed.initial);
   replica.stored.created =
       options_.bug == planted_bug::forgets_creation ? generation{} : seed.created;
   replica.stored.hard = seed.hard;
@@ -90,6 +97,15 @@ void world::create_replica(model_group& group, node_id node) {
     replica.copy_steps = options_.is_rough ? random.between(1, 6) : 1;
   }
   nodes_.at(node).used_bytes += group.bytes;
+}
+
+void world::audit_start(model_group& group, node_id node, const raft::configuration& initial) {
+  if (initial.voters.empty()) return;
+  const bool is_first = group.started_from.emplace(node, initial).second;
+  const auto is_same = [&](const auto& other) { return other.second == initial; };
+  if (!is_first || !std::ranges::all_of(group.started_from, is_same)) {
+    violate(violation::second_start);
+  }
 }
 
 void world::audit_deletion(const model_group& group, node_id node) {

@@ -22,6 +22,8 @@ namespace troupe::placement::testing {
 enum class planted_bug : std::uint8_t {
   none,
   forgets_creation,        ///< a replica does not record the generation that created it
+  starts_from_desired,     ///< a new replica takes the desired voters for the initial ones
+  ignores_tombstone,       ///< a node creates a replica as if it had never had one
   deletes_unknown,         ///< a node deletes a replica instead of reporting it
   loses_move_counts,       ///< the directory does not store the nodes' move counts
   reports_converged_once,  ///< a leader does not repeat a report that was lost
@@ -70,6 +72,7 @@ struct model_group {
   model_entry committed;
   generation reported;  ///< the last one sent as converged
   std::map<node_id, model_replica> replicas;
+  std::map<node_id, raft::configuration> started_from;  ///< the replicas that did not start empty
   std::vector<group_record> history;  ///< every version of its record, for stale views
 };
 
@@ -152,6 +155,7 @@ class world {
   bool step_replicas(model_group& group);
   bool step_replica(model_group& group, node_id node, const group_record* stale);
   void create_replica(model_group& group, node_id node);
+  void audit_start(model_group& group, node_id node, const raft::configuration& initial);
   void audit_deletion(const model_group& group, node_id node);
   const group_record* stale_record(const model_group& group);
 
