@@ -130,8 +130,16 @@ bool unload(load_table& table, const node_load& source, threshold needed, plan& 
 
 void plan_layout(load_table& table, plan& out) {
   for (auto& group : table.groups()) {
-    if (is_at_rest(table, group) && !is_missing_voter(*group.record)) {
-      correct_layout(table, group, out);
+    const auto& record = *group.record;
+    if (is_at_rest(table, group)) {
+      if (!is_missing_voter(record)) correct_layout(table, group, out);
+    } else if (!group.is_planned && !record.move) {
+      // Without a wait, the plan would look final although this group has not been examined.
+      if (group.report == nullptr) {
+        out.waits.push_back({wait_reason::no_leader, record.id, {}});
+      } else if (!record.is_converged) {
+        out.waits.push_back({wait_reason::move_in_progress, record.id, {}});
+      }
     }
   }
 }

@@ -33,6 +33,18 @@ TEST_CASE("the planner moves nothing while placement is disabled or paused") {
   CHECK(waits_for(f.planned().waits, wait_reason::placement_paused));
 }
 
+TEST_CASE("the plan waits for a group whose layout it cannot examine yet") {
+  fixture f("abc");
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  auto reports = f.reports();
+  const auto waits = [&] { return make_plan(f.state, reports, f.now_ms).waits; };
+  REQUIRE(waits().empty());
+  f.state.groups.at(shard).is_converged = false;
+  CHECK(waits() == std::vector<wait>{{wait_reason::move_in_progress, shard, {}}});
+  reports.groups.erase(shard);
+  CHECK(waits() == std::vector<wait>{{wait_reason::no_leader, shard, {}}});
+}
+
 TEST_CASE("a repair waits until the node is lost, then prefers its zone to an emptier node") {
   fixture f("abcca");
   const auto shard = f.add_shards(ids({1, 2, 3}));
