@@ -99,7 +99,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   if (sent->header.client == 0) return to_reply(known.open(sent->header, c.index, c.term));
   const auto decided = known.begin(sent->header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
-  auto r = apply_plain({c.index, c.term, sent->command, false, c.version}, write, apply);
+  auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level}, write, apply);
   known.remember(sent->header, to_answer(c, r));
   return r;
 }

@@ -211,7 +211,7 @@ apply_batch take_batch(caller_state& state) {
     bytes += e->size_bytes();
     if (is_command(*e)) {
       batch.commands.push_back({e->index, e->term, e->data, e->type == raft::entry_type::session,
-                                state.gate->version()});
+                                state.gate->version(), state.gate->level()});
     }
     batch.last = e->index;
     batch.last_term = e->term;

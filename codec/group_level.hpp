@@ -17,9 +17,10 @@ enum class group_level : std::uint32_t {
   first = 0,   ///< the first release; has no entry
   second = 1,  ///< see docs/internals/wire-format.md
   third = 2,   ///< see docs/internals/wire-format.md
+  level_3 = 3,
 };
 
-constexpr group_level newest_group_level = group_level::third;
+constexpr group_level newest_group_level = group_level::level_3;
 
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <utility>
 
+#include "codec/group_level.hpp"
 #include "persistence/status.hpp"
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
@@ -74,6 +75,8 @@ struct command {
   raft::bytes data;           ///< the bytes passed to group::propose(), at most 16 MiB
   bool in_session = false;    ///< `data` starts with a session header; false in processor::apply()
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
+  /// The group's feature level at this index. Troupe's own processors choose their rules by it.
+  codec::group_level level = codec::newest_group_level;
 };
 
 /// The result of apply() or query(). Create it with ok() or refused().

@@ -14,6 +14,7 @@ apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::mov
   const auto facts = monitor.facts();
   supported_ = facts.supported;
   version_ = facts.version.active;
+  level_ = facts.level;
   to_skip_ = facts.to_skip;
   for (const auto& [at, count] : monitor.crashes()) {
     if (at.index <= facts.applied) continue;
@@ -26,7 +27,9 @@ apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::mov
 
 void apply_gate::reload() {
   state_->reload();
-  version_ = state_->monitor().facts().version.active;
+  const auto facts = state_->monitor().facts();
+  version_ = facts.version.active;
+  level_ = facts.level;
 }
 
 void apply_gate::read_ahead(const raft::entries& committed) {

@@ -37,6 +37,7 @@ class apply_gate {
   /// The entry at which the replica is suspended is to be skipped: it should start again.
   [[nodiscard]] bool may_resume() const { return to_skip_.contains(suspended_at_); }
   [[nodiscard]] std::uint32_t version() const { return version_; }
+  [[nodiscard]] codec::group_level level() const { return level_; }
 
  private:
   [[nodiscard]] bool is_marked(const raft::entry& e) const {
@@ -48,6 +49,7 @@ class apply_gate {
   std::shared_ptr<monitored_state> state_;
   version_range supported_;
   std::uint32_t version_ = 1;
+  codec::group_level level_ = codec::group_level::first;
   std::set<entry_id> to_skip_;
   std::set<entry_id> crashed_;  ///< in earlier runs of this program
   entry_id suspended_at_;

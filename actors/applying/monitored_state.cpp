@@ -43,9 +43,10 @@ std::shared_ptr<monitored_state> monitored_state::of(const std::shared_ptr<group
 void monitored_state::reload() {
   const auto own = stored_->own_view();
   const auto version = persistence::version_of(*own);
+  const auto level = persistence::agreement_of(*own).level;
   const auto at = stored_->point();
   std::unique_lock lock(guard_);
-  digests_.is_enabled = persistence::agreement_of(*own).level >= codec::group_level::third;
+  digests_.is_enabled = level >= codec::group_level::third;
   digests_.stored = persistence::digest_of(*own);
   const auto now = digests_;
   lock.unlock();
@@ -57,6 +58,7 @@ void monitored_state::reload() {
     f.applied = at.index;
     f.members = at.peers;
     f.version = version;
+    f.level = level;
     if (std::exchange(f.last_skipped, now.stored.last_skipped) != now.stored.last_skipped) {
       f.checkpoints = {};
     }

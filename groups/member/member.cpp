@@ -312,7 +312,8 @@ void member::raise_level(clock::time_point now) {
   const auto& facts = *node_.facts;
   // Once any group has a level, no node below it is admitted: nodes that are down need not be
   // asked.
-  const auto known = spec_.is_shard() ? codec::group_level::third : facts.nodes->agreed();
+  auto known = facts.nodes->agreed();
+  if (spec_.is_shard()) known = std::max(known, codec::group_level::third);
   const auto wanted = level_.wanted(term, now, [&] {
     return std::max(facts.nodes->common_level(facts.level_max), std::min(known, facts.level_max));
   });
