@@ -7,7 +7,6 @@
 
 #include "actors/system_clock.hpp"
 #include "http/access/access_routes.hpp"
-#include "http/access/foreign_page.hpp"
 #include "http/access/guard.hpp"
 #include "http/admin/backup_routes.hpp"
 #include "http/admin/call_routes.hpp"
@@ -36,7 +35,7 @@ constexpr std::chrono::milliseconds answers_looked_for{5};
 void admit(const guard& door, const std::vector<extension>& extensions, const exchange_ptr& call,
            std::function<void()> pass) {
   const auto& r = call->request();
-  if (is_sent_by_foreign_page(r)) return call->respond(refuse_page(r));
+  if (auto rejected = door.reject_foreign_page(r)) return call->respond(std::move(*rejected));
   if (auto rejected = reject_unsupported_guarantee(r)) return call->respond(std::move(*rejected));
   for (const auto& e : extensions) {
     if (auto closed = e.reject ? e.reject(r) : std::nullopt) {

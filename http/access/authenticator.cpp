@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/system_clock.hpp"
+#include "http/access/access_rules.hpp"
 #include "http/access/split_token.hpp"
 #include "processors/configuration/account_messages.hpp"
 
@@ -47,12 +48,20 @@ std::string token_in(const request& r, const parameters& form) {
   return std::string(trimmed(form.find("accessToken").value_or("")));
 }
 
+/// Its parameters `username` and `password` describe the new account, not the sender.
+bool creates_user(const request& r) {
+  const auto path = nacos_path_of(r);
+  return r.method == "POST" && (path == "/auth/users" || path == "/auth/user");
+}
+
 /// User and password: as parameters or headers, or else as HTTP Basic, which may be a proxy's own.
 std::pair<std::string, std::string> password_in(const request& r, const parameters& form) {
   const auto sent = [&](std::string_view name) {
-    return std::string(form.find(name).value_or(r.header(name).value_or("")));
+    const auto parameter = creates_user(r) ? std::nullopt : form.find(name);
+    return std::string(parameter.value_or(r.header(name).value_or("")));
   };
-  if (!sent("password").empty()) return {sent("username"), sent("password")};
+  std::pair named{sent("username"), sent("password")};
+  if (!named.first.empty() && !named.second.empty()) return named;
   const auto encoded = after_scheme("Basic ", r.header("Authorization").value_or(""));
   const auto pair = base64_decode(encoded).value_or("");
   const auto colon = pair.find(':');
@@ -65,6 +74,19 @@ std::pair<std::string, std::string> password_in(const request& r, const paramete
 form_ptr credentials_in(const request& r) {
   return pick_from_form(r, {"accessToken", "Authorization", "username", "password"},
                         stranger_bytes_max);
+}
+
+bool is_body_data(const request& r) {
+  if (r.path.starts_with("/kv/") || r.path.starts_with("/actors/")) return true;
+  const auto start = r.body.substr(0, stranger_bytes_max).find_first_not_of(" \t\r\n");
+  if (start != std::string_view::npos && (r.body[start] == '{' || r.body[start] == '[')) {
+    return true;
+  }
+  // A Nacos client behind a proxy that requires Basic has its own credentials in the form.
+  if (r.path.starts_with("/nacos/")) return false;
+  return r.header("Authorization") || r.header("accessToken") || r.header("password") ||
+         r.query.find("accessToken=") != std::string_view::npos ||
+         r.query.find("password=") != std::string_view::npos;
 }
 
 authenticator::authenticator(auth_settings settings, std::shared_ptr<const account_table> accounts,

@@ -17,6 +17,7 @@
 
 #include "http/access/access_token.hpp"
 #include "http/access/account_table.hpp"
+#include "http/access/host_rule.hpp"
 #include "http/access/password_attempts.hpp"
 #include "http/access/password_hasher.hpp"
 #include "http/access/verified_passwords.hpp"
@@ -33,6 +34,10 @@ constexpr std::size_t stranger_bytes_max = 4U << 10U;
 /// Clients of Nacos 1 put their token anywhere in the form, also after a configuration's content.
 form_ptr credentials_in(const request& r);
 
+/// Whether the body is data, which is never searched for credentials. The content type does not
+/// tell, because curl labels every body as a form.
+bool is_body_data(const request& r);
+
 struct auth_settings {
   bool enabled = false;
   std::chrono::seconds token_lifetime{18'000};
@@ -41,6 +46,7 @@ struct auth_settings {
   /// Header by which the servers of a cluster know each other; not empty when enabled.
   std::string identity_key;
   std::string identity_value;
+  host_rule hosts{};
 };
 
 /// Why nobody was recognised: 403 for the client's fault, 429 for too many wrong passwords, 503 for

@@ -82,10 +82,17 @@ struct guard::asked {
   std::function<void()> pass;
 };
 
+std::optional<response> guard::reject_foreign_page(const request& r) const {
+  if (!who_->settings().hosts.accepts(r.header("Host").value_or(""))) return refuse_host(r);
+  if (is_sent_by_foreign_page(r)) return refuse_page(r);
+  return std::nullopt;
+}
+
 gate guard::gate_for(access_class what) const {
   return [this, what](const exchange_ptr& call, std::function<void()> pass) {
-    if (is_sent_by_foreign_page(call->request()))
-      return call->respond(refuse_page(call->request()));
+    if (auto rejected = reject_foreign_page(call->request())) {
+      return call->respond(std::move(*rejected));
+    }
     admit(call, {what, mode_of(call->request().method)}, std::move(pass));
   };
 }
@@ -119,12 +126,14 @@ void guard::admit(const exchange_ptr& call, const access_need& need,
                        " bytes, the limit for unauthenticated requests",
                    {}}));
   }
-  const auto said = is_small ? whole_form(*call, need) : credentials_in(r);
-  if (!said) return call->respond(plain_text(400, std::string(bad_escape)));
-  identify(call, *said,
-           [this, call, need, is_small, said, pass = std::move(pass)](const std::string& user) {
-             judge({call, need, is_small ? said : whole_form(*call, need), pass}, user);
-           });
+  const auto form = is_small ? whole_form(*call, need) : nullptr;
+  if (is_small && !form) return call->respond(plain_text(400, std::string(bad_escape)));
+  auto said = form;
+  if (!r.body.empty() && is_body_data(r)) said = credentials_in(without_body(r));
+  if (!said) said = credentials_in(r);
+  identify(call, *said, [this, call, need, form, pass = std::move(pass)](const std::string& user) {
+    judge({call, need, form ? form : whole_form(*call, need), pass}, user);
+  });
 }
 
 void guard::identify(const exchange_ptr& call, const parameters& form,

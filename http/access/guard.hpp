@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "http/access/access_rules.hpp"
 #include "http/access/authenticator.hpp"
@@ -29,6 +30,8 @@ class guard {
               std::function<std::vector<resource>()> touched, std::function<void()> pass) const;
   /// For a route that states its own requirement. Also rejects writes from foreign pages.
   [[nodiscard]] gate gate_for(access_class what) const;
+  /// The response to a request that a foreign web page has sent, directly or by DNS rebinding.
+  [[nodiscard]] std::optional<response> reject_foreign_page(const request& r) const;
   [[nodiscard]] bool is_enabled() const { return who_->settings().enabled; }
 
   /// Whether so many bytes may be parsed before their sender is known.

@@ -1,5 +1,6 @@
 #include "http/access/foreign_page.hpp"
 
+#include "http/access/host_rule.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace foreign_page_test {
@@ -19,7 +20,7 @@ bool is_foreign(const headers& sent, std::string_view method = "POST") {
 
 }  // namespace
 
-TEST_CASE("only writes from a page of another origin are rejected", "[access]") {
+TEST_CASE("a page of another origin may read but not write", "[access]") {
   const test::running_server s;
   const auto publish = [&s](const test::http_headers& with) {
     auto all = with;
@@ -61,6 +62,58 @@ TEST_CASE("behind a proxy, the origin is compared with the forwarded host", "[ac
   CHECK(is_foreign({page, {"Host", "127.0.8.1:80"}}));
   CHECK(is_foreign({page, {"Host", "nacos.example:8101"}}));
   CHECK_FALSE(is_foreign({{"Origin", "http://[::1]"}, {"Host", "[::1]:80"}}));
+}
+
+TEST_CASE("a foreign page cannot watch, subscribe or export with a GET", "[access]") {
+  const test::running_server s;
+  const std::vector<test::http_headers> foreign{{{"Sec-Fetch-Site", "cross-site"}},
+                                                {{"Referer", "http://elsewhere.example/a"}},
+                                                {{"Accept", "image/avif,image/webp,*/*"}}};
+  for (const auto& with : foreign) {
+    INFO(with.front().first);
+    for (const auto* target :
+         {"/kv/v1?watch=true", "/kv/v1?w%61tch=TRUE", "/admin/v1/groups/kv/content",
+          "/admin/v1/copies/a?part=0", "/nacos/v1/ns/instance/list?serviceName=a&udpPort=9",
+          "/nacos/v2/ns/instance/list/?serviceName=a&port=9", "/nacos/v1/cs/configs?exportV2=true",
+          "/nacos/v3/admin/cs/config/export"}) {
+      INFO(target);
+      CHECK(s.get(target, with).status == 403);
+    }
+    for (const auto* target : {"/kv/v1", "/console/", "/nacos/v1/ns/instance/list?serviceName=a"}) {
+      INFO(target);
+      CHECK(s.get(target, with).status == 200);
+    }
+  }
+}
+
+TEST_CASE("a node's own page and the address bar may watch", "[access]") {
+  http::request r;
+  r.method = "GET";
+  r.path = "/actors/v1/shop/order/1/events";
+  for (const auto* page : {"http://node:8101/console/", "http://elsewhere.example/node:8101"}) {
+    r.headers = {{"Host", "node:8101"}, {"Referer", page}};
+    CHECK(http::is_sent_by_foreign_page(r) == std::string_view(page).ends_with("8101"));
+  }
+  r.headers = {{"Sec-Fetch-Site", "none"}};
+  CHECK_FALSE(http::is_sent_by_foreign_page(r));
+}
+
+TEST_CASE("with the node's own port, only addresses and known host names pass", "[access]") {
+  const http::host_rule rule{8101, {"node.example"}};
+  for (const auto* host :
+       {"127.0.0.1:8101", "[::1]:8101", "localhost:8101", "a.LOCALHOST.:8101", "Node.Example.:8101",
+        "proxy.example:8848", "proxy.example", ""}) {
+    INFO(host);
+    CHECK(rule.accepts(host));
+  }
+  for (const auto* host : {"site.example:8101", "site.example:08101", "localhost.example:8101",
+                           "127.0.0.1.example:8101", "a.node.example:8101", "0.0.0.0:8101"}) {
+    INFO(host);
+    CHECK_FALSE(rule.accepts(host));
+  }
+  CHECK_FALSE(http::host_rule{80, {}}.accepts("site.example"));
+  CHECK(http::host_rule{80, {}}.accepts("[::1]"));
+  CHECK(http::host_rule{8101, {"*"}}.accepts("site.example:8101"));
 }
 
 }  // namespace foreign_page_test

@@ -26,6 +26,28 @@ std::string message_of(const http_reply& r) {
 
 }  // namespace
 
+TEST_CASE_METHOD(secured_server, "data in a body is not read as credentials", "[access]") {
+  const http_headers basic{{"Authorization", "Basic " + http::base64_encode("nacos:secret")}};
+  for (const std::string data : {"jdbc:mysql://db?user=a&password=b", "a&accessToken=x",
+                                 "username=a&password=b", "a&Authorization=Bearer+x"}) {
+    for (const auto& body : {data, data + '&' + std::string(5'000, 'x')}) {
+      INFO(data << " in " << body.size() << " bytes");
+      CHECK(form("PUT", "/kv/v1/k", body, basic).status == 200);
+      CHECK(get("/kv/v1/k", basic).body == body);
+      CHECK(form("POST", "/admin/v1/groups/kv/members", body, basic).status == 400);
+      CHECK(form("POST", "/nacos/v1/cs/configs", "{\"a\":\"" + body, basic).status == 400);
+    }
+  }
+  CHECK(form("PUT", "/kv/v1/k", "username=nacos&password=secret").status == 403);
+  CHECK(form("POST", "/admin/v1/groups/kv/members", "accessToken=" + admin_token()).status == 400);
+}
+
+TEST_CASE_METHOD(secured_server, "a new user's password is not read as the sender's", "[access]") {
+  const http_headers basic{{"Authorization", "Basic " + http::base64_encode("nacos:secret")}};
+  CHECK(form("POST", "/nacos/v1/auth/users", "username=ann&password=secret", basic).status == 200);
+  CHECK_FALSE(token_of("ann").empty());
+}
+
 TEST_CASE_METHOD(secured_server, "a token passes wherever clients put it", "[access]") {
   const auto token = admin_token();
   CHECK(get(std::string(list) + "&accessToken=" + token).status == 200);
