@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
+#include <cstdlib>
 #include <iostream>
 
 #include "actors/tls/context.hpp"
@@ -11,6 +12,7 @@
 #include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/standard_output.hpp"
+#include "codec/saved_text.hpp"
 
 namespace {
 
@@ -61,6 +63,14 @@ void describe(CLI::App& app, arguments& given) {
 }
 
 troupe::raft::expected<session, std::string> open_session(const arguments& given) {
+  // CLI11 ignores an empty variable, which here would send passwords and tokens unencrypted.
+  if (given.tls_authority.empty() && std::getenv("TROUPE_TLS_AUTHORITY") != nullptr) {
+    return troupe::raft::unexpected<std::string>(
+        "TROUPE_TLS_AUTHORITY is empty; name a CA file, or unset it");
+  }
+  if (const auto fault = troupe::codec::decode_variable(given.token).fault) {
+    return troupe::raft::unexpected("--token: " + troupe::codec::describe(*fault));
+  }
   auto endpoints = read_endpoints(given.endpoints, !given.tls_authority.empty()).value();
   troupe::actors::tls_ptr tls;
   if (std::any_of(endpoints.begin(), endpoints.end(),
@@ -97,6 +107,20 @@ void add_commands(CLI::App& app, command& selected) {
   add_nacos_commands(app, selected);
 }
 
+/// The options and arguments whose empty value gives up no guarantee.
+std::vector<std::string> may_be_empty() {
+  return {// Data.
+          "kv put value", "actor call message", "group call text", "group query text",
+          "namespace add --name", "namespace add --description",
+          // Reads from the start, or without a filter.
+          "kv list --prefix", "kv watch --prefix", "config list --prefix", "service list --name",
+          "app effects --from", "app dead-letters --from",
+          // In Nacos, the empty name is the default one.
+          "--namespace", "--group-name", "--cluster",
+          // No credentials, and therefore no rights.
+          "--token", "--user", "--from-user"};
+}
+
 /// One line, whatever a server said.
 int complain(const std::string& message, int exit_code) {
   std::cerr << "troupectl: " << printable(message) << '\n';
@@ -118,10 +142,15 @@ int parse_and_run(int argc, char** argv) {
   command selected;
   describe(app, given);
   add_commands(app, selected);
+  decode_variables(app);
+  reject_empty_values(app, may_be_empty());
+  const auto program = describe_commands(app);
+  const auto words = with_explicit_empty_values(program, {argv + 1, argv + argc});
+  if (!words) return complain(words.error(), exit_usage);
   try {
-    app.parse(argc, argv);
+    app.parse(std::vector(words->rbegin(), words->rend()));  // CLI11 expects the reverse order
   } catch (const CLI::ParseError& stopped) {
-    const auto unknown = unknown_word(describe_commands(app), {argv + 1, argv + argc});
+    const auto unknown = unknown_word(program, *words);
     const bool is_question = stopped.get_exit_code() == 0;
     if (!is_question && !unknown.empty()) return complain(unknown, exit_usage);
     return app.exit(stopped) == 0 ? 0 : exit_usage;

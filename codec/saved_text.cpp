@@ -1,68 +1,109 @@
-#include "server/saved_text.hpp"
+#include "codec/saved_text.hpp"
 
+#include <boost/locale/utf.hpp>
 #include <cstdint>
+#include <iterator>
+#include <utility>
 
-namespace troupe::apps {
+namespace troupe::codec {
 namespace {
 
-enum class encoding : std::uint8_t { bytes, utf16_little, utf16_big };
+namespace utf = boost::locale::utf;
 
-constexpr char32_t replacement = 0xFFFD;
+enum class text_encoding : std::uint8_t { utf8, utf16_little, utf16_big };
 
-encoding encoding_by_mark(std::string_view bytes) {
-  if (bytes.starts_with("\xFF\xFE")) return encoding::utf16_little;
-  if (bytes.starts_with("\xFE\xFF")) return encoding::utf16_big;
-  return encoding::bytes;
+/// Without a byte order mark, UTF-16 is recognized by the zero byte of an ASCII character: a final
+/// line feed, or else the first character.
+text_encoding text_encoding_of(std::string_view bytes) {
+  using namespace std::string_view_literals;
+  if (bytes.starts_with("\xFF\xFE")) return text_encoding::utf16_little;
+  if (bytes.starts_with("\xFE\xFF")) return text_encoding::utf16_big;
+  if (bytes.empty() || bytes.size() % 2 != 0) return text_encoding::utf8;
+  if (bytes.ends_with("\n\0"sv)) return text_encoding::utf16_little;
+  if (bytes.ends_with("\0\n"sv)) return text_encoding::utf16_big;
+  if (bytes[0] != '\0' && bytes[1] == '\0') return text_encoding::utf16_little;
+  if (bytes[0] == '\0' && bytes[1] != '\0') return text_encoding::utf16_big;
+  return text_encoding::utf8;
 }
 
-/// Some editors omit the byte order mark. Typed text starts with an ASCII character.
-encoding guessed_encoding(std::string_view bytes) {
-  if (bytes.size() < 2 || bytes.size() % 2 != 0) return encoding::bytes;
-  if (bytes[0] != '\0' && bytes[1] == '\0') return encoding::utf16_little;
-  if (bytes[0] == '\0' && bytes[1] != '\0') return encoding::utf16_big;
-  return encoding::bytes;
-}
-
-void append_utf8(std::string& text, char32_t c) {
-  const auto byte = [&text](char32_t value) { text += static_cast<char>(value); };
-  const auto rest = [&byte, c](unsigned shift) { byte(0x80U | (c >> shift & 0x3FU)); };
-  if (c < 0x80) {
-    byte(c);
-  } else if (c < 0x800) {
-    byte(0xC0U | c >> 6U);
-    rest(0);
-  } else if (c < 0x10000) {
-    byte(0xE0U | c >> 12U);
-    rest(6);
-    rest(0);
-  } else {
-    byte(0xF0U | c >> 18U);
-    rest(12);
-    rest(6);
-    rest(0);
+/// Records a fault at the end of the text so far, unless there is an earlier one.
+void note_text_fault(saved_text& out, const char* reason) {
+  if (out.fault) return;
+  text_fault fault{.reason = reason};
+  for (const char c : with_plain_line_ends(out.text)) {
+    if ((static_cast<unsigned char>(c) & 0xC0U) != 0x80U) ++fault.column;
+    if (c != '\n') continue;
+    ++fault.line;
+    fault.column = 1;
   }
+  out.fault = std::move(fault);
 }
 
-std::string from_utf16(std::string_view bytes, encoding order) {
-  const std::size_t high = order == encoding::utf16_big ? 0 : 1;
-  const auto unit = [&](std::size_t at) -> char32_t {
-    return static_cast<unsigned char>(bytes[at + high]) * 256U +
-           static_cast<unsigned char>(bytes[at + 1 - high]);
-  };
-  std::string text;
-  for (std::size_t at = 0; at + 1 < bytes.size(); at += 2) {
-    char32_t c = unit(at);
-    const bool is_first_half = c >= 0xD800 && c < 0xDC00;
-    const char32_t second = is_first_half && at + 3 < bytes.size() ? unit(at + 2) : 0;
-    if (second >= 0xDC00 && second < 0xE000) {
-      c = 0x10000 + ((c - 0xD800) << 10U) + (second - 0xDC00);
-      at += 2;
-    } else if (c >= 0xD800 && c < 0xE000) {
-      c = replacement;
+void append_character(saved_text& out, utf::code_point c) {
+  if (c == 0) note_text_fault(out, "a NUL character is not text; save it as UTF-8");
+  utf::utf_traits<char>::encode(c, std::back_inserter(out.text));
+}
+
+saved_text text_from_utf8(std::string_view bytes) {
+  constexpr std::string_view mark = "\xEF\xBB\xBF";
+  if (bytes.starts_with(mark)) bytes.remove_prefix(mark.size());
+  saved_text out;
+  out.text.reserve(bytes.size());
+  for (const auto* at = bytes.begin(); at != bytes.end();) {
+    const auto* const start = at;
+    const auto c = utf::utf_traits<char>::decode(at, bytes.end());
+    if (utf::is_valid_codepoint(c)) {
+      append_character(out, c);
+      continue;
     }
-    if (c != 0xFEFF || at > 0) append_utf8(text, c);
+    note_text_fault(out, "the text is not valid UTF-8; save it as UTF-8");
+    out.text += *start;
+    at = start + 1;
   }
-  return text;
+  return out;
+}
+
+saved_text text_from_utf16(std::string_view bytes, text_encoding order) {
+  constexpr utf::code_point replacement = 0xFFFD;
+  const std::size_t high = order == text_encoding::utf16_big ? 0 : 1;
+  std::u16string units;
+  for (std::size_t i = 0; i + 1 < bytes.size(); i += 2) {
+    units += static_cast<char16_t>(static_cast<unsigned char>(bytes[i + high]) * 256U +
+                                   static_cast<unsigned char>(bytes[i + 1 - high]));
+  }
+  if (units.starts_with(u'\uFEFF')) units.erase(0, 1);
+  saved_text out;
+  for (auto at = units.cbegin(); at != units.cend();) {
+    const auto start = at;
+    auto c = utf::utf_traits<char16_t>::decode(at, units.cend());
+    if (!utf::is_valid_codepoint(c)) {
+      note_text_fault(out, "the UTF-16 text has half of a surrogate pair; save it as UTF-8");
+      c = replacement;
+      at = start + 1;
+    }
+    append_character(out, c);
+  }
+  if (bytes.size() % 2 != 0) {
+    note_text_fault(out, "the UTF-16 text ends within a character; save it as UTF-8");
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string describe(const text_fault& fault) {
+  return "line " + std::to_string(fault.line) + ", column " + std::to_string(fault.column) + ": " +
+         fault.reason;
+}
+
+saved_text decode_saved_text(std::string_view bytes) {
+  const auto found = text_encoding_of(bytes);
+  return found == text_encoding::utf8 ? text_from_utf8(bytes) : text_from_utf16(bytes, found);
+}
+
+saved_text decode_variable(std::string_view bytes) {
+  while (bytes.ends_with('\r') || bytes.ends_with('\n')) bytes.remove_suffix(1);
+  return text_from_utf8(bytes);
 }
 
 std::string with_plain_line_ends(std::string_view text) {
@@ -74,20 +115,4 @@ std::string with_plain_line_ends(std::string_view text) {
   return plain;
 }
 
-}  // namespace
-
-std::string text_as_saved(std::string_view bytes) {
-  constexpr std::string_view mark = "\xEF\xBB\xBF";
-  auto found = encoding_by_mark(bytes);
-  if (found == encoding::bytes) found = guessed_encoding(bytes);
-  if (found != encoding::bytes) return with_plain_line_ends(from_utf16(bytes, found));
-  if (bytes.starts_with(mark)) bytes.remove_prefix(mark.size());
-  return with_plain_line_ends(bytes);
-}
-
-std::string utf8_of(std::string_view bytes) {
-  const auto found = encoding_by_mark(bytes);
-  return found == encoding::bytes ? std::string(bytes) : from_utf16(bytes, found);
-}
-
-}  // namespace troupe::apps
+}  // namespace troupe::codec

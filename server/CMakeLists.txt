@@ -10,16 +10,16 @@ function(troupe_app_part name)
   target_compile_options(${name} PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
 endfunction()
 
-troupe_app_part(troupe_typed_text SOURCES nearest_name.cpp saved_text.cpp DEPENDS troupe::raft)
+troupe_app_part(troupe_typed_text SOURCES nearest_name.cpp DEPENDS troupe::raft)
 
 file(GLOB options_sources CONFIGURE_DEPENDS options*.cpp)
 troupe_unit(options COLD options*)
 troupe_app_part(trouped_options
   SOURCES ${options_sources}
-  DEPENDS troupe_typed_text troupe::raft CLI11::CLI11)
+  DEPENDS troupe_typed_text troupe::codec CLI11::CLI11)
 
 file(GLOB server_sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER server_sources EXCLUDE REGEX "/(options|nearest_name|saved_text|default_server)[^/]*$")
+list(FILTER server_sources EXCLUDE REGEX "/(options|nearest_name|default_server)[^/]*$")
 troupe_app_part(troupe_server_core
   SOURCES ${server_sources}
   DEPENDS trouped_options troupe::http spdlog::spdlog OpenSSL::Crypto)

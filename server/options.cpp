@@ -21,7 +21,7 @@ early_exit refuse(const given& value, const std::string& reason, bool is_secret 
 /// A variable that was to set it and is misspelt is the likely reason.
 early_exit refuse_missing(const setting& s, const given_settings& all) {
   auto reason = "--" + std::string(s.name) + " is not set: " + s.help;
-  for (const auto& variable : all.strange_variables) {
+  for (const auto& variable : all.warnings) {
     if (variable.ends_with(" " + variable_of(s.name) + "?")) reason += "; " + variable;
   }
   return bad_setting(reason);
@@ -179,7 +179,7 @@ raft::expected<trouped_options, early_exit> parse(int argc, const char* const* a
   const auto all = read_given_settings(p, argc, argv);
   if (!all) return exit_with(all.error());
   trouped_options options;
-  options.strange_variables = all->strange_variables;
+  options.warnings = all->warnings;
   auto failed = assign_all(p, options, *all);
   if (!failed) failed = check_together(p, options, all->found);
   if (failed) return exit_with(*failed);

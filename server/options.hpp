@@ -55,13 +55,14 @@ struct trouped_options {
   std::uint32_t auth_token_seconds = 0;
   std::string auth_identity_key;    ///< a header's name; not empty with auth
   std::string auth_identity_value;  ///< not empty with auth
-  /// What is to be said of variables that were probably meant to be settings.
-  std::vector<std::string> strange_variables;
+  /// About input that is accepted but probably a mistake; to be logged.
+  std::vector<std::string> warnings;
   actors::tls_settings tls;  ///< all three files, or none
   actors::tls_settings public_tls;  ///< a second certificate, for the HTTP and gRPC ports
   std::string zone;                 ///< empty: none
   std::uint32_t weight = 1;
   std::uint32_t node_log_mib_max = 0;
+  std::vector<std::string> http_hosts;  ///< further names that a Host header may have
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

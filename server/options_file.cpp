@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "server/saved_text.hpp"
+#include "codec/saved_text.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -119,8 +119,8 @@ text_or_fault read_value(reader& in) {
 
 }  // namespace
 
-raft::expected<std::vector<file_line>, file_fault> read_lines(std::string_view bytes) {
-  reader in(text_as_saved(bytes));
+raft::expected<std::vector<file_line>, file_fault> read_lines(std::string_view text) {
+  reader in(codec::with_plain_line_ends(text));
   std::vector<file_line> lines;
   for (in.skip_blanks(); !in.is_at_end(); in.skip_blanks()) {
     if (in.is_at_line_end() || in.is_at_comment()) {

@@ -22,9 +22,9 @@ struct file_fault {
   std::string reason;
 };
 
-/// One `name = value` per line, in any encoding that text_as_saved reads. A value may be quoted,
-/// without escapes, or be a list in brackets that spans lines. '#' and ';' start a comment. A name
-/// without a value enables a switch.
-raft::expected<std::vector<file_line>, file_fault> read_lines(std::string_view bytes);
+/// One `name = value` per line, with any line endings. A value may be quoted, without escapes, or
+/// be a list in brackets that spans lines. '#' and ';' start a comment. A name without a value
+/// enables a switch.
+raft::expected<std::vector<file_line>, file_fault> read_lines(std::string_view text);
 
 }  // namespace troupe::apps

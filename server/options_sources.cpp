@@ -9,7 +9,9 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 
+#include "codec/saved_text.hpp"
 #include "server/nearest_name.hpp"
 #include "server/options_file.hpp"
 #include "server/options_table.hpp"
@@ -95,6 +97,38 @@ std::string usual_flag(const program& p, const std::string& argument) {
   return "--" + name + argument.substr(end);
 }
 
+/// The setting that "--name" or "--name=value" names; null for any other argument.
+const setting* setting_of_flag(const program& p, std::string_view flag) {
+  if (!flag.starts_with("--")) return nullptr;
+  return find_setting(p, flag.substr(0, flag.find('=')).substr(2));
+}
+
+/// The arguments in reverse order, as CLI11 expects them. An empty shell variable leaves "--name="
+/// or "--name". CLI11 would turn such a switch on, and take the next flag as a missing value.
+std::vector<std::string> reversed_arguments(const program& p, int argc, const char* const* argv,
+                                            std::vector<std::string>& warnings) {
+  std::vector<std::string> arguments;
+  bool precedes_flag = false;
+  for (int i = argc - 1; i > 0; --i) {
+    auto argument = usual_flag(p, argv[i]);
+    const auto* const named = setting_of_flag(p, argument);
+    const auto equals = argument.find('=');
+    const bool is_empty = equals == argument.size() - 1;
+    const bool has_no_value = named != nullptr && (is_empty || equals == std::string::npos);
+    const bool is_switch = named != nullptr && *named->value_name == '\0';
+    if (has_no_value && !is_switch && precedes_flag) arguments.emplace_back();
+    if (is_switch && is_empty) {
+      const std::string meant = named->more.waives_check ? "false" : "true";
+      warnings.push_back(argument + " has an empty value, which counts as ");
+      warnings.back() += meant;
+      argument += meant;
+    }
+    precedes_flag = named != nullptr || argument.substr(0, equals) == "--config";
+    arguments.push_back(std::move(argument));
+  }
+  return arguments;
+}
+
 /// CLI11 parses only the flags: it would let the file override the environment.
 raft::expected<given_settings, early_exit> read_flags(const program& p, int argc,
                                                       const char* const* argv) {
@@ -103,10 +137,9 @@ raft::expected<given_settings, early_exit> read_flags(const program& p, int argc
   std::map<std::string, std::string> texts;
   for (const auto& s : p.settings) add_option(app, s, texts[s.name]);
   app.add_option("--config", texts["config"], "settings file")->option_text("FILE");
-  std::vector<std::string> arguments;
-  for (int i = argc - 1; i > 0; --i) arguments.push_back(usual_flag(p, argv[i]));
+  given_settings flags;
   try {
-    app.parse(std::move(arguments));  // CLI11 expects them in reverse order
+    app.parse(reversed_arguments(p, argc, argv, flags.warnings));
   } catch (const CLI::CallForHelp&) {
     return raft::unexpected<early_exit>({app.help(), 0});
   } catch (const CLI::CallForVersion& asked) {
@@ -118,7 +151,6 @@ raft::expected<given_settings, early_exit> read_flags(const program& p, int argc
     const auto name = rest.front().substr(0, rest.front().find('='));
     return refuse_setting(name + ": unknown flag" + hint(p, name, "--"));
   }
-  given_settings flags;
   for (const auto& [name, text] : texts) {
     const auto flag = "--" + name;
     if (app.count(flag) > 0) flags.found[name] = {text, flag};
@@ -129,8 +161,9 @@ raft::expected<given_settings, early_exit> read_flags(const program& p, int argc
 // ---- environment -------------------------------------------------------------------------------
 
 /// An environment file may have Windows line endings, and some readers keep the quotes.
-std::string variable_text(std::string text, bool is_secret) {
-  while (text.ends_with('\r') || text.ends_with('\n')) text.pop_back();
+std::string variable_text(std::string_view bytes, bool is_secret) {
+  // A path may have any encoding, and the other values are checked by their settings.
+  const auto text = codec::decode_variable(bytes).text;
   const bool is_quoted =
       text.size() > 1 && (text.front() == '"' || text.front() == '\'') && text.back() == text[0];
   return is_quoted && !is_secret ? text.substr(1, text.size() - 2) : text;
@@ -139,7 +172,9 @@ std::string variable_text(std::string text, bool is_secret) {
 void add_environment(const program& p, given_settings& all, const std::string& name) {
   const auto variable = variable_of(name);
   const char* text = std::getenv(variable.c_str());
-  if (text == nullptr || *text == '\0') return;
+  if (text == nullptr) return;
+  // Container files define optional variables as empty, so this cannot be an error.
+  if (*text == '\0') return all.warnings.push_back(variable + " is empty and has no effect");
   const auto* const known = find_setting(p, name);
   const bool is_secret = known != nullptr && known->more.is_secret;
   all.found.try_emplace(name, given{variable_text(text, is_secret), variable});
@@ -205,12 +240,15 @@ raft::expected<given_settings, early_exit> read_file(const program& p, const giv
   };
   const auto bytes = bytes_of(config.text);
   if (!bytes) return refuse_file(bytes.error());
-  const auto lines = read_lines(*bytes);
+  const auto [text, fault] = codec::decode_saved_text(*bytes);
+  const auto lines = read_lines(text);
   if (!lines) {
     return refuse_setting(config.text + ":" + std::to_string(lines.error().line) + ": " +
                           lines.error().reason);
   }
   given_settings all;
+  // Not an error, because comments and paths may have any encoding.
+  if (fault) all.warnings.push_back(config.text + ": " + codec::describe(*fault));
   std::string section;
   std::string previous;
   for (const auto& line : *lines) {
@@ -258,12 +296,13 @@ raft::expected<given_settings, early_exit> read_given_settings(const program& p,
   if (!all) return all;
   for (const auto& s : p.settings) add_environment(p, *all, s.name);
   add_environment(p, *all, "config");
-  all->strange_variables = strange_variables(p);
+  std::ranges::move(strange_variables(p), std::back_inserter(all->warnings));
   const auto config = all->found.find("config");
   if (config == all->found.end()) return all;
   auto from_file = read_file(p, config->second);
   if (!from_file) return from_file;
   all->found.merge(from_file->found);
+  std::ranges::move(from_file->warnings, std::back_inserter(all->warnings));
   return all;
 }
 

@@ -19,8 +19,8 @@ struct given {
 
 struct given_settings {
   std::map<std::string, given, std::less<>> found;
-  /// Warnings about variables that look like settings but are not, with suggestions.
-  std::vector<std::string> strange_variables;
+  /// About input that is accepted but probably a mistake, such as a misspelled variable.
+  std::vector<std::string> warnings;
 };
 
 /// The reason as one line, whatever the operator typed.

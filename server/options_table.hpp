@@ -22,6 +22,7 @@ struct setting_details {
   const char* otherwise = "";  ///< what holds when it is not set and has no `fallback`
   bool is_secret = false;      ///< no complaint repeats it
   bool listens = false;        ///< an address that needs protection beyond loopback
+  bool waives_check = false;   ///< a switch that an empty value must not turn on
 };
 
 struct setting {

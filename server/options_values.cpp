@@ -258,6 +258,18 @@ parsed<std::string> parse_cluster_name(std::string_view text) {
                  " letters, digits, '.', '_' or '-'");
 }
 
+parsed<std::vector<std::string>> parse_host_names(std::string_view text) {
+  std::vector<std::string> names;
+  for (const auto name : split_members(text)) {
+    if (name != "*" && (name.empty() || !is_host(name))) {
+      return because("element \"" + std::string(name) +
+                     "\" must be a host name without a scheme or port, or * for any name");
+    }
+    names.emplace_back(name);
+  }
+  return names;
+}
+
 parsed<std::vector<member_address>> parse_members(std::string_view text) {
   std::vector<member_address> members;
   for (const auto element : split_members(text)) {

@@ -42,6 +42,8 @@ parsed<std::string> parse_address(std::string_view text);
 /// What HTTP allows as the name of a header (RFC 7230 §3.2.6).
 parsed<std::string> parse_header_name(std::string_view text);
 parsed<std::string> parse_cluster_name(std::string_view text);
+/// "a.example,b.example", without ports; "*" is a name too.
+parsed<std::vector<std::string>> parse_host_names(std::string_view text);
 /// "1=host:port,2=host:port", with commas, blanks or both: sorted by id; ids and addresses are
 /// unique.
 parsed<std::vector<member_address>> parse_members(std::string_view text);

@@ -365,7 +365,7 @@ int server::run(int argc, const char* const* argv) const {
   if (const auto failed = apps::start_logging(*options); !failed.empty()) {
     return report(program.name, {apps::exit_environment, "--log-file: " + failed});
   }
-  for (const auto& said : options->strange_variables) actors::log_warning("{}", said);
+  for (const auto& said : options->warnings) actors::log_warning("{}", said);
   const auto access = apps::access_from(*options);
   if (!access) return report(program.name, {apps::exit_bad_setting, access.error()});
   apps::warn_about_access(*options);

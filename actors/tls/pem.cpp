@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "codec/address.hpp"
+#include "codec/saved_text.hpp"
 
 namespace troupe::actors::pem {
 namespace {
@@ -45,7 +46,8 @@ raft::expected<std::string, std::string> read_file(const std::string& path) {
     if (text.size() > bytes_max) return raft::unexpected<std::string>("is larger than 4 MiB");
   }
   if (std::ferror(file.get()) != 0) return raft::unexpected(std::generic_category().message(errno));
-  return text;
+  // The comments between blocks may have any encoding, and OpenSSL rejects a corrupt block.
+  return codec::with_plain_line_ends(codec::decode_saved_text(text).text);
 }
 
 std::vector<owned<X509>> certificates_in(std::string_view text) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <ctime>
 #include <iostream>
+#include <thread>
 
+#include "apps/ctl/outage.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -25,12 +27,24 @@ outcome follow_events(session& s, const std::string& target, std::string cursor,
   // The client gives each endpoint an equal share of its timeout. A poll waits for half of that.
   const auto share_ms = s.client.timeout().count() / std::ssize(s.client.endpoints());
   const auto wait_ms = std::clamp<std::int64_t>(share_ms / 2, 1, 30'000);
+  constexpr std::chrono::milliseconds retry_pause{250};
+  outage nodes_down;
+  bool has_started = false;
   for (auto left = limit; left > 0 && std::cout.good();) {
     auto next = target + "wait_ms=" + std::to_string(wait_ms) +
                 "&limit=" + std::to_string(std::min<std::uint64_t>(left, 1'000));
     if (!cursor.empty()) next += "&cursor=" + http::percent_encode(cursor);
     const auto page = send_for_values(s, {"GET", next, {}, {}, true});
-    if (!page) return raft::unexpected<failure>(page.error());
+    if (!page) {
+      // Before the first response, "now" has no cursor yet, and waiting would skip events.
+      if (!has_started || !nodes_down.should_retry(page.error())) {
+        return raft::unexpected<failure>(page.error());
+      }
+      std::this_thread::sleep_for(retry_pause);
+      continue;
+    }
+    has_started = true;
+    nodes_down.end();
     for (const auto& event : page->at("events")) {
       each(event);
       --left;

@@ -12,7 +12,7 @@ namespace troupe::apps {
 raft::expected<nlohmann::json, failure> send_for_values(session& s, const http_request& request);
 
 /// Polls `target`, which ends with '?' or '&', and calls `each` for up to `limit` events after
-/// `cursor`. An empty cursor means now.
+/// `cursor`. An empty cursor means now. Once a poll has succeeded, waits for unreachable nodes.
 outcome follow_events(session& s, const std::string& target, std::string cursor,
                       std::uint64_t limit, const std::function<void(const nlohmann::json&)>& each);
 

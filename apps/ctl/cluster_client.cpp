@@ -148,8 +148,10 @@ std::string header_of(const http_answer& answer, std::string_view name) {
 
 failure failure_of(const http_request& request, const http_answer& answer) {
   const auto error = read_json<nlohmann::json>(answer.body).value;
-  const bool retriable = error.is_object() ? error.value("retriable", is_retriable_text(answer))
-                                           : is_retriable_text(answer);
+  // A proxy returns 502 or 504 while its nodes are down.
+  const bool is_gateway_error = answer.status == 502 || answer.status == 504;
+  const bool by_default = is_retriable_text(answer) || (is_gateway_error && !is_write(request));
+  const bool retriable = error.is_object() ? error.value("retriable", by_default) : by_default;
   const auto message = message_of(answer, error);
   const auto code = error.is_object() ? text_in(error, "code") : std::string();
   if (retriable) return {exit_unreachable, message, true, code};

@@ -1,7 +1,9 @@
 #include "apps/ctl/command_tree.hpp"
 
 #include <algorithm>
+#include <optional>
 
+#include "codec/saved_text.hpp"
 #include "server/nearest_name.hpp"
 
 namespace troupe::apps {
@@ -19,8 +21,11 @@ std::vector<std::string> choices_of(const CLI::Option& option) {
 described_option describe_option(const CLI::Option& option) {
   const bool has_name = !option.get_lnames().empty();
   return {has_name ? "--" + option.get_lnames().front() : option.get_name(true),
-          option.get_description(), choices_of(option), option.get_items_expected_max() > 0,
-          option.get_required()};
+          option.get_description(),
+          choices_of(option),
+          option.get_items_expected_max() > 0,
+          option.get_required(),
+          option.get_delimiter() != '\0'};
 }
 
 described_command describe_below(const CLI::App& app, const std::string& path) {
@@ -61,6 +66,37 @@ std::string unknown_option(const described_command& program, const described_com
   return unknown("option", name, known);
 }
 
+/// The option that "--name" or "--name=value" names; null for any other word.
+const described_option* option_in(const described_command& program, const described_command& which,
+                                  const std::string& word) {
+  const auto name = word.substr(0, word.find('='));
+  const auto* option = find_option(which, name);
+  return option != nullptr ? option : find_option(program, name);
+}
+
+const described_command* find_command(const described_command& parent, const std::string& name) {
+  const auto at = std::find_if(parent.commands.begin(), parent.commands.end(),
+                               [&name](const auto& each) { return name_of(each) == name; });
+  return at == parent.commands.end() ? nullptr : &*at;
+}
+
+/// `path` is empty or ends with a space.
+void reject_empty_below(CLI::App& app, const std::string& path,
+                        const std::vector<std::string>& exempt) {
+  for (auto* option : app.get_options()) {
+    const auto described = describe_option(*option);
+    const bool is_exempt = std::ranges::count(exempt, described.name) > 0 ||
+                           std::ranges::count(exempt, path + described.name) > 0;
+    if (is_exempt || !described.takes_value) continue;
+    option->check([](const std::string& value) {
+      return std::string(value.empty() ? "must not be empty" : "");
+    });
+  }
+  for (auto* below : app.get_subcommands({})) {
+    reject_empty_below(*below, path + below->get_name() + ' ', exempt);
+  }
+}
+
 }  // namespace
 
 described_command describe_commands(const CLI::App& app) {
@@ -87,24 +123,69 @@ std::string unknown_word(const described_command& program, const std::vector<std
     if (word == "--") return {};
     if (word.starts_with("--")) {
       const auto name = word.substr(0, word.find('='));
-      const auto* option = find_option(*at, name);
-      if (option == nullptr) option = find_option(program, name);
+      const auto* option = option_in(program, *at, word);
       if (option == nullptr) return unknown_option(program, *at, name);
       if (option->takes_value && name == word) ++i;
       continue;
     }
     if (at->commands.empty() || word.starts_with('-')) continue;
-    const auto below = std::find_if(at->commands.begin(), at->commands.end(),
-                                    [&word](const auto& each) { return name_of(each) == word; });
-    if (below == at->commands.end()) {
+    const auto* const below = find_command(*at, word);
+    if (below == nullptr) {
       std::vector<std::string> known;
       known.reserve(at->commands.size());
       for (const auto& each : at->commands) known.push_back(name_of(each));
       return unknown(at->path.empty() ? "command" : at->path + " command", word, known);
     }
-    at = &*below;
+    at = below;
   }
   return {};
+}
+
+void decode_variables(CLI::App& app) {
+  for (auto* option : app.get_options()) {
+    if (option->get_envname().empty()) continue;
+    option->transform([](const std::string& value) { return codec::decode_variable(value).text; });
+  }
+  for (auto* below : app.get_subcommands({})) decode_variables(*below);
+}
+
+void reject_empty_values(CLI::App& app, const std::vector<std::string>& exempt) {
+  reject_empty_below(app, {}, exempt);
+}
+
+raft::expected<std::vector<std::string>, std::string> with_explicit_empty_values(
+    const described_command& program, const std::vector<std::string>& words) {
+  std::vector<std::string> out;
+  const auto* at = &program;
+  auto word = words.begin();
+  for (; word != words.end() && *word != "--"; ++word) {
+    out.push_back(*word);
+    const auto* const option = option_in(program, *at, *word);
+    if (option == nullptr) {
+      if (const auto* const below = find_command(*at, *word)) at = below;
+      continue;
+    }
+    std::optional<std::string> value;
+    if (*word != option->name) {
+      value = word->substr(option->name.size() + 1);
+    } else if (option->takes_value && word + 1 != words.end()) {
+      value = *++word;
+      if (option_in(program, *at, *value) != nullptr) {
+        return raft::unexpected(option->name + " needs a value, but is followed by " + *value);
+      }
+    }
+    if (!value) continue;
+    // CLI11 drops the empty elements of a list, so "$A,$B" could leave no value at all.
+    if (option->is_list && value->find_first_not_of(',') == std::string::npos) value->clear();
+    if (option->takes_value) {
+      out.back() = option->name;
+      out.push_back(*value);
+    } else if (value->empty()) {
+      return raft::unexpected(option->name + ": must not be empty; write it without \"=\"");
+    }
+  }
+  out.insert(out.end(), word, words.end());
+  return out;
 }
 
 }  // namespace troupe::apps

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "raft/expected.hpp"
+
 namespace troupe::apps {
 
 struct described_option {
@@ -14,6 +16,7 @@ struct described_option {
   std::vector<std::string> choices;  ///< empty: any value
   bool takes_value = true;
   bool is_required = false;
+  bool is_list = false;  ///< its values may be separated by commas
 };
 
 struct described_command {
@@ -35,5 +38,18 @@ std::vector<const described_command*> all_of(const described_command& which);
 /// An error for the first word that is neither a command nor an option, with the closest match.
 /// Empty if all words are known.
 std::string unknown_word(const described_command& program, const std::vector<std::string>& words);
+
+/// Makes each option that has an environment variable decode its value (codec/saved_text.hpp).
+void decode_variables(CLI::App& app);
+
+/// Makes every option and argument reject an empty value, which is what an unset shell variable
+/// leaves: it must not drop a condition or widen a selection. `exempt` lists those that accept one,
+/// as "kv put value", "kv list --prefix", or "--token" for that option of any command.
+void reject_empty_values(CLI::App& app, const std::vector<std::string>& exempt);
+
+/// Replaces "--name=" with "--name" and an empty word, because CLI11 would take the next word as
+/// the value. Fails for a switch with an empty value, and for an option followed by another option.
+raft::expected<std::vector<std::string>, std::string> with_explicit_empty_values(
+    const described_command& program, const std::vector<std::string>& words);
 
 }  // namespace troupe::apps

@@ -5,10 +5,13 @@
 #include <fstream>
 #include <iostream>
 #include <system_error>
+#include <utility>
+
+#include "codec/saved_text.hpp"
 
 namespace troupe::apps {
 
-raft::expected<std::string, failure> read_input(const std::string& file) {
+raft::expected<std::string, failure> read_raw_input(const std::string& file) {
   constexpr std::size_t bytes_max = 32U << 20U;  // the limit of a request body
   std::ifstream opened;
   if (file != "-") opened.open(file, std::ios::binary);
@@ -27,6 +30,15 @@ raft::expected<std::string, failure> read_input(const std::string& file) {
   if (in.eof() && !in.bad()) return bytes;
   return raft::unexpected<failure>(
       {exit_usage, file + " cannot be read: " + std::system_category().message(errno)});
+}
+
+raft::expected<std::string, failure> read_input(const std::string& file) {
+  auto bytes = read_raw_input(file);
+  if (!bytes) return bytes;
+  auto decoded = codec::decode_saved_text(*bytes);
+  if (!decoded.fault) return std::move(decoded.text);
+  return raft::unexpected<failure>(
+      {exit_refused, (file == "-" ? "stdin" : file) + ": " + codec::describe(*decoded.fault)});
 }
 
 }  // namespace troupe::apps

@@ -4,12 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <iostream>
 #include <string_view>
 
 #include "apps/ctl/shown_text.hpp"
-#include "server/saved_text.hpp"
+#include "codec/saved_text.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -48,6 +49,54 @@ std::string_view colour_of(tone how) {
   return "";
 }
 
+/// Decodes before it looks for the end of the line, because a UTF-16 character may contain the byte
+/// of a line feed. Does not wait for the end of the input, since a pipe may stay open.
+codec::saved_text first_line_of_stdin() {
+  constexpr std::size_t bytes_max = 16U << 10U;
+  std::string bytes;
+  codec::saved_text decoded;
+  std::array<char, bytes_max> block{};
+  while (bytes.size() < bytes_max) {
+    const auto count = ::read(STDIN_FILENO, block.data(), block.size());
+    if (count <= 0) break;
+    bytes.append(block.data(), static_cast<std::size_t>(count));
+    decoded = codec::decode_saved_text(bytes);
+    // A NUL byte or a byte order mark shows UTF-16, of which half a character may have arrived.
+    const bool may_be_cut = decoded.fault && bytes.size() % 2 != 0 &&
+                            bytes.find_first_of(std::string_view("\0\xFE", 2)) != std::string::npos;
+    if (!may_be_cut && decoded.text.find('\n') != std::string::npos) break;
+  }
+  decoded.text.resize(std::min(decoded.text.find_first_of("\r\n"), decoded.text.size()));
+  return decoded;
+}
+
+struct given_password {
+  std::optional<std::string> text;
+  std::string fault;  ///< names the source and position; empty: none
+};
+
+given_password ask_for_password(const std::string& whose, const char* variable) {
+  codec::saved_text decoded;
+  const char* const set = std::getenv(variable);
+  if (set != nullptr) {
+    decoded = codec::decode_variable(set);
+  } else if (isatty(STDIN_FILENO) == 1) {
+    std::cerr << "Password for " << whose << ": " << std::flush;
+    const echo_off unseen;
+    decoded = first_line_of_stdin();
+    std::cerr << '\n';
+  } else {
+    decoded = first_line_of_stdin();
+  }
+  given_password given;
+  if (!decoded.text.empty()) given.text = decoded.text;
+  if (decoded.fault) {
+    given.fault = std::string(set != nullptr ? variable : "the password on stdin") + ": " +
+                  codec::describe(*decoded.fault);
+  }
+  return given;
+}
+
 }  // namespace
 
 bool shows_colours() {
@@ -78,20 +127,15 @@ void print_value(std::string_view bytes) {
 }
 
 std::optional<std::string> read_password(const std::string& whose, const char* variable) {
-  if (const char* given = std::getenv(variable); given != nullptr) return given;
-  std::string line;
-  if (isatty(STDIN_FILENO) == 1) {
-    std::cerr << "Password for " << whose << ": " << std::flush;
-    const echo_off unseen;
-    std::getline(std::cin, line);
-    std::cerr << '\n';
-  } else {
-    std::getline(std::cin, line);
-    // The file may have a byte order mark or Windows line endings.
-    line = text_as_saved(line);
-    line.resize(std::min(line.find('\n'), line.size()));
-  }
-  return line.empty() ? std::nullopt : std::optional(line);
+  const auto given = ask_for_password(whose, variable);
+  if (!given.fault.empty()) std::cerr << "troupectl: warning: " << given.fault << '\n';
+  return given.text;
+}
+
+raft::expected<std::optional<std::string>, failure> read_new_password(const std::string& whose) {
+  const auto given = ask_for_password(whose, "TROUPE_PASSWORD");
+  if (given.fault.empty()) return given.text;
+  return raft::unexpected<failure>({exit_usage, given.fault});
 }
 
 }  // namespace troupe::apps

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "apps/ctl/cluster_client.hpp"
+
 namespace troupe::apps {
 
 enum class tone : std::uint8_t { plain, good, bad, faint };
@@ -21,8 +23,11 @@ void print_value(std::string_view bytes);
 
 /// Reads the environment variable, or else prompts on a terminal without echo, or else reads the
 /// first line of standard input. Passwords are never flags or arguments, because those are visible
-/// in the process list.
+/// in the process list. Text that cannot be decoded is returned as it is, with a warning, because
+/// an existing account may have such a password.
 std::optional<std::string> read_password(const std::string& whose,
                                          const char* variable = "TROUPE_PASSWORD");
+/// The same for a password that is to be set, where such text is an error.
+raft::expected<std::optional<std::string>, failure> read_new_password(const std::string& whose);
 
 }  // namespace troupe::apps

@@ -65,7 +65,6 @@ set(fuzz_target_sources
   ${root}/nacos/grpc/wire/message_framing.cpp
   ${root}/nacos/grpc/wire/payload.cpp
   ${root}/server/nearest_name.cpp
-  ${root}/server/saved_text.cpp
   ${root}/server/options.cpp
   ${root}/server/options_file.cpp
   ${root}/server/options_sources.cpp

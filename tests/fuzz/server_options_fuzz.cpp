@@ -72,6 +72,9 @@ std::vector<std::string> flags_of(const trouped_options& o) {
       std::string("--lease-reads=") + (o.lease_reads ? "true" : "false")};
   if (!o.log_file.empty()) flags.push_back("--log-file=" + o.log_file);
   if (!o.zone.empty()) flags.push_back("--zone=" + o.zone);
+  std::string hosts;
+  for (const auto& name : o.http_hosts) hosts += (hosts.empty() ? "" : ",") + name;
+  if (!hosts.empty()) flags.push_back("--http-hosts=" + hosts);
   if (o.insecure_listen) flags.emplace_back("--insecure-listen");
   if (o.auth) {
     flags.insert(flags.end(), {"--auth", "--auth-token-key=" + o.auth_token_key,

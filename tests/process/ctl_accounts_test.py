@@ -1,9 +1,11 @@
 """troupectl user, role and permission, starting from a cluster without an administrator."""
 
+import contextlib
 import json
 import os
 import subprocess
 import unittest
+from unittest import mock
 
 from cluster import Cluster
 from programs import program
@@ -62,6 +64,34 @@ class CtlAccountsTest(unittest.TestCase):
         self.log_in("nacos", b"secret")
         self.run_ctl("user", "delete", "ann")
         self.assertNotIn("ann", self.run_ctl("user", "list"))
+
+    def test_a_password_is_the_same_in_every_encoding(self):
+        self.run_ctl("user", "first-admin", stdin=b"secret")
+        self.log_in("nacos", b"secret")
+        # In UTF-16, U+4E0A contains the byte of a line feed.
+        for number, (password, encoding) in enumerate((
+                ("pw\u4e0a\u6d77", "utf-16"), ("\u6d77\u4e0a-1", "utf-16-le"),
+                ("\u4e00\u4e0a", "utf-16-be"), ("pw\U0001f3ad", "utf-8-sig"))):
+            self.run_ctl("user", "add", f"u{number}", stdin=f"{password}\r\nx\r\n".encode(encoding))
+            self.run_ctl("login", f"u{number}", stdin=password.encode())
+        self.token = f"\ufeff{self.token}\r"
+        with mock.patch.dict(os.environ, TROUPE_PASSWORD="\ufeffof-bob\r"):
+            self.run_ctl("user", "add", "bob")
+        self.run_ctl("login", "bob", stdin=b"of-bob")
+
+    def test_a_password_that_cannot_be_decoded_is_not_set(self):
+        self.assertIn("line 1, column 4",
+                      self.run_ctl("user", "first-admin", stdin=b"caf\xe9\n", code=2))
+        # What a shell leaves of a UTF-16 file.
+        with mock.patch.dict(os.environb, {b"TROUPE_PASSWORD": b"\xff\xfesecret"}):
+            self.assertIn("TROUPE_PASSWORD: line 1, column 1",
+                          self.run_ctl("user", "first-admin", code=2))
+
+    def test_a_password_that_was_stored_undecoded_still_signs_in(self):
+        with contextlib.closing(self.cluster.nodes[0].client()) as client:
+            client.request("POST", "/nacos/v1/auth/users/admin?password=caf%E9%0D")
+        with mock.patch.dict(os.environb, {b"TROUPE_PASSWORD": b"caf\xe9\r"}):
+            self.assertIn("warning", self.run_ctl("login", "nacos"))
 
 
 if __name__ == "__main__":

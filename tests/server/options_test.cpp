@@ -279,12 +279,55 @@ TEST_CASE("a variable that is misspelt is told, and where a setting is missing t
   REQUIRE(options);
   const std::string hint =
       "TROUPE_NODEID is not a setting and has no effect; did you mean TROUPE_NODE_ID?";
-  CHECK(std::count(options->strange_variables.begin(), options->strange_variables.end(), hint) ==
-        1);
-  for (const auto& said : options->strange_variables) CHECK_THAT(said, !Contains("_TCP_"));
+  CHECK(std::count(options->warnings.begin(), options->warnings.end(), hint) == 1);
+  for (const auto& said : options->warnings) CHECK_THAT(said, !Contains("_TCP_"));
   const auto missing = parse_all({"--data-dir", "/tmp/node"});
   REQUIRE_FALSE(missing);
   CHECK_THAT(missing.error().text, Contains("--node-id is not set") && Contains(hint));
+}
+
+TEST_CASE("a flag with an empty value neither swallows the next flag nor waives a check") {
+  for (const auto* flag : {"--log-file=", "--log-file", "--zone=", "--level-max="}) {
+    CHECK_THAT(complaint_about({flag, "--join"}), Contains(" is \"\": must"));
+  }
+  CHECK_THAT(complaint_about({"--http=0.0.0.0:8101", "--insecure-listen="}), Contains("loopback"));
+  const auto options = parse_with({"--begin-incomplete=", "--join="});
+  REQUIRE(options);
+  CHECK_FALSE(options->begin_incomplete);
+  CHECK(options->join);
+  const std::string warning = "--begin-incomplete= has an empty value, which counts as false";
+  CHECK_THAT(options->warnings, Catch::VectorContains(warning));
+}
+
+TEST_CASE("an empty variable is logged, and leaves the file's value in place") {
+  const config_file file("level-max = 1\n");
+  const variable level("TROUPE_LEVEL_MAX", "");
+  const auto options = parse_with({"--config", file.path()});
+  REQUIRE(options);
+  CHECK(options->level_max == codec::group_level{1});
+  const std::string warning = "TROUPE_LEVEL_MAX is empty and has no effect";
+  CHECK_THAT(options->warnings, Catch::VectorContains(warning));
+}
+
+TEST_CASE("a variable loses its byte order mark, and invalid text in the file is logged") {
+  const config_file file("threads = 3\r\n# caf\xE9\r\n");
+  const variable log("TROUPE_LOG_FILE", "\xEF\xBB\xBF/tmp/log\r");
+  const auto options = parse_with({"--config", file.path()});
+  REQUIRE(options);
+  CHECK(options->log_file == "/tmp/log");
+  CHECK(options->threads == 3);
+  REQUIRE_FALSE(options->warnings.empty());
+  CHECK_THAT(options->warnings.back(), Contains(file.path() + ": line 2, column 6: "));
+}
+
+TEST_CASE("further host names are a list without ports") {
+  const config_file file("http-hosts = [\"a.example\", \"b\"]\n");
+  CHECK(parse_with({"--config", file.path()})->http_hosts ==
+        std::vector<std::string>{"a.example", "b"});
+  CHECK(parse_with({"--http-hosts", "*"}));
+  for (const auto* bad : {"", "a,,b", "a:8101", "http://a", "*.example"}) {
+    CHECK_THAT(complaint_about({"--http-hosts", bad}), Contains("must be a host name"));
+  }
 }
 
 TEST_CASE("a missing file is refused with its path") {

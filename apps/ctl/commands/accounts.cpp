@@ -67,7 +67,9 @@ outcome list_accounts(session& s, const char* path, const char* name,
 
 /// Without a password, the server generates one.
 outcome user_first_admin(session& s, const account_arguments&) {
-  const auto password = read_password("the administrator (empty to generate one)");
+  const auto given = read_new_password("the administrator (empty to generate one)");
+  if (!given) return raft::unexpected<failure>(given.error());
+  const auto& password = *given;
   const auto made =
       send_to_nacos(s, form("POST", std::string(users_path) + "/admin",
                             password ? parameters{{"password", *password}} : parameters{}));
@@ -85,18 +87,20 @@ outcome user_first_admin(session& s, const account_arguments&) {
 }
 
 outcome user_add(session& s, const account_arguments& arguments) {
-  const auto password = read_password(arguments.user);
-  if (!password) return no_password();
+  const auto password = read_new_password(arguments.user);
+  if (!password) return raft::unexpected<failure>(password.error());
+  if (!password->has_value()) return no_password();
   return done_or_failed(
-      s, form("POST", users_path, {{"username", arguments.user}, {"password", *password}}),
+      s, form("POST", users_path, {{"username", arguments.user}, {"password", **password}}),
       "added " + arguments.user);
 }
 
 outcome user_password(session& s, const account_arguments& arguments) {
-  const auto password = read_password(arguments.user);
-  if (!password) return no_password();
+  const auto password = read_new_password(arguments.user);
+  if (!password) return raft::unexpected<failure>(password.error());
+  if (!password->has_value()) return no_password();
   return done_or_failed(
-      s, form("PUT", users_path, {{"username", arguments.user}, {"newPassword", *password}}),
+      s, form("PUT", users_path, {{"username", arguments.user}, {"newPassword", **password}}),
       "changed the password of " + arguments.user);
 }
 

@@ -8,7 +8,6 @@
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "codec/bounded_json.hpp"
-#include "server/saved_text.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -68,7 +67,7 @@ outcome config_put(session& s, const config_arguments& arguments) {
   if (!content) return raft::unexpected<failure>(content.error());
   auto all = key_of(arguments);
   // Line endings, including a final one, are part of the content.
-  all.emplace_back("content", utf8_of(*content));
+  all.emplace_back("content", *content);
   const auto type = arguments.type.empty() ? type_of(arguments.data_id) : arguments.type;
   if (!type.empty()) all.emplace_back("type", type);
   auto request = form("POST", configs_path, all);

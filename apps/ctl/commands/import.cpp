@@ -174,7 +174,7 @@ outcome import_archive(session& s, const import_arguments& arguments) {
   if (options.namespaces.size() > 1) {
     return wrong_import("an archive can be imported into only one --namespace");
   }
-  auto archive = read_input(arguments.from);
+  auto archive = read_raw_input(arguments.from);
   if (!archive) return raft::unexpected<failure>(archive.error());
   const auto query =
       query_of({{"import", "true"},

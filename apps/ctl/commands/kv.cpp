@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <cmath>
 #include <iostream>
-#include <iterator>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -64,13 +63,14 @@ http_request conditional(http_request request, const write_arguments& arguments)
   return request;
 }
 
-std::string read_stdin() {
-  return {std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>()};
-}
-
 outcome put_key(session& s, const write_arguments& arguments) {
-  const auto value = arguments.value == "-" ? read_stdin() : arguments.value;
-  auto request = conditional(ask_for_key("PUT", arguments.key, value), arguments);
+  auto value = arguments.value;
+  if (value == "-") {
+    auto input = read_raw_input("-");
+    if (!input) return raft::unexpected<failure>(input.error());
+    value = *std::move(input);
+  }
+  auto request = conditional(ask_for_key("PUT", arguments.key, std::move(value)), arguments);
   request.headers.emplace_back("Content-Type", "application/octet-stream");
   const bool expires = arguments.ttl_s != 0;
   if (expires) request.target += "?ttl_ms=" + std::to_string(std::llround(arguments.ttl_s * 1e3));
@@ -102,9 +102,23 @@ outcome show_ttl(session& s, const read_arguments& arguments) {
                 "expires " + utc_cell(deadline) + ", in " + std::to_string(left_s) + " s");
 }
 
+/// Where and why `text` is not JSON; empty if it is.
+std::string json_syntax_error(const std::string& text) {
+  try {
+    [[maybe_unused]] const auto nothing = json::parse(text, [](auto&&...) { return false; });
+    return {};
+  } catch (const json::exception& failed) {
+    const std::string_view message = failed.what();  // "[json.exception.parse_error.101] REASON"
+    return std::string(message.substr(message.find(' ') + 1));
+  }
+}
+
 outcome run_transaction(session& s, const write_arguments& arguments) {
   auto body = read_input(arguments.value);
   if (!body) return raft::unexpected<failure>(body.error());
+  if (const auto wrong = json_syntax_error(*body); !wrong.empty()) {
+    return raft::unexpected<failure>({exit_refused, "the transaction is not valid JSON: " + wrong});
+  }
   const auto answer = send_for_json(
       s, conditional(
              {"POST", "/kv/v1", *std::move(body), {{"Content-Type", "application/json"}}, true},

@@ -1,4 +1,6 @@
 // troupectl login: a password for a token, so that the password need not stand in later commands.
+#include <cstdlib>
+
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/terminal.hpp"
@@ -24,8 +26,16 @@ outcome log_in(session& s, const login_arguments& arguments) {
 raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string& user,
                                                   const std::string& password) {
   s.client.use_token({});
-  auto answer = send_for_json(
-      s, form("POST", "/nacos/v1/auth/login", {{"username", user}, {"password", password}}));
+  const auto send = [&](const std::string& text) {
+    return send_for_json(
+        s, form("POST", "/nacos/v1/auth/login", {{"username", user}, {"password", text}}));
+  };
+  auto answer = send(password);
+  // Earlier releases stored the variable with its line ending or byte order mark.
+  const char* const raw = std::getenv("TROUPE_PASSWORD");
+  if (!answer && answer.error().exit_code == exit_refused && raw != nullptr && password != raw) {
+    answer = send(raw);
+  }
   if (answer) s.client.use_token(answer->at("accessToken").get<std::string>());
   return answer;
 }

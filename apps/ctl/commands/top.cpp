@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/outage.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
 
@@ -199,10 +200,14 @@ outcome show_top(session& s, const top_arguments& arguments) {
   auto before = take_sample(s);
   if (!before) return raft::unexpected<failure>(before.error());
   const bool clears = isatty(STDOUT_FILENO) == 1 && s.output == output_format::table;
+  outage nodes_down;
   for (std::uint64_t shown = 0; std::cout.good();) {
     std::this_thread::sleep_for(std::chrono::duration<double>(arguments.interval_s));
     auto now = take_sample(s);
+    // A fixed number of screens must end, also without nodes.
+    if (!now && arguments.screens == 0 && nodes_down.should_retry(now.error())) continue;
     if (!now) return raft::unexpected<failure>(now.error());
+    nodes_down.end();
     if (clears) std::cout << "\x1b[H\x1b[2J";
     if (s.output == output_format::json) {
       print_as_json(*before, *now);

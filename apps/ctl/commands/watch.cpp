@@ -6,6 +6,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/nacos_requests.hpp"
+#include "apps/ctl/outage.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -128,15 +129,13 @@ void print_change(const session& s, const json& before, const json& now, change_
 outcome watch(session& s, const watch_arguments& arguments, state_reader at, change_describer how) {
   json before;
   bool is_first = true;
-  bool is_waiting = false;
+  outage nodes_down;
   for (std::uint64_t printed = 0; std::cout.good();) {
     const auto now = at(s, arguments);
-    const bool may_pass = !now && now.error().exit_code == exit_unreachable;
-    if (!now && !may_pass) return raft::unexpected<failure>(now.error());
-    if (may_pass && !std::exchange(is_waiting, true)) {
-      std::cerr << "troupectl: waiting: " << now.error().message << '\n';
+    if (!now && !nodes_down.should_retry(now.error())) {
+      return raft::unexpected<failure>(now.error());
     }
-    if (now && std::exchange(is_waiting, false)) std::cerr << "troupectl: resumed\n";
+    if (now) nodes_down.end();
     if (now && (std::exchange(is_first, false) || *now != before)) {
       print_change(s, before, *now, how);
       before = *now;
