@@ -43,6 +43,8 @@ class change_log {
   void append(change_log& later);
 
   [[nodiscard]] std::size_t size() const;
+  /// Oldest first. Only for the thread that writes.
+  [[nodiscard]] const std::vector<change>& all() const { return changes_; }
   /// What the changes take in memory.
   [[nodiscard]] std::uint64_t bytes() const;
   /// Whether find() has been called on its changes.

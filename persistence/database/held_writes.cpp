@@ -9,6 +9,7 @@ namespace troupe::persistence {
 std::uint64_t held_writes::add(change_log& committed) {
   const std::lock_guard guard(mutex_);
   const auto before = added_->bytes();
+  gaps->commit(committed);
   added_->append(committed);
   return added_->bytes() - before;
 }
@@ -52,6 +53,7 @@ std::uint64_t held_writes::clear() {
   auto dropped = std::make_shared<change_log>();
   const std::lock_guard guard(mutex_);
   dropped.swap(added_);
+  gaps->clear();
   return dropped->bytes();
 }
 

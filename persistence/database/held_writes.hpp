@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "persistence/database/change_log.hpp"
+#include "persistence/database/state_gaps.hpp"
 
 namespace troupe::persistence {
 
@@ -51,6 +52,8 @@ class held_writes {
 
   /// Whoever writes to the database knows of this group: set and reset by it alone.
   std::atomic<bool> is_waiting = false;
+  /// Of the group's whole state. seen() is the place to read its version.
+  const std::shared_ptr<state_gaps> gaps = std::make_shared<state_gaps>();
 
  private:
   [[nodiscard]] std::vector<changes_seen> seen_now() const;

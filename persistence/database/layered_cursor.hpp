@@ -1,42 +1,42 @@
 // layered_cursor: the keys of a range of the database with layers of changes over it, in byte
-// order; a newer layer covers an older one. Knows nothing of groups and spaces.
+// order; a newer layer covers an older one. It reads the committed state only in the segments
+// between its known gaps, and reports the gaps that it finds. Independent of groups and spaces.
 #pragma once
 
 #include <rocksdb/iterator.h>
 #include <rocksdb/slice.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "persistence/database/change_log.hpp"
+#include "persistence/database/state_gaps.hpp"
 
 namespace rocksdb {
 class DB;
-struct ReadOptions;
+class Snapshot;
 }  // namespace rocksdb
 
 namespace troupe::persistence {
-
-/// [start, end), whole keys of the database.
-struct key_range {
-  std::string start;
-  std::string end;
-};
 
 /// The first changes of a log, which outlives the cursor.
 struct change_layer {
   const change_log* log;
   std::size_t seen;
+  bool is_committed = true;
 };
 
 class layered_cursor {
  public:
-  /// The range may not change while this lives.
-  layered_cursor(rocksdb::DB& db, rocksdb::ReadOptions reads,
-                 const std::vector<change_layer>& newest_first, const key_range& range);
+  /// `version` is that of `gaps` for the snapshot and the committed layers. The range may not
+  /// change while this lives.
+  layered_cursor(rocksdb::DB& db, const rocksdb::Snapshot* snapshot,
+                 const std::vector<change_layer>& newest_first, state_gaps& gaps,
+                 std::uint64_t version, const key_range& range);
   layered_cursor(const layered_cursor&) = delete;
   layered_cursor& operator=(const layered_cursor&) = delete;
 
@@ -46,9 +46,11 @@ class layered_cursor {
   void next();
   /// A failed read of the database ends the cursor.
   [[nodiscard]] rocksdb::Status status() const { return below_->status(); }
+  /// How many erasures of uncommitted layers it has stepped over.
+  [[nodiscard]] std::uint64_t uncommitted_erasures() const { return uncommitted_erasures_; }
 
  private:
-  enum class place : unsigned char { layer, below, end };
+  enum class place : unsigned char { committed_layer, uncommitted_layer, below, end };
   /// Changes of one layer, taken out in portions.
   struct portion {
     change_layer layer;
@@ -57,17 +59,32 @@ class layered_cursor {
 
     [[nodiscard]] const change* now() const { return at < changes.size() ? &changes[at] : nullptr; }
   };
+  [[nodiscard]] bool is_at_layer() const { return at_ != place::below && at_ != place::end; }
   void fill(portion& p, std::string_view start) const;
+  void open_segment(std::string start);
+  [[nodiscard]] bool is_segment_done() const;
+  void step_below();
   /// Finds the smallest key that is not erased.
   void settle();
   void choose();
   void pass(std::string_view key);
+  void end_run(std::string_view next_key);
 
-  rocksdb::Slice end_;
+  rocksdb::DB& db_;
+  const rocksdb::Snapshot* snapshot_;
+  const key_range& range_;
+  state_gaps::scan gaps_;
   std::vector<portion> layers_;  ///< newest first
+  std::string segment_end_;
+  rocksdb::Slice bound_;  ///< `segment_end_`, for `below_`
+  bool is_last_segment_ = true;
   std::unique_ptr<rocksdb::Iterator> below_;
   place at_ = place::end;
-  change chosen_;  ///< when at_ is layer
+  change chosen_;  ///< when it is at a layer
+
+  std::string run_start_;           ///< the committed state has no key from here to the cursor
+  std::uint64_t run_erasures_ = 0;  ///< what that run has cost
+  std::uint64_t uncommitted_erasures_ = 0;
 };
 
 }  // namespace troupe::persistence

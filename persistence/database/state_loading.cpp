@@ -134,7 +134,9 @@ status adopt_initial(rocksdb::DB& db, group_ownership& owner, const raft::config
   const auto& point = owner.point;
   const bool is_unsettled = point.peers.voters.empty() || point.index.is_none();
   if (!is_unsettled || initial.voters.empty() || point.peers == initial) return {};
-  return write_initial(db, owner, initial);
+  auto written = write_initial(db, owner, initial);
+  owner.held->gaps->clear();
+  return written;
 }
 
 }  // namespace troupe::persistence

@@ -52,7 +52,11 @@ stored_moment::stored_moment(std::shared_ptr<rocksdb::DB> db, const held_writes&
                              std::shared_ptr<damage_watch> damage)
     : db_(std::move(db)),
       damage_(std::move(damage)),
-      held_(held.seen([this] { snapshot_ = db_->GetSnapshot(); })) {}
+      gaps_(held.gaps),
+      held_(held.seen([this] {
+        snapshot_ = db_->GetSnapshot();
+        gaps_version_ = gaps_->version();
+      })) {}
 
 stored_moment::~stored_moment() {
   db_->ReleaseSnapshot(snapshot_);
@@ -84,12 +88,12 @@ std::optional<std::string> stored_moment::get(const std::string& key) const {
 layered_cursor stored_moment::cursor(const key_range& range, const change_log* above) const {
   std::vector<change_layer> layers;
   if (above != nullptr) {
-    layers.push_back({above, above->size()});
+    layers.push_back({.log = above, .seen = above->size(), .is_committed = false});
   }
   for (const auto& held : held_) {
     if (!held.is_written) layers.push_back({held.log.get(), held.count});
   }
-  return {*db_, options(), layers, range};
+  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range};
 }
 
 void stored_moment::note(const rocksdb::Status& failure) const {

@@ -2,6 +2,7 @@
 // were at one moment. Knows nothing of batches, generations and applied indexes.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -53,6 +54,8 @@ class stored_moment {
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<damage_watch> damage_;
   const rocksdb::Snapshot* snapshot_ = nullptr;
+  std::shared_ptr<state_gaps> gaps_;
+  std::uint64_t gaps_version_ = 0;
   std::vector<changes_seen> held_;
   mutable std::mutex mutex_;  ///< guards what follows it
   mutable status failed_;

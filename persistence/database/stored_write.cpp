@@ -35,10 +35,16 @@ class shared_batch {
   }
   [[nodiscard]] const state_generation& generation() const { return generation_; }
   [[nodiscard]] change_log& pending() { return pending_; }
+  /// Ranges that the pending changes have emptied.
+  [[nodiscard]] empty_ranges& emptied() { return emptied_; }
   void set_mark() { mark_ = pending_.size(); }
-  void roll_back() { pending_.truncate(mark_); }
+  void roll_back() {
+    if (pending_.size() > mark_) emptied_.clear();
+    pending_.truncate(mark_);
+  }
   void hand_over() {
     below_.reset();
+    emptied_.clear();
     mark_ = 0;
     database_.writer->add(owner_->held, pending_);
   }
@@ -52,6 +58,7 @@ class shared_batch {
   std::unique_ptr<stored_moment> below_;
   status failed_;  ///< for other reasons than a read
   change_log pending_;
+  empty_ranges emptied_;
   std::size_t mark_ = 0;  ///< of the pending changes
 };
 
@@ -64,6 +71,7 @@ class batch_keys {
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   void scan(std::string_view prefix, std::string_view from, const key_visitor& visit) const;
   void put(std::string_view key, std::string_view value) {
+    if (!batch_.emptied().empty()) batch_.emptied().exclude(full(key));
     batch_.pending().put(prefix_, key, value);
   }
   void erase(std::string_view key) { batch_.pending().erase(prefix_, key); }
@@ -114,7 +122,15 @@ void batch_keys::scan(std::string_view prefix, std::string_view from,
 }
 
 batch_keys::pairs batch_keys::next_pairs(const key_range& range, std::size_t count_max) const {
-  auto at = batch_.below().cursor(range, &batch_.pending());
+  auto rest = range;
+  if (const auto gap = batch_.emptied().first_in(range.start, range.end);
+      gap && gap->start <= range.start) {
+    rest.start = std::min(gap->end, range.end);
+  }
+  auto at = batch_.below().cursor(rest, &batch_.pending());
+  if (at.uncommitted_erasures() >= empty_ranges::erasures_min && at.status().ok()) {
+    batch_.emptied().add({range.start, at.is_valid() ? std::string(at.key()) : range.end});
+  }
   pairs found;
   for (; at.is_valid() && found.size() < count_max; at.next()) {
     found.emplace_back(at.key(), at.value());
