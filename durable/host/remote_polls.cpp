@@ -10,15 +10,6 @@ struct remote_polls::poll {
   poll_query query;
   completion done;
   poll_places::place place;
-
-  /// Without a cursor, no reply would let the caller continue without a gap.
-  [[nodiscard]] result without_update() const {
-    if (!query.after) {
-      return raft::unexpected(error{error_code::read_timed_out, "the poll was ended early", {}});
-    }
-    const poll_reply reply{.cursor = *query.after, .revision = query.revision.value_or(0)};
-    return response{raft::bytes(encode_reply(reply)), {}, {}};
-  }
 };
 
 std::function<void()> remote_polls::add(const poll_query& query,
@@ -40,10 +31,12 @@ std::function<void()> remote_polls::add(const poll_query& query,
     return {};
   }
   send([self = shared_from_this(), p](result outcome) { self->finish(p, std::move(outcome)); });
+  lock.lock();
+  if (!waiting_.contains(p)) return {};  // rejected by a limit on forwarded polls
   return [weak_self = weak_from_this(), weak_poll = std::weak_ptr(p)] {
     const auto self = weak_self.lock();
     const auto held = weak_poll.lock();
-    if (self && held) self->finish(held, held->without_update());
+    if (self && held) self->finish(held, without_update(held->query));
   };
 }
 
@@ -52,7 +45,7 @@ void remote_polls::release() {
   is_released_ = true;
   const auto waiting = waiting_;
   lock.unlock();
-  for (const auto& p : waiting) finish(p, p->without_update());
+  for (const auto& p : waiting) finish(p, without_update(p->query));
 }
 
 void remote_polls::finish(const poll_ptr& p, result outcome) {

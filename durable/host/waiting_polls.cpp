@@ -15,13 +15,29 @@ struct waiting_polls::poll {
   completion done;
   std::uint64_t wait_end_ms = 0;
   std::uint64_t deadline_ms = 0;
-  response last_reply{};
+  std::optional<response> last_reply{};
   bool is_last_query = false;
   bool is_cancelled = false;
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
   poll_places::place place{};               ///< until remove()
+
+  void end_early() const {
+    actors::call_back(done, last_reply ? result(*last_reply) : without_update(query));
+  }
+  /// Whether a query would have too little time left.
+  [[nodiscard]] bool is_late(std::uint64_t now_ms) const {
+    return now_ms > wait_end_ms + (deadline_ms - wait_end_ms) / 2;
+  }
 };
+
+result without_update(const poll_query& query) {
+  if (!query.after) {
+    return raft::unexpected(error{error_code::read_timed_out, "the poll was ended early", {}});
+  }
+  const poll_reply reply{.cursor = *query.after, .revision = query.revision.value_or(0)};
+  return response{raft::bytes(encode_reply(reply)), {}, {}};
+}
 
 std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout_ms,
                                          std::uint64_t now_ms, completion done) {
@@ -41,8 +57,15 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
   by_actor_[p->query.actor].insert(p);
   p->place = *std::move(place);
   ++size_;
+  // After a release nothing runs the queue.
+  const bool must_wait = !released_with_ && (in_flight_ >= queries_max || has_queue());
+  if (must_wait) {
+    set_due(p, 0);
+  } else {
+    ++in_flight_;
+  }
   lock.unlock();
-  send_query(p, now_ms);
+  if (!must_wait) send_query(p, now_ms);
   return [weak_self = weak_from_this(), weak_poll = std::weak_ptr(p)] {
     const auto self = weak_self.lock();
     const auto held = weak_poll.lock();
@@ -59,7 +82,7 @@ void waiting_polls::cancel(const poll_ptr& p) {
   p->due.reset();
   remove(p);
   lock.unlock();
-  actors::call_back(p->done, p->last_reply);
+  p->end_early();
 }
 
 // Always linearizable: a replica that restarts may be behind the cursor for a moment.
@@ -79,6 +102,8 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
     if (reply && !has_update(p->query, *reply)) wait_after = reply->cursor;
   }
   std::unique_lock lock(mutex_);
+  --in_flight_;
+  const bool frees_queue = has_queue();
   if (p->is_cancelled) wait_after.reset();
   if (!wait_after || released_with_) {
     remove(p);
@@ -87,6 +112,7 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
       outcome = raft::unexpected(error{*released_with_, "the replica is stopping", {}});
     }
     lock.unlock();
+    if (frees_queue) wake_();
     return actors::call_back(p->done, std::move(outcome));
   }
   p->query.after = wait_after;
@@ -94,7 +120,7 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
   set_due(p, std::exchange(p->has_changed, false) ? 0 : p->wait_end_ms);
   const bool is_next = due_.begin()->second == p;
   lock.unlock();
-  if (is_next) wake_();
+  if (is_next || frees_queue) wake_();
 }
 
 void waiting_polls::committed(const commit_summary& summary) {
@@ -111,7 +137,7 @@ void waiting_polls::committed(const commit_summary& summary) {
     if (found == by_actor_.end()) continue;
     for (const auto& p : found->second) mark_changed(p);
   }
-  const bool is_due = !due_.empty() && due_.begin()->first == 0;
+  const bool is_due = has_queue();
   lock.unlock();
   if (is_due) wake_();
 }
@@ -125,7 +151,7 @@ void waiting_polls::keys_changed(const std::vector<std::string>& keys, const eve
     for (const auto& p : found->second) mark_changed(p);
   }
   last_end_ = end;
-  const bool is_due = !due_.empty() && due_.begin()->first == 0;
+  const bool is_due = has_queue();
   lock.unlock();
   if (is_due) wake_();
 }
@@ -156,16 +182,27 @@ void waiting_polls::skip_unrelated_events(poll& p) const {
 std::uint64_t waiting_polls::run(std::uint64_t now_ms) {
   constexpr std::size_t turn_polls_max = 1024;
   std::vector<poll_ptr> due;
+  std::vector<poll_ptr> late;
   std::unique_lock lock(mutex_);
-  while (!due_.empty() && due_.begin()->first <= now_ms && due.size() < turn_polls_max) {
-    due.push_back(due_.begin()->second);
-    if (due_.begin()->first != 0) skip_unrelated_events(*due.back());
-    due.back()->due.reset();
-    due_.erase(due_.begin());
+  auto timed = due_.upper_bound(0);
+  while (timed != due_.end() && timed->first <= now_ms) mark_changed(poll_ptr((timed++)->second));
+  while (has_queue() && in_flight_ < queries_max && late.size() < turn_polls_max) {
+    const auto p = std::move(due_.extract(due_.begin()).mapped());
+    p->due.reset();
+    if (p->is_late(now_ms)) {
+      remove(p);
+      late.push_back(p);
+    } else {
+      ++in_flight_;
+      due.push_back(p);
+    }
   }
-  const auto next_ms = due_.empty() ? never_ms : due_.begin()->first;
+  // A full queue moves on with the next reply.
+  const auto next = in_flight_ < queries_max ? due_.begin() : timed;
+  const auto next_ms = next == due_.end() ? never_ms : next->first;
   lock.unlock();
   for (const auto& p : due) send_query(p, now_ms);
+  for (const auto& p : late) actors::call_back(p->done, without_update(p->query));
   return next_ms;
 }
 
@@ -175,7 +212,7 @@ void waiting_polls::release(error_code code) {
   const auto waiting = std::exchange(due_, {});
   for (const auto& [due_ms, p] : waiting) remove(p);
   lock.unlock();
-  for (const auto& [due_ms, p] : waiting) actors::call_back(p->done, p->last_reply);
+  for (const auto& [due_ms, p] : waiting) p->end_early();
 }
 
 std::size_t waiting_polls::size() const {

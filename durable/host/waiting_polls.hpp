@@ -2,7 +2,7 @@
 // events: it repeats its query. Reads no clock itself, and is independent of who sent the polls.
 // Thread-safe.
 //
-//   bound   that of its poll_places
+//   bound   that of its poll_places; queries_max queries in flight, and the other polls wait
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,16 @@
 
 namespace troupe::durable {
 
+/// Ends a poll early. Without a cursor it is an error, because no reply would let the caller
+/// continue without a gap.
+result without_update(const poll_query& query);
+
 /// Times are milliseconds of one monotonic clock. Create it with std::make_shared.
 class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
  public:
+  /// One commit may wake every poll. This is half of the node's queue for queries that scan.
+  static constexpr std::size_t queries_max = 512;
+
   /// Sends a linearizable query to the shard.
   using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
 
@@ -42,7 +49,8 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   /// is {key_watch, a key} or {prefix_watch, a prefix}. `end` is the cursor after the commit. A
   /// poll skips the commits that did not concern it, so those cost it nothing and cannot expire it.
   void keys_changed(const std::vector<std::string>& keys, const event_cursor& end);
-  /// Repeats the queries that are due, and returns when the next one is; never_ms if none waits.
+  /// Repeats the queries that are due, and returns when to call it again; never_ms if none waits.
+  /// A poll that had to wait for too long completes without an update.
   std::uint64_t run(std::uint64_t now_ms);
   /// Completes each waiting poll with its last reply. Later ones get the `code` of the first
   /// call instead of a wait.
@@ -63,15 +71,17 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   void skip_unrelated_events(poll& p) const;
   void set_due(const poll_ptr& p, std::uint64_t due_ms);
   void remove(const poll_ptr& p);
+  [[nodiscard]] bool has_queue() const { return !due_.empty() && due_.begin()->first == 0; }
 
   const std::shared_ptr<poll_places> places_;
   const query_sender send_;
   const std::function<void()> wake_;
   mutable std::mutex mutex_;
   std::map<actor_address, std::set<poll_ptr>> by_actor_;
-  schedule due_;                          ///< those without a query in flight
+  schedule due_;                          ///< those without a query in flight; 0: in the queue
   std::optional<event_cursor> last_end_;  ///< from keys_changed(), since the last reload
   std::size_t size_ = 0;
+  std::size_t in_flight_ = 0;
   std::optional<error_code> released_with_;
 };
 

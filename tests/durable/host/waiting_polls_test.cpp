@@ -160,6 +160,36 @@ TEST_CASE("polls beyond the limit are overloaded, and a release completes the ot
   CHECK(r.polls->size() == 0);
 }
 
+TEST_CASE("polls beyond the queries in flight wait in order, and end without an update when late") {
+  constexpr auto in_flight = waiting_polls::queries_max;
+  rig r;
+  r.polls = std::make_shared<waiting_polls>(
+      std::make_shared<poll_places>(in_flight + 3),
+      [&r](const raft::bytes& request, const query_options&, completion done) {
+        r.queries.emplace_back(std::get<poll_query>(*decode_query(request.view())),
+                               std::move(done));
+      },
+      [&r] { ++r.wakes; });
+  for (std::size_t i = 0; i < in_flight + 3; ++i) {
+    r.polls->add({.actor = {"t", std::to_string(i)}, .after = {{1, 2, 3}}, .wait_ms = 5'000}, 7'000,
+                 1, [&r](result outcome) { r.completed.push_back(std::move(outcome)); });
+  }
+  CHECK(r.polls->run(2) == never_ms);
+  CHECK(r.queries.size() == in_flight);
+
+  r.reply({.events = {{"e", {}}}});
+  CHECK(r.wakes == 1);
+  r.polls->run(3);
+  CHECK(r.queries.size() == in_flight);
+  CHECK(r.queries.back().first.actor.key == std::to_string(in_flight));
+
+  r.reply({.events = {{"e", {}}}});
+  r.polls->run(6'900);
+  REQUIRE(r.completed.size() == 4);
+  CHECK(decode_reply<poll_reply>(r.completed[3]->data.view())->cursor == event_cursor{1, 2, 3});
+  CHECK(r.polls->size() == in_flight - 1);
+}
+
 TEST_CASE("a cancelled poll completes once and frees its place") {
   rig r;
   const auto cancel_waiting = r.add("a");
