@@ -34,6 +34,17 @@ completion reply_to(std::uint64_t id, std::shared_ptr<actors::reply_sink> sink) 
   };
 }
 
+/// A query may wait for long, as a watch does, and its user may lose the permission meanwhile.
+completion checked_again(inbound_service::request_check check, std::string user, codec::request r,
+                         completion done) {
+  return [check = std::move(check), user = std::move(user), r = std::move(r),
+          done = std::move(done)](result answered) {
+    auto denied = answered ? check(user, r) : error{};
+    if (denied.code != error_code::ok) return done(raft::unexpected(std::move(denied)));
+    done(std::move(answered));
+  };
+}
+
 /// Of a write that another node traces. `r` gets its group's name back, and `done` ends the trace.
 trace_ptr continue_trace(codec::request& r, completion& done) {
   auto traced = codec::decode_traced_group(r.group);
@@ -119,6 +130,9 @@ void inbound_service::requests(std::vector<codec::request> arrived,
       if (auto denied = check_(*user, r); denied.code != error_code::ok) {
         done(raft::unexpected(std::move(denied)));
         continue;
+      }
+      if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
+        done = checked_again(check_, *user, r, std::move(done));
       }
     }
     const std::chrono::milliseconds timeout{r.timeout_ms};
