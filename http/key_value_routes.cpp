@@ -279,8 +279,11 @@ void read(const exchange_ptr& call, cluster_view& view, const std::string& key) 
   if (!options) return call->respond(options.error());
   const auto match = tags_in(r, "If-Match");
   if (!match) return call->respond(match.error());
-  // One that cannot be read only costs the value once more.
+  // A tag that cannot be read only costs the value once more.
   const auto none_match = tags_in(r, "If-None-Match");
+  if (!none_match && trimmed(r.header("If-None-Match").value_or("")).empty()) {
+    return call->respond(none_match.error());
+  }
   read_range(call, view, {.prefix = key, .is_key = true}, *options,
              [call, when = reader_tags{*match, none_match ? *none_match : std::nullopt}](
                  page_or_error page) { call->respond(found(std::move(page), when)); });

@@ -45,18 +45,13 @@ struct called_handler {
     }
     auto work = [call, called = *this, r] {
       const auto reply = reply_in<durable::call_reply>(r);
-      call->respond(called.response_to(reply, durable::json_output_bytes_max).value());
+      respond_within_budget(call, called.response_to(reply, durable::json_output_bytes_max).value(),
+                            !called.described->is_query);
     };
     auto* const aside = dynamic_cast<answers_aside*>(call.get());
     if (aside == nullptr || described->is_query) return post_aside(call, std::move(work));
     if (aside->try_post_aside(std::move(work))) return;
-    // Not `overloaded`, which would mean that the command was not applied.
-    call->respond(
-        answer_of({error_code::outcome_unknown,
-                   std::string(unsent_response) +
-                       "too many large responses are in progress; repeat it only with the "
-                       "same Idempotency-Key",
-                   {}}));
+    call->respond(unsent_after_write("too many large responses are in progress"));
   }
 };
 

@@ -16,9 +16,10 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   }
   const auto poll = [app](const durable::poll_query& sent, const query_options& options,
                           completion done) { return app->poll(sent, options, std::move(done)); };
-  const auto to_json = [app, shard, name = path.actor.type](std::string_view value) {
+  const auto to_json = [app, shard, name = path.actor.type](std::string_view value,
+                                                            std::size_t bytes_max) {
     const auto current = output_schema(app, shard);
-    return json_of_value(*current, current->actors.at(name).event, value);
+    return json_of_value(*current, current->actors.at(name).event, value, bytes_max);
   };
   serve_events(call,
                {.actor = path.actor,

@@ -8,7 +8,7 @@ namespace troupe::http {
 
 class guard;
 
-/// GET /actors/v1/{app}/{type}/{key}/events. A stream passes `door` again before each poll.
+/// GET /actors/v1/{app}/{type}/{key}/events. It passes `door` again before it sends events.
 void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                  const guard& door);
 

@@ -1,5 +1,8 @@
 #include "http/actors/app_request.hpp"
 
+#include "actors/links/memory_budget.hpp"
+#include "http/wire/paced_response.hpp"
+
 namespace troupe::http {
 
 response unknown_app(const std::string& name) {
@@ -67,6 +70,25 @@ std::string json_array_of(const std::vector<std::string>& elements) {
 
 response json_text_response(std::string body) {
   return {200, std::move(body), std::string(json_type), {}};
+}
+
+response unsent_after_write(std::string_view why) {
+  return answer_of({error_code::outcome_unknown,
+                    "the command was applied, but its response cannot be sent: " +
+                        std::string(why) + "; repeat it only with the same Idempotency-Key",
+                    {}});
+}
+
+void respond_within_budget(const exchange_ptr& call, response out, bool has_written) {
+  const bool is_large = out.body.size() > actors::memory_budget::small_bytes_max;
+  auto* const paced = is_large ? dynamic_cast<paced_response*>(call.get()) : nullptr;
+  if (paced == nullptr) return call->respond(std::move(out));
+  call->post([call, paced, has_written, out = std::move(out)]() mutable {
+    if (paced->reserve(out.body.size())) return call->respond(std::move(out));
+    const std::string why = "the client memory budget is exhausted";
+    call->respond(has_written ? unsent_after_write(why)
+                              : answer_of({error_code::overloaded, why + "; try again", {}}));
+  });
 }
 
 }  // namespace troupe::http

@@ -59,6 +59,14 @@ std::string with_json_member(const nlohmann::ordered_json& object, std::string_v
 std::string json_array_of(const std::vector<std::string>& elements);
 response json_text_response(std::string body);
 
+/// "the command was applied, but its response cannot be sent: `why`", with outcome_unknown. Not
+/// `overloaded`, which would mean that it was not applied.
+response unsent_after_write(std::string_view why);
+
+/// For a POST, whose large response would otherwise be sent even beyond the client memory budget.
+/// Responds with `overloaded` instead, or with unsent_after_write(). From any thread.
+void respond_within_budget(const exchange_ptr& call, response out, bool has_written);
+
 /// Throws like json_of_value().
 template <class Reply>
 Reply reply_in(const troupe::response& received) {

@@ -1,5 +1,6 @@
 // event_feed: a shard's events as a long poll or as server-sent events. A stream is a loop of
-// polls, so it holds at most one poll's events. Independent of whose events they are.
+// polls, so it holds at most one poll's events. Load delays a watch, but does not fail it.
+// Independent of whose events they are.
 #pragma once
 
 #include <functional>
@@ -18,10 +19,11 @@ struct event_feed {
   /// Like hosted_app::poll().
   std::function<std::function<void()>(const durable::poll_query&, const query_options&, completion)>
       poll;
-  /// An event as JSON. Error: too_large.
-  std::function<raft::expected<std::string, error>(std::string_view value)> to_json;
+  /// An event as JSON. It may fail with too_large beyond `bytes_max`.
+  std::function<raft::expected<std::string, error>(std::string_view value, std::size_t bytes_max)>
+      to_json;
   std::string_view recovery;  ///< what to do after cursor_expired; a literal
-  access_need need;           ///< a stream passes the guard again before each poll
+  access_need need;           ///< a watch passes the guard again before it sends events
 };
 
 /// Reads `cursor`, `wait_ms`, `limit`, `timeout_ms` and Last-Event-ID, and responds.

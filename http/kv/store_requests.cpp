@@ -1,5 +1,6 @@
 #include "http/kv/store_requests.hpp"
 
+#include <algorithm>
 #include <array>
 #include <stdexcept>
 
@@ -56,7 +57,8 @@ page_or_error page_of_plain_reply(std::string_view bytes, bool is_key) {
   return page;
 }
 
-raft::expected<std::string, error> json_of_event(std::string_view bytes) {
+/// Never too large: the limits of a transaction keep it below 13 MiB.
+raft::expected<std::string, error> json_of_event(std::string_view bytes, std::size_t /*max*/) {
   constexpr std::array<const char*, 3> kind_names{"put", "delete", "expire"};
   const auto event = value_or_throw(kv::decode_event(bytes));
   auto changes = nlohmann::ordered_json::array();
@@ -124,7 +126,10 @@ void post_transaction(const exchange_ptr& call, const view_ptr& view) {
     const auto wanted = std::make_shared<const kv::transaction>(*std::move(parsed));
     call->post([call, view, timeout, wanted] {
       transact(call, *view, *wanted, timeout, [call, wanted](const auto& result) {
-        call->respond(json_text_response(json_of_result(*wanted, result)));
+        const auto is_write = [](const kv::step& one) { return one.kind != kv::step_kind::get; };
+        respond_within_budget(
+            call, json_text_response(json_of_result(*wanted, result)),
+            std::ranges::any_of(result.succeeded ? wanted->then : wanted->otherwise, is_write));
       });
     });
   };

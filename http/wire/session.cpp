@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/error.hpp>
@@ -14,15 +15,18 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
+#include "http/wire/administration_body.hpp"
 #include "http/wire/date_forms.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/header_rules.hpp"
 #include "http/wire/long_answer.hpp"
 #include "http/wire/moving_deadline.hpp"
+#include "http/wire/paced_response.hpp"
 #include "http/wire/request_counts.hpp"
 #include "http/wire/request_reader.hpp"
 #include "http/wire/request_trace.hpp"
 #include "http/wire/response_head.hpp"
+#include "http/wire/server_sent_events.hpp"
 #include "http/wire/streamed_response.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -304,6 +308,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
 class session::call final : public exchange,
                             public answers_aside,
                             public streamed_response,
+                            public paced_response,
                             public std::enable_shared_from_this<call> {
  public:
   call(std::shared_ptr<session> owner, std::unique_ptr<const request_reader> asked)
@@ -349,6 +354,25 @@ class session::call final : public exchange,
     });
   }
 
+  bool reserve(std::size_t bytes) override {
+    // Even a body that exceeds a small budget must be sent at some time.
+    const auto& budget = session_->shared_->options.client_memory;
+    const auto claim_max = budget ? budget->claim_bytes_max() / 2 : 0;
+    if (!session_->out_memory_.grow_to(std::min<std::uint64_t>(bytes, claim_max))) return false;
+    session_->out_memory_.hold(bytes);
+    return true;
+  }
+
+  void post_after(std::chrono::milliseconds pause, std::function<void()> work) override {
+    const auto timer =
+        std::make_shared<asio::steady_timer>(session_->stream_.get_executor(), pause);
+    timer->async_wait([self = shared_from_this(), timer, work = std::move(work)](error_code) {
+      self->guard(work);
+    });
+  }
+
+  [[nodiscard]] turn_queue& turns() override { return *session_->shared_->turns; }
+
   void on_disconnect(std::function<void()> gone) override { session_->watch(std::move(gone)); }
 
   void count_in(route_tally& tally) override { tally_ = &tally; }
@@ -378,6 +402,7 @@ class session::call final : public exchange,
  private:
   void send(response answer) {
     if (tally_ != nullptr) tally_->add(outcome_of_status(answer.status), begun_);
+    keep_browser_reconnecting(request(), answer);
     if (trace_.has_begun()) {
       answer.headers.emplace_back("Server-Timing",
                                   "trace;desc=" + trace_.answered(std::to_string(answer.status)));
@@ -443,7 +468,10 @@ void session::dispatch() {
   version_ = reader_->version();
   const auto c = std::make_shared<call>(shared_from_this(), std::move(reader_));
   const actors::held_thread watched([&c] { return c->name(); });
-  c->guard([this, &c] { shared_->routes.route(c); });
+  c->guard([this, &c] {
+    auto rejected = reject_administration_body(c->request());
+    rejected ? c->respond(*std::move(rejected)) : shared_->routes.route(c);
+  });
 }
 
 void session::answer(response a) {
@@ -474,8 +502,7 @@ void session::answer(response a) {
 
 void session::write_part(response part, std::function<void()> next) {
   if (closed_) return;
-  const bool is_large = part.body.size() > actors::memory_budget::small_bytes_max;
-  if (is_large && !out_memory_.grow_to(part.body.size())) return finish();
+  out_memory_.hold(part.body.size());
   keep_alive_ = false;
   out_head_ = std::exchange(is_streaming_, true)
                   ? std::string()
@@ -516,6 +543,7 @@ std::vector<std::shared_ptr<connection>> serving::held() {
 }
 
 void serving::close_all() {
+  turns->clear();
   for (const auto& c : held()) c->close();
 }
 

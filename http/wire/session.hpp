@@ -14,6 +14,7 @@
 #include "http/wire/open_port.hpp"
 #include "http/wire/router.hpp"
 #include "http/wire/server_options.hpp"
+#include "http/wire/turn_queue.hpp"
 
 namespace troupe::http {
 
@@ -38,6 +39,8 @@ class serving {
   context_path context;  ///< likewise
   /// Where long answers are made. Not shared: a job that was its last owner would wait for itself.
   std::weak_ptr<actors::blocking_work> aside;
+  /// See paced_response::turns(). A few, so that they leave room in the queue of `aside`.
+  const std::shared_ptr<turn_queue> turns = std::make_shared<turn_queue>(8);
 
   [[nodiscard]] std::size_t count() const { return count_; }
   /// The connection's id, for removed().

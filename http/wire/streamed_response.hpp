@@ -19,7 +19,8 @@ class streamed_response {
   /// Writes the body of `part`; the first part also gives the status and the headers. From any
   /// thread, one part at a time. Then calls `next` on the connection's strand, unless the
   /// connection is lost or the server is stopping. After the first part, exchange::respond() sends
-  /// nothing and ends the stream, as does dropping the exchange.
+  /// nothing and ends the stream, as does dropping the exchange. The part counts in the client
+  /// memory budget even beyond its limit, so call paced_response::reserve() first.
   virtual void write_part(response part, std::function<void()> next) = 0;
 };
 
