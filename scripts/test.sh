@@ -4,7 +4,7 @@
 PASSED=0
 FAILED=0
 TRACEBACKS=
-# What fits. Whole clusters and the HTTP server on demand: asan groups http.
+# What fits. The unit tests of whole clusters and of HTTP run on demand: asan groups http.
 ASAN_TESTS="raft codec persistence actors processors nacos/state"
 TSAN_TESTS="raft codec"
 
@@ -66,10 +66,15 @@ test_process() {
 }
 
 # with_sanitizer PRESET FOLDER…: the tests of those folders, with raft also the interaction scripts.
+# `routes` stands for the process tests that drive a server's HTTP routes at their limits.
 with_sanitizer() {
   local preset=$1 folder targets=() pattern=
   shift
   for folder in "$@"; do
+    if [ "$folder" = routes ]; then
+      targets+=(limits_app)
+      pattern+="${pattern:+|}^routes:"
+    fi
     ls "tests/$folder"/*.cpp >/dev/null 2>&1 || continue
     targets+=("${folder//\//_}_tests")
     pattern+="${pattern:+|}^${folder//\//_}:"
@@ -83,7 +88,7 @@ with_sanitizer() {
   run_ctest "$preset" -R "$pattern"
 }
 
-test_asan() { with_sanitizer asan ${*:-$ASAN_TESTS}; }
+test_asan() { with_sanitizer asan ${*:-$ASAN_TESTS routes}; }
 test_tsan() { with_sanitizer tsan ${*:-$TSAN_TESTS}; }
 
 # Whole clusters in virtual time; with --defect, of a core that has a planted defect.
@@ -136,7 +141,8 @@ timed() {
 # again when those tests build, and is reported there.
 build_ahead() {
   chrt --idle -p 0 "$BASHPID"
-  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) && configure_and_build fuzz
+  configure_and_build asan $(printf '%s_tests ' ${ASAN_TESTS//\//_}) limits_app &&
+    configure_and_build fuzz
 }
 
 test_all() {

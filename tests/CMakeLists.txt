@@ -145,6 +145,18 @@ if(TROUPE_APPS)
   add_executable(sample_app process/sample_app.cpp)
   target_link_libraries(sample_app PRIVATE troupe::server_core)
   target_compile_options(sample_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  add_executable(limits_app process/limits_app.cpp)
+  target_link_libraries(limits_app PRIVATE troupe::server_core)
+  target_compile_options(limits_app PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
+  if(TROUPE_SANITIZE)
+    # In other builds, ./test process runs them.
+    foreach(name http_limits watchers)
+      add_test(NAME "routes: ${name}"
+               COMMAND ${CMAKE_COMMAND} -E env TROUPE_BUILD=${PROJECT_BINARY_DIR}
+                       python3 ${CMAKE_CURRENT_SOURCE_DIR}/process/run.py ${name})
+      set_tests_properties("routes: ${name}" PROPERTIES RESOURCE_LOCK ports TIMEOUT 600)
+    endforeach()
+  endif()
   add_executable(sharded_bank process/sharded_bank.cpp)
   target_link_libraries(sharded_bank PRIVATE troupe::server_core)
   target_compile_options(sharded_bank PRIVATE -Wall -Wextra $<$<CONFIG:RelWithDebInfo>:-O0>)
