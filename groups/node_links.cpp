@@ -116,10 +116,7 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
   link.accept = [nodes = nodes_, reject, has_responded, peer](const codec::hello_reply& reply) {
     *has_responded = true;
     auto rejected = nodes->admit({peer, reply.birth, reply.level, reply.lineage});
-    if (!rejected) {
-      nodes->connected(peer, reply.level);
-      return true;
-    }
+    if (!rejected) return true;
     actors::log_error("{}", rejected->message);
     reject(std::move(*rejected));
     return false;
@@ -127,6 +124,9 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
   link.refused = [this, has_responded, peer](const codec::hello_reply& reply) {
     *has_responded = true;
     refused_by(peer, reply);
+  };
+  link.opened = [nodes = nodes_, peer](const codec::hello_reply& reply) {
+    nodes->connected(peer, reply.level);
   };
   link.closed = [nodes = nodes_, peer] { nodes->disconnected(peer); };
   link.attempt_ended = [nodes = nodes_, has_responded, peer] {

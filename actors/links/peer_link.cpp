@@ -156,9 +156,11 @@ dialer_events events_for(self_pointer self) {
   dialer_events on;
   // One line for each time that the node goes away, not for each attempt to reach it.
   const auto logged = std::make_shared<std::atomic<bool>>(false);
-  on.up = [tell, logged](std::uint64_t n, const codec::hello_reply&) {
+  on.up = [tell, logged, opened = self->state.options.opened](std::uint64_t n,
+                                                              const codec::hello_reply& reply) {
     *logged = false;
     tell(link_up{n});
+    opened(reply);
   };
   on.down = [tell, closed = self->state.options.closed](std::uint64_t n, const std::string& why) {
     closed();

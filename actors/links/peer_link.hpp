@@ -60,6 +60,9 @@ struct peer_link_options {
   /// `accept`, `tls_failed` or `closed`, if one of them applies.
   std::function<void()> attempt_ended = [] {};
   std::function<bool()> is_address_confirmed = [] { return false; };  ///< see peer_dialer
+  /// The connection is up: the link sends every request that it receives from now on, which is not
+  /// yet so during `accept`. From an I/O thread, in order with `closed`.
+  std::function<void(const codec::hello_reply&)> opened = [](const codec::hello_reply&) {};
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

@@ -94,6 +94,7 @@ struct link_rig {
       notices.push_back(group ? "lost " + to_string(*group) : "lost all");
     };
     o.gone = [this] { notices.emplace_back("gone"); };
+    o.opened = [this](const codec::hello_reply&) { on_opened(); };
     o.dial = [told = socket](actors::dialer_options dial, actors::dialer_events on) {
       told->options = std::move(dial);
       told->events = std::move(on);
@@ -147,6 +148,7 @@ struct link_rig {
 
   std::shared_ptr<told_socket> socket = std::make_shared<told_socket>();
   std::vector<std::string> notices;
+  std::function<void()> on_opened = [] {};
   std::shared_ptr<answers> heard = std::make_shared<answers>();
   test_system t;
   std::optional<actors::peer_link_actor> link;
@@ -365,6 +367,15 @@ TEST_CASE("requests whose bytes fill the link's queue are refused, those queued 
   CHECK(r.heard->front() == "b" + std::string(600, '-') + " overloaded");
   r.drained(1);
   CHECK(requests_in(r.socket->sent.back()).size() == 1);
+}
+
+TEST_CASE("a request is sent as soon as the link reports that it is open") {
+  link_rig r;
+  r.on_opened = [&r] { r.propose("first"); };
+  r.up(1);
+  CHECK(r.heard->empty());
+  REQUIRE(r.socket->sent.size() == 1);
+  CHECK(requests_in(r.socket->sent[0]).size() == 1);
 }
 
 TEST_CASE("when the link goes down a write has an unknown outcome, a read may be repeated") {
