@@ -125,9 +125,10 @@ void previous(config_centre& centre, const exchange_ptr& call, const config_para
 }
 
 void configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
-  const auto tenant = p.require(tenant_parameter(p.dialect()));
-  if (!tenant) return call->respond(tenant.error());
   const auto d = p.dialect();
+  if (!p.find_any({"tenant", "namespaceId"})) {
+    return call->respond(config_refusal(d, config_missing(tenant_parameter(d))));
+  }
   centre.ask<cfg::list_reply>(
       caller_of(call, d), consistency::local, cfg::encode(cfg::list{p.tenant()}),
       cfg::decode_list_reply, [call, d](const cfg::list_reply& found) {

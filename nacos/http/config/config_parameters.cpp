@@ -40,9 +40,11 @@ config_read<std::string_view> config_parameters::require(std::string_view name) 
 }
 
 std::string_view config_parameters::tenant() const {
-  const bool is_import = dialect_ == config_dialect::v1 && is_on("import") && !given("tenant");
-  return canonical_tenant(
-      trimmed(text(is_import ? std::string_view("namespace") : tenant_parameter(dialect_))));
+  const bool is_v1 = dialect_ == config_dialect::v1;
+  auto sent = given(tenant_parameter(dialect_));
+  if (!sent && is_v1 && is_on("import")) sent = given("namespace");
+  if (!sent) sent = given(is_v1 ? "namespaceId" : "tenant");
+  return canonical_tenant(trimmed(sent.value_or("")));
 }
 
 config_name config_parameters::name() const {

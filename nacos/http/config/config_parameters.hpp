@@ -64,7 +64,8 @@ class config_parameters {
   }
   /// Refuses when missing; it may be blank.
   [[nodiscard]] config_read<std::string_view> require(std::string_view name) const;
-  /// The namespace, under its one inner name. Imports name it in a way of their own.
+  /// The namespace, for handlers and access control alike. Every version accepts `tenant` and
+  /// `namespaceId`, and prefers its own name; a v1 import also accepts `namespace`.
   [[nodiscard]] std::string_view tenant() const;
   [[nodiscard]] config_name name() const;
   [[nodiscard]] const form_ptr& form() const { return all_; }

@@ -29,7 +29,8 @@ TEST_CASE_METHOD(secured_server, "parameters that a handler ignores open no othe
   const auto ann = as("ann");
   CHECK(form("POST", configs, "dataId=a&group=g&content=1&tenant=dev", ann).body == "true");
   for (const auto* elsewhere :
-       {"dataId=a&group=g&content=2", "dataId=a&group=g&content=2&namespaceId=dev",
+       {"dataId=a&group=g&content=2", "dataId=a&group=g&content=2&namespaceId=test",
+        "dataId=a&group=g&content=2&namespaceId=dev&tenant=public",
         "dataId=a&group=g&content=2&tenant=null",
         "dataId=a&group=g&content=2&tenant=test&Listening-Configs=a%02g%02m%02dev%01"}) {
     INFO(elsewhere);
@@ -94,6 +95,37 @@ TEST_CASE_METHOD(secured_server, "who may touch one configuration touches no oth
   const auto by_ids = std::string(configs) + "?delType=ids&ids=1&" + mine;
   CHECK(send("DELETE", by_ids, ann).status == 403);
   CHECK(get(std::string(configs) + "?" + mine, ann).body == "1");
+}
+
+TEST_CASE_METHOD(secured_server, "every version takes the namespace under both of its names",
+                 "[config][access]") {
+  add_user("ann", "developer", "dev:*:*", "rw");
+  add_user("bob", "others", "public:*:*", "rw");
+  const auto ann = as("ann");
+  const auto bob = as("bob");
+  const std::string key = "dataId=a&group=g&groupName=g&";
+  REQUIRE(form("POST", configs, key + "content=shared", bob).status == 200);
+  const std::string name = GENERATE("tenant=dev", "namespaceId=dev", "tenant=&namespaceId=dev");
+  const std::string path =
+      GENERATE("/nacos/v1/cs/configs", "/nacos/v2/cs/config", "/nacos/v3/admin/cs/config");
+  CAPTURE(name, path);
+  const auto target = path + '?' + key + name;
+  for (const auto* method : {"GET", "POST", "DELETE"}) {
+    CHECK(send(method, target + "&content=x", bob).status == 403);
+  }
+  CHECK(send("POST", target + "&content=private", ann).status == 200);
+  CHECK(get(target, ann).body.find("private") != std::string::npos);
+  for (const std::string list :
+       {"/nacos/v1/cs/history/configs?", "/nacos/v2/cs/history/configs?", "/nacos/v1/cs/history?",
+        "/nacos/v1/cs/configs?search=blur&pageNo=1&pageSize=9&"}) {
+    CAPTURE(list);
+    const auto listed = list + key + name + "&search=accurate";
+    CHECK(get(listed, ann).body.find(R"("tenant":"dev")") != std::string::npos);
+    CHECK(get(listed, bob).status == 403);
+  }
+  CHECK(send("DELETE", target, ann).status == 200);
+  CHECK(get(target, ann).status == 404);
+  CHECK(get(std::string(configs) + '?' + key, bob).body == "shared");
 }
 
 }  // namespace config_access_test
