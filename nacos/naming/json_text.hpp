@@ -1,5 +1,6 @@
 // json_text: JSON written straight into a text. Lists of hosts are polled by every client: without
-// a tree of values they cost a fraction of the time. Knows nothing of what is said.
+// a tree of values they cost a fraction of the time. Also repairs the JSON text of clients.
+// Independent of the content.
 #pragma once
 
 #include <string>
@@ -15,5 +16,9 @@ void append_json(std::string& out, std::string_view text);
 void append_json(std::string& out, double number);
 /// An object of texts.
 void append_json(std::string& out, const processors::naming::text_map& map);
+
+/// Replaces each escape of an unpaired surrogate with \ufffd. Java and JavaScript write one for a
+/// string that was cut within a character; Nacos accepts it, but UTF-8 cannot represent it.
+std::string without_lone_surrogates(std::string_view json);
 
 }  // namespace troupe::naming

@@ -8,6 +8,7 @@
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_body.hpp"
 #include "nacos/naming/beat_times.hpp"
+#include "nacos/naming/json_text.hpp"
 #include "nacos/operations/name_rules.hpp"
 
 namespace troupe::http {
@@ -94,7 +95,7 @@ std::optional<refusal> check_metadata_text(std::string_view text) {
 
 checked<naming::text_map> parse_metadata(std::string_view text, null_values nulls) {
   if (text.empty() || text == "null") return naming::text_map();
-  const auto parsed = parse_json_as_written(text);
+  const auto parsed = parse_json_as_written(naming::without_lone_surrogates(text));
   // PHP and Lua encode an empty map as an array.
   if (parsed.is_array() && parsed.empty()) return naming::text_map();
   auto metadata = parsed.is_discarded() ? parse_pairs(text) : metadata_from(parsed, nulls);

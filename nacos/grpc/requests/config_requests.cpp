@@ -30,7 +30,7 @@ http::publish_request publication_in(unary_call& call) {
   const auto& more = field_at(body, "additionMap");
   http::publish_request r;
   r.name = name_in(call);
-  if (field_at(body, "content").is_string()) r.content = call.find(body, "content");
+  if (field_at(body, "content").is_primitive()) r.content = call.find(body, "content");
   r.type = call.text(more, "type");
   r.app_name = call.find(more, "appName");
   r.encrypted_key = call.text(more, "encryptedDataKey");

@@ -1,6 +1,7 @@
 #include "nacos/grpc/requests/naming_requests.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -25,6 +26,14 @@ constexpr std::chrono::milliseconds write_timeout{2'500};
 
 std::string_view word_at(unary_call& call, const body_json& object, const char* key) {
   return http::trimmed(call.text(object, key));
+}
+
+/// Returns 0 unless the field is a positive number.
+std::uint64_t count_at(const body_json& object, const char* key) {
+  const auto text = text_at(object, key);
+  double count = 0;
+  std::from_chars(text.data(), text.data() + text.size(), count);
+  return count > 0 ? static_cast<std::uint64_t>(std::min<double>(count, UINT32_MAX)) : 0;
 }
 
 http::service_request service_in(unary_call& call) {
@@ -290,15 +299,9 @@ void naming_api::list(const call_ptr& call) {
   const auto r = service_in(*call);
   if (const auto bad = http::check_limits(r)) return call->refuse(over_limit(*bad).error());
   http::post_aside(call, [self = shared_from_this(), call, r] {
-    const auto number_at = [&](const char* key) -> std::uint64_t {
-      const auto& value = field_at(call->body(), key);
-      return value.is_number()
-                 ? static_cast<std::uint64_t>(std::max<std::int64_t>(0, value.get<std::int64_t>()))
-                 : 0;
-    };
     constexpr std::uint64_t usual_size = 10;
-    const auto size = number_at("pageSize");
-    const http::naming_page page{std::max<std::uint64_t>(1, number_at("pageNo")),
+    const auto size = count_at(call->body(), "pageSize");
+    const http::naming_page page{std::max<std::uint64_t>(1, count_at(call->body(), "pageNo")),
                                  size == 0 ? usual_size : size};
     const auto found = http::list_service_names(*self->services_.catalogue, r, page);
     std::string names;

@@ -2,9 +2,13 @@
 
 #include <simdjson.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "codec/bounded_json.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace troupe::grpc {
 
@@ -15,77 +19,140 @@ constexpr std::size_t indexed_bytes_max = 1U << 20U;
 /// A thread keeps its parser's buffers for texts up to this size.
 constexpr std::size_t kept_parser_bytes_max = 16U << 10U;
 
-/// Enforces the limits. A key, a scalar and each bracket count as one value.
-class body_limits {
+/// Returns the numbers of a JSON text in order, as written. simdjson keeps only their values.
+class number_spellings {
  public:
-  [[nodiscard]] bool allow(int depth, std::size_t values) {
-    values_ += values;
-    return depth <= json_depth_max && values_ <= body_values_max;
+  explicit number_spellings(std::string_view text) : text_(text) {}
+
+  /// The text must be valid up to the end of that number.
+  std::string_view next() {
+    for (; text_[at_] != '-' && (text_[at_] < '0' || text_[at_] > '9'); ++at_) {
+      if (text_[at_] != '"') continue;
+      for (++at_; text_[at_] != '"'; ++at_) {
+        if (text_[at_] == '\\') ++at_;
+      }
+    }
+    const auto end = std::min(text_.find_first_not_of("0123456789.+-eE", at_), text_.size());
+    const auto begin = std::exchange(at_, end);
+    return text_.substr(begin, end - begin);
   }
 
  private:
+  std::string_view text_;
+  std::size_t at_ = 0;
+};
+
+/// Builds a body from the events of either parser, and stops it at the limits by returning false.
+/// A key, a scalar and each bracket count as one value. This is nlohmann's SAX interface; with its
+/// callback interface, a list of objects takes quadratic time.
+class body_builder {
+ public:
+  explicit body_builder(std::string_view text) : numbers_(text) {}
+
+  bool null() { return add(nullptr); }
+  bool boolean(bool value) { return add(value); }
+  bool string(std::string_view value) { return add(value); }
+  bool number_unsigned(std::uint64_t value) {
+    numbers_.next();
+    return add(value);
+  }
+  bool number_integer(std::int64_t value) {
+    const auto written = numbers_.next();
+    return written == "-0" ? add(written) : add(value);
+  }
+  bool number_float(double /*value*/, std::string_view /*text*/) { return add(numbers_.next()); }
+  bool start_object(std::size_t /*size*/) { return open(body_json::value_t::object); }
+  bool start_array(std::size_t /*size*/) { return open(body_json::value_t::array); }
+  bool end_object() { return close(); }
+  bool end_array() { return close(); }
+  bool key(std::string_view name) {
+    slot_ = &open_.back()->get_ref<body_json::object_t&>()[std::string(name)];
+    return count();
+  }
+  static bool binary(const body_json::binary_t& /*value*/) { return false; }
+  static bool parse_error(std::size_t /*at*/, const std::string& /*token*/,
+                          const std::exception& /*why*/) {
+    return false;
+  }
+
+  std::optional<body_json> take() {
+    if (!root_.is_object()) return std::nullopt;
+    return std::move(root_);
+  }
+
+ private:
+  bool count() {
+    return ++values_ <= body_values_max && std::cmp_less_equal(open_.size(), json_depth_max);
+  }
+  bool add(body_json value) {
+    if (!count()) return false;
+    if (open_.empty()) {
+      slot_ = &root_;
+    } else if (open_.back()->is_array()) {
+      slot_ = &open_.back()->get_ref<body_json::array_t&>().emplace_back();
+    }
+    *slot_ = std::move(value);
+    return true;
+  }
+  bool open(body_json::value_t kind) {
+    if (!add(kind)) return false;
+    open_.push_back(slot_);
+    return true;
+  }
+  bool close() {
+    open_.pop_back();
+    return count();
+  }
+
+  number_spellings numbers_;
+  body_json root_;
+  std::vector<body_json*> open_;  ///< the enclosing arrays and objects
+  body_json* slot_ = nullptr;     ///< of the latest key or value
   std::size_t values_ = 0;
 };
 
-body_json scalar_of(simdjson::dom::element from) {
-  using enum simdjson::dom::element_type;
-  switch (from.type()) {
-    case STRING:
-      return from.get_string().value_unsafe();
-    case INT64:
-      return from.get_int64().value_unsafe();
-    case UINT64:
-      return from.get_uint64().value_unsafe();
-    case DOUBLE:
-      return from.get_double().value_unsafe();
-    case BOOL:
-      return from.get_bool().value_unsafe();
-    default:
-      return nullptr;
-  }
-}
-
 /// Returns false beyond the limits, which also bound the recursion.
 // NOLINTNEXTLINE(misc-no-recursion)
-bool copy_value(simdjson::dom::element from, int depth, body_limits& limits, body_json& to) {
-  if (!limits.allow(depth, from.is_object() || from.is_array() ? 2 : 1)) return false;
-  if (from.is_object()) {
-    to = body_json::value_t::object;
-    auto& members = to.get_ref<body_json::object_t&>();
-    const simdjson::dom::object object = from.get_object().value_unsafe();
-    for (const auto [key, value] : object) {
-      if (!limits.allow(depth + 1, 1)) return false;
-      if (!copy_value(value, depth + 1, limits, members[std::string(key)])) return false;
+bool copy_value(simdjson::dom::element from, body_builder& to) {
+  using enum simdjson::dom::element_type;
+  switch (from.type()) {
+    case OBJECT: {
+      if (!to.start_object(0)) return false;
+      const simdjson::dom::object object = from.get_object().value_unsafe();
+      for (const auto [key, value] : object) {
+        if (!to.key(key) || !copy_value(value, to)) return false;
+      }
+      return to.end_object();
     }
-  } else if (from.is_array()) {
-    to = body_json::value_t::array;
-    auto& elements = to.get_ref<body_json::array_t&>();
-    const simdjson::dom::array array = from.get_array().value_unsafe();
-    for (const auto value : array) {
-      if (!copy_value(value, depth + 1, limits, elements.emplace_back())) return false;
+    case ARRAY: {
+      if (!to.start_array(0)) return false;
+      const simdjson::dom::array array = from.get_array().value_unsafe();
+      for (const auto value : array) {
+        if (!copy_value(value, to)) return false;
+      }
+      return to.end_array();
     }
-  } else {
-    to = scalar_of(from);
+    case STRING:
+      return to.string(from.get_string().value_unsafe());
+    case INT64:
+      return to.number_integer(from.get_int64().value_unsafe());
+    case UINT64:
+      return to.number_unsigned(from.get_uint64().value_unsafe());
+    case DOUBLE:
+      return to.number_float(0, {});
+    case BOOL:
+      return to.boolean(from.get_bool().value_unsafe());
+    default:
+      return to.null();
   }
-  return true;
 }
 
-/// For large texts, and for those that only this slower parser accepts, such as integers beyond 64
-/// bits or a trailing NUL byte.
+/// For large texts, and for those that simdjson rejects, such as integers beyond 64 bits, half a
+/// surrogate pair or a trailing NUL byte.
 std::optional<body_json> read_incrementally(std::string_view text) {
-  struct too_much {};
-  body_limits limits;
-  const auto watch = [&limits](int depth, body_json::parse_event_t, body_json&) {
-    if (!limits.allow(depth, 1)) throw too_much{};
-    return true;
-  };
-  try {
-    auto parsed = body_json::parse(text, watch, false);
-    if (parsed.is_object()) return parsed;
-    return std::nullopt;
-  } catch (const too_much&) {
-    return std::nullopt;
-  }
+  body_builder body(text);
+  if (!body_json::sax_parse(naming::without_lone_surrogates(text), &body)) return std::nullopt;
+  return body.take();
 }
 
 std::optional<body_json> read_with(simdjson::dom::parser& parser, std::string_view text) {
@@ -93,10 +160,9 @@ std::optional<body_json> read_with(simdjson::dom::parser& parser, std::string_vi
   if (parser.parse(text.data(), text.size()).get(root) != simdjson::SUCCESS) {
     return read_incrementally(text);
   }
-  body_limits limits;
-  body_json body;
-  if (!root.is_object() || !copy_value(root, 0, limits, body)) return std::nullopt;
-  return body;
+  body_builder body(text);
+  if (!copy_value(root, body)) return std::nullopt;
+  return body.take();
 }
 
 }  // namespace

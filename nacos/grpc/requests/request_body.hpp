@@ -15,7 +15,9 @@ using body_json = nlohmann::json;
 /// A client listens to up to 3,000 configurations in one request.
 constexpr std::size_t body_values_max = 200'000;
 
-/// Returns nothing unless it is a JSON object within json_depth_max and body_values_max.
+/// Returns nothing unless it is a JSON object within json_depth_max and body_values_max. A number
+/// other than a plain 64-bit integer becomes a string, as written: 1.10 may be a version. Half a
+/// surrogate pair becomes U+FFFD.
 std::optional<body_json> read_body(std::string_view text);
 
 /// The field as text, whatever its JSON type; empty if it is absent.

@@ -1,6 +1,7 @@
 #include "nacos/http/naming/instance_parameters.hpp"
 
 #include "http/wire/json_body.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace troupe::http {
 
@@ -68,7 +69,7 @@ naming_read<sign_of_life> read_beat(const naming_parameters& p, const naming_dia
   sign_of_life out;
   auto from = p;
   if (const auto text = p.find_json("beat")) {
-    const auto beat = parse_json_as_written(*text);
+    const auto beat = parse_json_as_written(naming::without_lone_surrogates(*text));
     if (!beat.is_object()) {
       return raft::unexpected(says.refused(nacos_code::parameter_validate_error,
                                            "Param 'beat' is illegal, it should be a JSON object."));

@@ -328,4 +328,22 @@ TEST_CASE("HTTP and gRPC reject an invalid instance with the same text") {
   }
 }
 
+TEST_CASE("metadata is read in the same way over gRPC and HTTP") {
+  nacos_rig rig;
+  nacos_client c(rig, "one");
+  const std::string metadata = R"({"version":1.10,"note":"hi \uD83D")" +
+                               GENERATE(std::string("}"), std::string(R"(,"absent":null})"));
+  c.send("InstanceRequest", R"({"serviceName":"grpc","type":"registerInstance","instance":)"
+                            R"({"ip":"127.0.0.1","port":80,"weight":2.50,"metadata":)" +
+                                metadata + "}}");
+  const std::string http = "/nacos/v1/ns/instance?serviceName=http&ip=127.0.0.1&port=80";
+  CHECK(rig.web.send("POST", http + "&weight=2.50&metadata=" + http::percent_encode(metadata))
+            .body == "ok");
+  for (const auto* service : {"grpc", "http"}) {
+    const auto host = list(c, service).at("hosts").at(0);
+    CHECK(host["metadata"] == json{{"version", "1.10"}, {"note", "hi \ufffd"}});
+    CHECK(host["weight"] == 2.5);
+  }
+}
+
 }  // namespace nacos_naming_test

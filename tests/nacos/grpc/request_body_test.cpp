@@ -1,10 +1,13 @@
 // Two parsers read request bodies. Which one does must make no difference to a client.
 #include "nacos/grpc/requests/request_body.hpp"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
+#include <ctime>
 #include <string>
 
 #include "codec/bounded_json.hpp"
+#include "nacos/naming/json_text.hpp"
 
 namespace {
 
@@ -14,9 +17,17 @@ std::string body_as_read(const std::string& text) {
   return body ? body->dump() : "rejected";
 }
 
-std::string body_by_reference(const std::string& text) {
-  const auto body = nlohmann::json::parse(text, nullptr, false);
-  return body.is_object() ? body.dump() : "rejected";
+/// Whether the reference parser reads the same, where a string may spell one of its numbers.
+bool is_read_as_by_reference(const std::string& text) {
+  using nlohmann::json;
+  const auto expected = json::parse(troupe::naming::without_lone_surrogates(text), nullptr, false);
+  const auto body = troupe::grpc::read_body(text);
+  if (!body || !expected.is_object()) return body.has_value() == expected.is_object();
+  return std::ranges::all_of(json::diff(expected, *body), [&](const json& change) {
+    if (change["op"] != "replace" || !change["value"].is_string()) return false;
+    const auto& number = expected.at(json::json_pointer(change["path"].get<std::string>()));
+    return number.is_number() && number == json::parse(change["value"].get<std::string>());
+  });
 }
 
 }  // namespace
@@ -30,11 +41,11 @@ TEST_CASE("a request body is read as the reference parser reads it") {
         "[1,]", R"({"b":{"c":1},"a":2,"b":{"d":[]}})"}) {
     const auto text = R"({"a":)" + value + '}';
     CAPTURE(text);
-    CHECK(body_as_read(text) == body_by_reference(text));
+    CHECK(is_read_as_by_reference(text));
   }
   for (const std::string text : {"\xef\xbb\xbf{}", "[]", "1", " ", "{}{}", "{} "}) {
     CAPTURE(text);
-    CHECK(body_as_read(text) == body_by_reference(text));
+    CHECK(is_read_as_by_reference(text));
   }
 }
 
@@ -45,7 +56,7 @@ TEST_CASE("a request body with any one byte replaced is read as the reference pa
     for (int byte = 0; byte < 256; ++byte) {
       auto text = valid;
       text[at] = static_cast<char>(byte);
-      if (body_as_read(text) != body_by_reference(text)) differing += text + '\n';
+      if (!is_read_as_by_reference(text)) differing += text + '\n';
     }
   }
   CHECK(differing == "");
@@ -67,4 +78,38 @@ TEST_CASE("the limits of a request body are the same for both parsers") {
   for (std::size_t i = 1; i < troupe::grpc::body_values_max - 5; ++i) elements += ",0";
   CHECK(accepts('[' + elements + ']'));
   CHECK_FALSE(accepts('[' + elements + ",0]"));
+}
+
+TEST_CASE("numbers in a request body keep their spelling with both parsers") {
+  const auto end = GENERATE(std::string("}"), std::string("}\0", 2));
+  CHECK(body_as_read(R"({"1\"2.0\\":[7,-7,true,1.10,"-3.0",1E2,-0,2.0])" + end) ==
+        R"({"1\"2.0\\":[7,-7,true,"1.10","-3.0","1E2","-0","2.0"]})");
+  CHECK(body_as_read(R"({"id":123456789012345678901234567890)" + end) ==
+        R"({"id":"123456789012345678901234567890"})");
+}
+
+TEST_CASE("half a surrogate pair in a request body becomes a replacement character") {
+  const auto [sent, expected] = GENERATE(table<std::string, std::string>({
+      {R"(a\uD83D)", "a\ufffd"},
+      {R"(\ude00a)", "\ufffda"},
+      {R"(\ud83d\u0041)", "\ufffdA"},
+      {R"(\ud83d\ue000)", "\ufffd\ue000"},
+      {R"(\ud83d\ud83d\ude00\ude00)", "\ufffd\U0001F600\ufffd"},
+      {R"(\\ud83d\ude00)", "\\ud83d\ufffd"},
+  }));
+  CAPTURE(sent);
+  CHECK(body_as_read("{\"" + sent + "\":\"" + sent + "\"}") ==
+        nlohmann::json::object({{expected, expected}}).dump());
+}
+
+TEST_CASE("a truncated list of objects is rejected as quickly as a list of arrays") {
+  const auto cpu_time = [](const char* element) {
+    std::string text = R"({"a":[)";
+    for (int i = 0; i < 50'000; ++i) text += element;
+    const auto before = std::clock();
+    CHECK_FALSE(troupe::grpc::read_body(text));
+    return std::clock() - before;
+  };
+  // Searching the list after each object takes hundreds of times as long.
+  CHECK(cpu_time("{},") < 10 * cpu_time("[],") + CLOCKS_PER_SEC / 10);
 }
