@@ -11,15 +11,16 @@ namespace troupe::http {
 namespace {
 
 void add_naming_routes(router& routes, const view_ptr& view, const server_options& options,
-                       const nacos_parts& parts) {
-  add_naming_instance_routes(routes, view, parts.naming, options);
+                       const nacos_parts& parts, const other_nodes& others) {
+  add_naming_instance_routes(routes, view, parts.naming, parts.access.accounts, options);
   add_naming_beat_routes(routes, view, parts.naming, options);
   add_naming_overlay_routes(routes, view, parts.naming, options);
   add_naming_service_routes(routes, view, parts.naming, options);
   add_naming_cluster_routes(routes, view, parts.naming, options);
   add_naming_catalog_routes(routes, parts.naming);
   add_naming_target_routes(routes, parts.naming, parts.access.accounts);
-  add_naming_client_routes(routes, parts.naming, options);
+  add_naming_client_routes(routes, parts.naming, others, options);
+  add_naming_subscriber_routes(routes, parts.naming, others);
   add_naming_operator_routes(routes, view, parts.naming, options);
   add_naming_server_routes(routes, view, parts.naming, parts.cluster);
 }
@@ -43,10 +44,9 @@ extension nacos_extension(boost::asio::io_context& io, const view_ptr& view,
   const auto polls = std::make_shared<std::shared_ptr<config_polls>>();
   extension e;
   e.name = "nacos";
-  e.add_routes = [&io, view, options, parts, polls](router& routes, const guard&) {
-    add_naming_routes(routes, view, options, parts);
-    add_naming_subscriber_routes(routes, parts.naming, nodes_other_than(options.node, io, parts));
-    *polls = add_config_routes(routes, view, options, io, parts);
+  e.add_routes = [&io, view, options, parts, polls](router& routes, const guard& access) {
+    add_naming_routes(routes, view, options, parts, nodes_other_than(options.node, io, parts));
+    *polls = add_config_routes(routes, view, options, io, parts, access);
     add_loader_routes(routes, view, io, parts);
     add_raft_operation_routes(routes, view, io, parts.cluster, parts.access);
     add_namespace_routes(routes, view, parts);

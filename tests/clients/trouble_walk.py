@@ -100,7 +100,8 @@ class TroubleWalk(Walk):
             listed = ahead.get_json(naming_target("instance/list", serviceName=NAME))
             assert listed["lastRefTime"] > time.time() * 1000, "the clock is not ahead"
             proxy.move_to(behind)
-            target = f"/nacos/v2/ns/client/service/subscriber/list?serviceName={NAME}"
+            target = ("/nacos/v2/ns/client/service/subscriber/list"
+                      f"?serviceName={NAME}&aggregation=false")
             wait_until(lambda: behind.get_json(target)["data"], "subscribes again", BACK_S, 0.5)
             self.register(NAME, 81)
             within(1, lambda: one.hosts_received(NAME) == [80, 81], "receives the second")

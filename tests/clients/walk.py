@@ -111,7 +111,8 @@ class Walk(contextlib.ExitStack):
 
     def connections(self, node, service):
         """The ids of the node's own connections that have an instance in the service."""
-        target = f"/nacos/v2/ns/client/service/publisher/list?serviceName={service}"
+        target = ("/nacos/v2/ns/client/service/publisher/list"
+                  f"?serviceName={service}&aggregation=false")
         publishers = [each["clientId"] for each in self.ask(node, "GET", target).json()["data"]]
         return [each for each in publishers if "#" not in each]
 

@@ -46,10 +46,10 @@ struct rig {
     naming.ephemeral =
         std::make_shared<naming::ephemeral_instances>(naming.catalogue, [] { return 0; });
     const http::server_options options;
-    http::add_naming_instance_routes(routes, cluster, naming, options);
+    http::add_naming_instance_routes(routes, cluster, naming, cluster->accounts, options);
     http::add_naming_service_routes(routes, cluster, naming, options);
     http::add_naming_catalog_routes(routes, naming);
-    http::add_naming_client_routes(routes, naming, options);
+    http::add_naming_client_routes(routes, naming, {}, options);
     http::add_naming_operator_routes(routes, cluster, naming, options);
     http::add_service_console_routes(routes, naming.catalogue,
                                      std::make_shared<http::account_table>());
@@ -89,7 +89,7 @@ TEST_CASE("a request that scans all services runs on a worker thread") {
       {"/nacos/v1/ns/service/list", page},
       {"/nacos/v2/ns/service/list", page},
       {"/nacos/v1/ns/service/names", ""},
-      {"/nacos/v2/ns/client/list", ""},
+      {"/nacos/v2/ns/client/list", "aggregation=false"},
       {"/nacos/v2/ns/client", client},
       {"/nacos/v2/ns/client/publish/list", client},
       {"/nacos/v1/ns/operator/metrics", "onlyStatus=false"},

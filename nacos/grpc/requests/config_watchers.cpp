@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "nacos/operations/resources.hpp"
+
 namespace troupe::grpc {
 
 namespace {
@@ -157,6 +159,8 @@ void config_watchers::work(std::uint64_t time_ms) {
   }
   for (const auto& n : out) {
     const auto names = http::config_names(n.what.first);
+    const auto resource = http::config_resource(names.tenant, names.config_group, names.data_id);
+    if (!n.to->may_read(resource)) continue;
     json_members more;
     more.text("dataId", names.data_id)
         .text("group", names.config_group)

@@ -18,15 +18,22 @@ std::string_view tenant_of(std::string_view namespace_id) {
 }
 
 /// A watch needs read permission for its whole namespace.
+http::resource services_in(std::string_view namespace_id) {
+  return http::service_resource(http::trimmed(namespace_id));
+}
+http::resource configurations_in(std::string_view namespace_id) {
+  return http::config_resource(http::canonical_tenant(http::trimmed(namespace_id)));
+}
+
 std::string namespace_of(const unary_call& call) {
   const auto pattern = fuzzy_pattern::read(text_at(call.body(), "groupKeyPattern"));
-  return pattern ? std::string(http::trimmed(pattern->namespace_id())) : std::string();
+  return pattern ? std::string(pattern->namespace_id()) : std::string();
 }
 resources all_services(unary_call& call) {
-  return {http::service_resource(namespace_of(call))};
+  return {services_in(namespace_of(call))};
 }
 resources all_configurations(unary_call& call) {
-  return {http::config_resource(http::canonical_tenant(namespace_of(call)))};
+  return {configurations_in(namespace_of(call))};
 }
 
 void watch(const std::shared_ptr<fuzzy_watchers>& by, const call_ptr& call) {
@@ -79,6 +86,7 @@ watched_names watched_services(const std::shared_ptr<const naming::catalogue>& s
   w.added = "ADD_SERVICE";
   w.removed = "DELETE_SERVICE";
   w.batch_size = 10;
+  w.resource = services_in;
   w.text = [](const resource_name& n) {
     std::string out(n.namespace_id);
     return out.append("@@").append(n.group).append("@@").append(n.name);
@@ -107,6 +115,7 @@ watched_names watched_configurations(const std::shared_ptr<const http::config_ta
   w.added = "ADD_CONFIG";
   w.removed = "DELETE_CONFIG";
   w.batch_size = 20;
+  w.resource = configurations_in;
   w.text = [](const resource_name& n) {
     // None of the parts can contain the separator.
     std::string out(n.name);

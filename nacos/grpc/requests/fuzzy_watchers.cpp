@@ -160,6 +160,7 @@ void fuzzy_watchers::work(std::uint64_t time_ms) {
       }
       if (!w->unanswered) continue;
       w->pushed_ms = time_ms;
+      if (!w->who->may_read(of_.resource(w->pattern.namespace_id()))) continue;
       out.emplace_back(w->who, *w->unanswered);
     }
   }

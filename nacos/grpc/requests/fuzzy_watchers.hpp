@@ -46,6 +46,8 @@ struct watched_names {
   /// Visits every name in a namespace until the visitor returns false. May be slow.
   using visitor = std::function<bool(const resource_name&)>;
   std::function<void(const std::string& namespace_id, const visitor&)> each;
+  /// What a watch in this namespace needs read permission for.
+  http::resource (*resource)(std::string_view namespace_id) = nullptr;
 };
 
 class fuzzy_watchers {

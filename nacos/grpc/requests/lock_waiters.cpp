@@ -61,6 +61,7 @@ void lock_waiters::notify(const lock_name& lock, const processors::locks::availa
     }
   }
   for (const auto& [owner, who] : due) {
+    if (!who->is_signed_in()) continue;
     json_members more;
     more.text("lockKey", lock.name)
         .text("lockType", lock.is_reentrant ? "REENTRANT" : "NON_REENTRANT")

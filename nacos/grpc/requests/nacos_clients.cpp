@@ -86,6 +86,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
         config_names_(std::make_shared<fuzzy_watchers>(watched_configurations(parts.configs))),
         centre_(std::make_shared<http::config_centre>(view, options_of(o), parts.configs, nullptr)),
         guard_(std::make_shared<const http::guard>(parts.access.who, plain_refusal)),
+        accounts_(parts.access.accounts),
         takes_part_in_(parts.takes_part_in) {
     aside_->show_in(*parts.queues, "grpc_long_requests");
     add_naming_requests(*kinds_, view, naming_, subscribers_, options_of(o), steady_ms_);
@@ -151,6 +152,7 @@ class nacos_clients::inside : public std::enable_shared_from_this<inside> {
   const std::shared_ptr<fuzzy_watchers> config_names_;
   const http::config_centre_ptr centre_;
   const std::shared_ptr<const http::guard> guard_;
+  const std::shared_ptr<const http::account_table> accounts_;
   const std::function<bool(const std::string&)> takes_part_in_;
   const std::shared_ptr<request_kinds> kinds_ = std::make_shared<request_kinds>();
   std::function<void()> notify_lock_waiters_;
@@ -357,7 +359,10 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   guard_->permit(
       call, kind->mode,
       [call, kind] { return kind->touched != nullptr ? kind->touched(*call) : resources(); },
-      [call, kind, guard = guard_] { kind->handle(call); });
+      [call, kind, guard = guard_, accounts = accounts_] {
+        call->who()->note_user({accounts, call->user()});
+        kind->handle(call);
+      });
 }
 
 /// Clients send requests right after this check, so it fails until the node has caught up.

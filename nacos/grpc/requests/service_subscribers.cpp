@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "nacos/operations/resources.hpp"
+
 namespace troupe::grpc {
 
 namespace {
@@ -286,7 +288,9 @@ void service_subscribers::push_all(const naming::service_key& key, std::uint64_t
     const std::lock_guard lock(mutex_);
     pushes = pushes_of(key, found.shown, rendered, time_ms);
   }
+  const auto resource = http::service_resource(key.namespace_id, key.service_group, key.name);
   for (const auto& p : pushes) {
+    if (!p.to->may_read(resource)) continue;
     p.to->push("NotifySubscriberRequest", "naming", p.request, *p.members);
   }
 }

@@ -4,15 +4,19 @@
 // Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "nacos/grpc/client_link.hpp"
 #include "nacos/grpc/requests/response_body.hpp"
+#include "nacos/operations/read_grant.hpp"
 
 namespace troupe::grpc {
 
@@ -46,6 +50,27 @@ class session {
   /// Records a configuration listen request. Returns true for the first one.
   bool note_listen() { return !has_listened_.exchange(true); }
 
+  /// Records the user of a request. Each request has its own credentials, so a connection may have
+  /// several users, at most one entry per account.
+  void note_user(http::read_grant grant) {
+    const std::lock_guard lock(grants_mutex_);
+    std::erase_if(grants_,
+                  [&](const auto& g) { return g.user() == grant.user() || !g.is_valid(); });
+    grants_.push_back(std::move(grant));
+  }
+  /// Whether any of these users may still read `what`. True without authentication. A push that
+  /// fails this check is treated as lost, so pushes resume when the permission returns.
+  [[nodiscard]] bool may_read(const http::resource& what) const {
+    const std::lock_guard lock(grants_mutex_);
+    return grants_.empty() ||
+           std::ranges::any_of(grants_, [&](const auto& g) { return g.covers(what); });
+  }
+  /// The same for pushes that need no permission.
+  [[nodiscard]] bool is_signed_in() const {
+    const std::lock_guard lock(grants_mutex_);
+    return grants_.empty() || std::ranges::any_of(grants_, &http::read_grant::is_valid);
+  }
+
   /// The ID of the next push, which the client repeats in its acknowledgement.
   std::uint64_t next_request() { return ++requests_; }
   bool push(std::string_view type, std::string_view module, std::uint64_t request,
@@ -70,6 +95,8 @@ class session {
   std::atomic<bool> ended_{false};
   std::atomic<bool> redirected_{false};
   std::atomic<bool> has_listened_{false};
+  mutable std::mutex grants_mutex_;
+  std::vector<http::read_grant> grants_;
 };
 
 using session_ptr = std::shared_ptr<session>;

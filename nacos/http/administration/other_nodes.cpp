@@ -53,6 +53,7 @@ other_nodes nodes_other_than(raft::node_id self, boost::asio::io_context& io,
       if (auth.enabled) call.headers.emplace_back(auth.identity_key, auth.identity_value);
       make_call(io, *names, std::move(call), [all, i](call_outcome came) {
         if (!came.failure && came.status == 200) all->responses[i].body = std::move(came.body);
+        all->responses[i].is_not_found = !came.failure && came.status == 404;
         if (--all->pending == 0) all->done(std::move(all->responses));
       });
     }

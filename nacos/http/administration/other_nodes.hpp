@@ -21,6 +21,7 @@ struct nacos_parts;
 struct node_response {
   std::string address;
   std::optional<std::string> body;  ///< nothing unless it responded with 200 in time
+  bool is_not_found = false;        ///< it responded with 404
 };
 
 /// Calls `done` once, on any thread, within about two seconds.

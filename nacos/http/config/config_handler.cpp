@@ -23,7 +23,7 @@ handler config_route(config_centre_ptr centre, config_dialect d, config_handler 
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,
-                                                const nacos_parts& parts) {
+                                                const nacos_parts& parts, const guard& access) {
   config_listener_limits limits;
   // The remaining connections are reserved for other requests.
   limits.listeners_max = options.connections_max - options.connections_max / 10;
@@ -32,7 +32,7 @@ std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& 
   add_config_item_routes(routes, centre);
   add_config_history_routes(routes, centre);
   add_config_listener_routes(routes, centre, parts.naming.clients,
-                             nodes_other_than(options.node, io, parts));
+                             nodes_other_than(options.node, io, parts), access);
   return polls;
 }
 

@@ -13,6 +13,8 @@
 
 namespace troupe::http {
 
+class guard;
+
 using config_handler =
     std::function<void(config_centre&, const exchange_ptr&, const config_parameters&)>;
 /// Parses and checks the parameters, then calls `handle`.
@@ -23,6 +25,6 @@ void add_config_history_routes(router& routes, const config_centre_ptr& centre);
 /// `clients` may be null.
 void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
                                 const std::shared_ptr<connected_clients>& clients,
-                                const other_nodes& others);
+                                const other_nodes& others, const guard& access);
 
 }  // namespace troupe::http

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "http/access/guard.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
@@ -11,6 +12,7 @@
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/listening_configs.hpp"
+#include "nacos/http/nacos_access.hpp"
 
 namespace troupe::http {
 
@@ -46,12 +48,22 @@ response end_of_poll(poll_end how, const std::string& changed) {
   return poll_answer(changed);
 }
 
+/// Checks access again before it reports a change: the user may have lost it during the wait.
+void finish_poll(const guard& access, const exchange_ptr& call, poll_end how,
+                 const std::string& changed) {
+  if (changed.empty() || call->user().empty()) return call->respond(end_of_poll(how, changed));
+  call->post([&access, call, changed] {
+    access.admit(call, {access_class::permitted, access_mode::read, touched_configurations},
+                 [call, changed] { call->respond(poll_answer(changed)); });
+  });
+}
+
 /// Answers also who has gone: half of the connection may still be open.
-void hang(config_centre& centre, const exchange_ptr& call,
+void hang(config_centre& centre, const guard& access, const exchange_ptr& call,
           const std::vector<config_belief>& beliefs, milliseconds patience) {
   const auto id = centre.polls().hang(beliefs, reader_of(call->request()), patience,
-                                      [call](poll_end how, const std::string& changed) {
-                                        call->respond(end_of_poll(how, changed));
+                                      [&access, call](poll_end how, const std::string& changed) {
+                                        finish_poll(access, call, how, changed);
                                       });
   if (id == 0) return;
   call->on_disconnect([polls = centre.polls().weak_from_this(), id, weak = std::weak_ptr(call)] {
@@ -60,7 +72,8 @@ void hang(config_centre& centre, const exchange_ptr& call,
   });
 }
 
-void poll(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+void poll(config_centre& centre, const guard& access, const exchange_ptr& call,
+          const config_parameters& p) {
   const auto& r = call->request();
   const auto text = decode_listening(p.text("Listening-Configs"));
   const auto beliefs = read_beliefs(text);
@@ -78,7 +91,7 @@ void poll(config_centre& centre, const exchange_ptr& call, const config_paramete
   if (read_boolean(trimmed(no_hangup)).value_or(false)) {
     return call->respond(poll_answer(listeners.compare(*beliefs, who)));
   }
-  hang(centre, call, *beliefs,
+  hang(centre, access, call, *beliefs,
        std::clamp(milliseconds(*timeout) - answer_ahead, hang_min, hang_max));
 }
 
@@ -200,10 +213,13 @@ void listened_by(config_centre& centre, const listener_sources& from, const exch
 
 void add_config_listener_routes(router& routes, const config_centre_ptr& centre,
                                 const std::shared_ptr<connected_clients>& clients,
-                                const other_nodes& others) {
+                                const other_nodes& others, const guard& access) {
   const std::string path = "/nacos/v1/cs/configs/listener";
+  const auto checked_poll = [&access](auto& c, const auto& call, const auto& p) {
+    poll(c, access, call, p);
+  };
   routes.add("POST", path,
-             [centre, polled = config_route(centre, config_dialect::v1, poll)](
+             [centre, polled = config_route(centre, config_dialect::v1, checked_poll)](
                  const exchange_ptr& call, const std::string& captured) {
                centre->when_agreed(caller_of(call, config_dialect::v1),
                                    [polled, call, captured] { polled(call, captured); });

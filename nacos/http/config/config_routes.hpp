@@ -14,12 +14,13 @@ class io_context;
 namespace troupe::http {
 
 class config_polls;
+class guard;
 struct nacos_parts;
 
 /// Returns the table of long polls.
 std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& view,
                                                 const server_options& options,
                                                 boost::asio::io_context& io,
-                                                const nacos_parts& parts);
+                                                const nacos_parts& parts, const guard& access);
 
 }  // namespace troupe::http

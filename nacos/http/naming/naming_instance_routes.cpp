@@ -11,6 +11,8 @@
 #include "nacos/http/naming/naming_routes.hpp"
 #include "nacos/naming/service_info.hpp"
 #include "nacos/operations/naming_operations.hpp"
+#include "nacos/operations/read_grant.hpp"
+#include "nacos/operations/resources.hpp"
 
 namespace troupe::http {
 
@@ -21,8 +23,10 @@ using json = nlohmann::ordered_json;
 
 class instance_api : public std::enable_shared_from_this<instance_api> {
  public:
-  instance_api(const view_ptr& view, naming_services services, const server_options& options)
+  instance_api(const view_ptr& view, naming_services services,
+               std::shared_ptr<const account_table> accounts, const server_options& options)
       : services_(std::move(services)),
+        accounts_(std::move(accounts)),
         now_ms_(clock_of(options)),
         operations_(view, services_, options) {}
 
@@ -50,6 +54,7 @@ class instance_api : public std::enable_shared_from_this<instance_api> {
                                 const std::vector<std::string>& clusters) const;
 
   naming_services services_;
+  std::shared_ptr<const account_table> accounts_;
   std::function<std::uint64_t()> now_ms_;
   naming_operations operations_;
 };
@@ -162,6 +167,16 @@ naming_read<std::vector<std::string>> clusters_of(const naming_parameters& p,
                                            " clusters."));
 }
 
+/// Null without a user.
+std::shared_ptr<const naming::read_check> read_check_for(
+    const std::shared_ptr<const account_table>& accounts, const std::string& user) {
+  if (user.empty()) return nullptr;
+  return std::make_shared<const naming::read_check>(
+      [grant = read_grant(accounts, user)](const naming::service_key& key) {
+        return grant.covers(service_resource(key.namespace_id, key.service_group, key.name));
+      });
+}
+
 /// nacos/behaviour#lists, #pushes: who gives a port to push to is told of changes.
 void instance_api::subscribe(const exchange_ptr& call, const naming_parameters& p,
                              const naming_dialect& says, const service_name& s) const {
@@ -177,7 +192,8 @@ void instance_api::subscribe(const exchange_ptr& call, const naming_parameters& 
           std::string(agent.empty() ? r.header("Client-Version").value_or("") : agent),
           std::string(p.find("app").value_or("")),
           std::string(p.as_sent(says.is_v1() ? "clusters" : "clusterName").value_or("")),
-          {}});
+          {},
+          read_check_for(accounts_, call->user())});
 }
 
 std::size_t size_of(const naming::service_ptr& s) {
@@ -265,8 +281,9 @@ void instance_api::statuses_of(const exchange_ptr& call, const naming_dialect& s
 }  // namespace
 
 void add_naming_instance_routes(router& routes, const view_ptr& view, const naming_services& naming,
+                                const std::shared_ptr<const account_table>& accounts,
                                 const server_options& options) {
-  std::make_shared<instance_api>(view, naming, options)->add_to(routes);
+  std::make_shared<instance_api>(view, naming, accounts, options)->add_to(routes);
 }
 
 }  // namespace troupe::http

@@ -38,7 +38,7 @@ subscriber_table::subscribed subscriber_table::subscribe(const service_key& key,
   const bool first = clients_.empty();
   const endpoint at(ip, who.udp_port);
   auto c = clients_.find(at);
-  const bool known = c != clients_.end() && c->second.clusters.contains(key);
+  const bool known = c != clients_.end() && c->second.services.contains(key);
   if (!known && counts_.subscriptions >= limits_.subscriptions_max) {
     return {subscription_outcome::too_many};
   }
@@ -52,7 +52,7 @@ subscriber_table::subscribed subscriber_table::subscribe(const service_key& key,
   is.agent = *agent;
   is.said = who;
   is.refreshed = now;
-  is.clusters[key] = who.clusters;
+  is.services[key] = {who.clusters, who.may_read};
   if (!known) {
     by_service_[key].insert(at);
     ++counts_.subscriptions;
@@ -83,7 +83,7 @@ std::vector<subscriber> subscriber_table::subscribers(const service_key& key) co
   if (found == by_service_.end()) return out;
   for (const auto& at : found->second) {
     const auto& c = clients_.at(at);
-    out.push_back(shown(c, c.clusters.at(key)));
+    out.push_back(shown(c, c.services.at(key).clusters));
   }
   return out;
 }
@@ -107,7 +107,7 @@ std::vector<service_key> subscriber_table::subscribed_by(std::string_view client
   std::vector<service_key> out;
   const auto c = find(client);
   if (c == clients_.end()) return out;
-  for (const auto& [key, clusters] : c->second.clusters) out.push_back(key);
+  for (const auto& [key, wanted] : c->second.services) out.push_back(key);
   return out;
 }
 
@@ -125,7 +125,7 @@ push_counts subscriber_table::counts() const {
 }
 
 void subscriber_table::forget(clients_by_address::iterator at) {
-  for (const auto& [key, clusters] : at->second.clusters) {
+  for (const auto& [key, wanted] : at->second.services) {
     const auto of_service = by_service_.find(key);
     of_service->second.erase(at->first);
     if (of_service->second.empty()) by_service_.erase(of_service);
@@ -159,8 +159,9 @@ std::vector<subscriber_table::receiver> subscriber_table::receivers(const servic
   out.reserve(found->second.size());
   for (const auto& at : found->second) {
     const auto& c = clients_.at(at);
-    if (!can_push_to(c.agent, switches_)) continue;
-    out.push_back({at, c.clusters.at(key), datagram_bytes_max(c.agent.kind)});
+    const auto& wanted = c.services.at(key);
+    if (!can_push_to(c.agent, switches_) || !wanted.is_permitted(key)) continue;
+    out.push_back({at, wanted.clusters, datagram_bytes_max(c.agent.kind)});
   }
   return out;
 }
@@ -203,7 +204,10 @@ std::optional<subscriber_table::repetition> subscriber_table::judge(const waitin
   if (c == clients_.end()) return std::nullopt;
   const auto p = c->second.unacked.find(w.reference);
   if (p == c->second.unacked.end()) return std::nullopt;
-  if (std::exchange(p->second.repeated, true)) {
+  const auto& key = p->second.service;
+  const auto wanted = c->second.services.find(key);
+  const bool is_revoked = wanted != c->second.services.end() && !wanted->second.is_permitted(key);
+  if (std::exchange(p->second.repeated, true) || is_revoked) {
     c->second.unacked.erase(p);
     ++counts_.failed;
     return std::nullopt;

@@ -58,7 +58,7 @@ class subscriber_table {
     std::string clusters;
     std::size_t bytes_max = 0;
   };
-  /// Who of the service's subscribers is pushed to as things are switched now.
+  /// Who of the service's subscribers is pushed to, by the current switches and permissions.
   [[nodiscard]] std::vector<receiver> receivers(const service_key& key) const;
 
   /// A push is about to leave; what was sent of the service before needs no acknowledgement any
@@ -86,12 +86,20 @@ class subscriber_table {
     time_point sent;
     bool repeated = false;
   };
+  struct subscription {
+    std::string clusters;
+    std::shared_ptr<const read_check> may_read;
+
+    [[nodiscard]] bool is_permitted(const service_key& key) const {
+      return !may_read || (*may_read)(key);
+    }
+  };
   struct known_client {
     endpoint at;
     push_agent agent;
     subscriber said;  ///< without clusters
     time_point refreshed;
-    std::map<service_key, std::string> clusters;
+    std::map<service_key, subscription> services;
     std::map<std::int64_t, pending> unacked;  ///< by reference
   };
   using clients_by_address = std::map<endpoint, known_client>;

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +13,9 @@
 #include "nacos/naming/service.hpp"
 
 namespace troupe::naming {
+
+/// Whether a subscriber may still read a service. Thread-safe and non-blocking.
+using read_check = std::function<bool(const service_key&)>;
 
 /// One client that polls lists of services, and where it hears pushes.
 struct subscriber {
@@ -21,6 +26,8 @@ struct subscriber {
   std::string clusters;  ///< what it asked for, byte for byte; "" is all
   /// Of a client that keeps one and hears over it; its port is 0.
   std::string connection;
+  /// Called before each UDP push; null without authentication.
+  std::shared_ptr<const read_check> may_read{};
 
   /// "ip:port", or "ip" with a connection.
   [[nodiscard]] std::string address() const {

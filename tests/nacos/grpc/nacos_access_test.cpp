@@ -1,4 +1,6 @@
 // Access control over gRPC, which follows the rules of the HTTP interface.
+#include <set>
+
 #include "nacos/grpc/requests/unary_call.hpp"
 #include "tests/http/secured_server.hpp"
 #include "tests/nacos/grpc/nacos_rig.hpp"
@@ -25,17 +27,40 @@ struct secured_rig : nacos_rig {
         web.send("POST", "/nacos/v1/auth/login", "username=nacos&password=secret", as_form);
     return json::parse(r.body)["accessToken"];
   }
+  void administer(const char* method, const std::string& target) {
+    REQUIRE(web.send(method, "/nacos/v1/auth/" + target + "&accessToken=" + token()).status == 200);
+  }
   /// Adds the user "dev", with the password "secret" and one permission.
   void add_user(const std::string& resource, const std::string& action) {
-    const auto add = [this, query = "?accessToken=" + token()](const std::string& what,
-                                                               const std::string& form) {
-      REQUIRE(web.send("POST", "/nacos/v1/auth/" + what + query, form, as_form).status == 200);
-    };
-    add("users", "username=dev&password=secret");
-    add("roles", "role=devs&username=dev");
-    add("permissions", "role=devs&resource=" + resource + "&action=" + action);
+    administer("POST", "users?username=dev&password=secret");
+    administer("POST", "roles?role=devs&username=dev");
+    administer("POST", "permissions?role=devs&resource=" + resource + "&action=" + action);
   }
 };
+
+/// Subscribes to the service and the configuration "a", and watches the names of both kinds.
+void subscribe_to_all(nacos_client& c) {
+  const json listened{
+      {"configListenContexts", json::array({{{"dataId", "a"}, {"group", "g"}, {"md5", ""}}})}};
+  const json pattern{{"groupKeyPattern", "public>>*>>*"}};
+  const std::pair<const char*, json> requests[] = {
+      {"SubscribeServiceRequest", {{"serviceName", "a"}, {"subscribe", true}}},
+      {"ConfigBatchListenRequest", listened},
+      {"NamingFuzzyWatchRequest", pattern},
+      {"ConfigFuzzyWatchRequest", pattern}};
+  for (const auto& [type, body] : requests) {
+    REQUIRE(json::parse(c.send(type, body.dump()).body)["success"] == true);
+  }
+}
+
+/// Acknowledges the waiting pushes, and adds their types to `types`. Skips liveness probes.
+void take_pushes(nacos_client& c, std::set<std::string>& types) {
+  while (c.was_told()) {
+    const auto m = c.link->next();
+    c.acknowledge(json::parse(m.body));
+    if (m.type != "ClientDetectionRequest") types.insert(m.type);
+  }
+}
 
 }  // namespace
 
@@ -147,6 +172,81 @@ TEST_CASE("each request needs permission for the resources that it reads or writ
     if (json::parse(c.send(type, body.dump()).body)["errorCode"] != 403) permitted += name + ' ';
   }
   CHECK(permitted == expected);
+}
+
+TEST_CASE("a connection receives no pushes while its user may not read") {
+  const std::string permission = "permissions?role=devs&resource=public:*:*&action=r";
+  const auto [method, revocation] = GENERATE_COPY(
+      table<const char*, std::string>({{"DELETE", permission},
+                                       {"DELETE", "roles?role=devs&username=dev"},
+                                       {"DELETE", "users?username=dev"},
+                                       {"PUT", "users?username=dev&newPassword=other"}}));
+  CAPTURE(revocation);
+  secured_rig rig;
+  rig.add_user("public:*:*", "r");
+  nacos_client dev(rig, "dev");
+  nacos_client admin(rig, "admin");
+  dev.headers = {{"username", "dev"}, {"password", "secret"}};
+  admin.headers = {{"accessToken", rig.token()}};
+  subscribe_to_all(dev);
+  subscribe_to_all(admin);
+  rig.administer(method, revocation);
+
+  std::set<std::string> to_admin;
+  std::set<std::string> to_dev;
+  const auto await_pushes = [&](const std::set<std::string>& types, std::size_t count) {
+    rig.pass_until([&] {
+      take_pushes(admin, to_admin);
+      take_pushes(dev, to_dev);
+      return types.size() == count;
+    });
+  };
+  json config{{"dataId", "a"}, {"group", "g"}, {"content", "1"}};
+  admin.ask("InstanceRequest",
+            {{"serviceName", "a"},
+             {"type", "registerInstance"},
+             {"instance", {{"ip", "127.0.0.1"}, {"port", 80}}}},
+            "InstanceResponse");
+  admin.ask("ConfigPublishRequest", config, "ConfigPublishResponse");
+  await_pushes(to_admin, 4);
+  // Rounds of pushes do not overlap, so a later push shows that the earlier rounds are complete.
+  to_admin.clear();
+  config["content"] = "2";
+  admin.ask("ConfigPublishRequest", config, "ConfigPublishResponse");
+  await_pushes(to_admin, 1);
+  CHECK(to_dev.empty());
+
+  if (revocation != permission) return;
+  rig.administer("POST", permission);
+  admin.ask("ConfigRemoveRequest", config, "ConfigRemoveResponse");
+  await_pushes(to_dev, 4);
+}
+
+TEST_CASE("a deleted user is not notified of a lock") {
+  secured_rig rig;
+  rig.add_user("public:*:*", "r");
+  auto& locks = rig.web.cluster->shown.groups.emplace_back();
+  locks.name = "nacos_lock";
+  locks.level = codec::group_level::third;
+  nacos_client dev(rig, "dev");
+  nacos_client admin(rig, "admin");
+  dev.headers = {{"username", "dev"}, {"password", "secret"}};
+  admin.headers = {{"accessToken", rig.token()}};
+  const auto acquire = [](nacos_client& c, const char* owner) {
+    const json lock{
+        {"key", "l"}, {"lockType", "REENTRANT"}, {"owner", owner}, {"waitTime", 99'000}};
+    const json request{{"lockOperationEnum", "ACQUIRE"}, {"lockInstance", lock}};
+    REQUIRE(c.ask("LockOperationRequest", request, "LockOperationResponse")["success"] == true);
+  };
+  acquire(admin, "holder");
+  acquire(dev, "a");
+  acquire(admin, "b");
+  rig.administer("DELETE", "users?username=dev");
+  // When the hold expires, all waiters are notified in the order of their names.
+  *rig.web.now_ms += 30'000;
+  rig.clients->locks_changed();
+  admin.next("LockNotificationRequest");
+  CHECK(dev.link->waiting() == 0);
 }
 
 }  // namespace nacos_access_test

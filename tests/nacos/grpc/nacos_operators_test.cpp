@@ -124,4 +124,33 @@ TEST_CASE("the connections of a node are listed, counted, and included in its me
   CHECK(test::has(s.rig.web.get("/metrics").body, "troupe_grpc_clients 2\n"));
 }
 
+TEST_CASE("every node reports a gRPC client as the client's own node does") {
+  const shop s;
+  const test::running_server other;
+  // Stands for the replica of the provider's instance.
+  REQUIRE(other.send("POST", "/nacos/v1/ns/instance?serviceName=cart&ip=127.0.0.3&port=80").body ==
+          "ok");
+  const auto address = "127.0.0.1:" + std::to_string(s.rig.web.port());
+  other.cluster->servers->put(raft::node_id{8}, {address, "0", raft::log_index{1}});
+  for (const std::string base : {"/nacos/v2/ns/client", "/nacos/v3/admin/ns/client"}) {
+    for (const auto* rest :
+         {"/list", "?clientId=provider", "?clientId=nobody", "/publish/list?clientId=provider",
+          "/subscribe/list?clientId=consumer", "/service/publisher/list?serviceName=cart",
+          "/service/subscriber/list?serviceName=cart",
+          "/service/subscriber/list?serviceName=cart&ip=127.0.0.8"}) {
+      CAPTURE(base, rest);
+      const auto own = s.rig.web.get(base + rest);
+      const auto asked = other.get(base + rest);
+      CHECK(asked.status == own.status);
+      CHECK(asked.body == own.body);
+      CHECK(asked.header("X-Troupe-Missing-Nodes") == own.header("X-Troupe-Missing-Nodes"));
+    }
+  }
+  CHECK(other.get("/nacos/v2/ns/client?clientId=provider&aggregation=false").status == 404);
+  other.cluster->servers->put(raft::node_id{9}, {"no address", "0", raft::log_index{2}});
+  for (const std::string rest : {"/list", "?clientId=nobody"}) {
+    CHECK(other.get("/nacos/v2/ns/client" + rest).header("X-Troupe-Missing-Nodes") == "no address");
+  }
+}
+
 }  // namespace nacos_operators_test

@@ -202,4 +202,27 @@ TEST_CASE("listeners are collected from all nodes, and nodes that fail are named
   CHECK(asked.get("/nacos" + of_a, as_server).header("X-Troupe-Missing-Nodes") == "no address");
 }
 
+TEST_CASE_METHOD(secured_server, "a waiting poll reports a change only if its user may still read",
+                 "[config][polls]") {
+  const auto [removed, status] = GENERATE(
+      table<std::string, int>({{"users?username=ann", 403},
+                               {"permissions?role=readers&resource=public:*:*&action=r", 403},
+                               {"users?username=bob", 200}}));
+  CAPTURE(removed);
+  add_user("ann", "readers", "public:*:*", "r");
+  add_user("bob", "others", "public:*:*", "r");
+  const auto admin = as("nacos");
+  auto c = server.connect();
+  c.write(poll_request(line("a", ""), patient + ("accessToken: " + token_of("ann") + "\r\n")));
+  REQUIRE(eventually([&] {
+    const auto listed = get(std::string(path) + "?group=g&dataId=a", admin);
+    return !nlohmann::json::parse(listed.body).at("lisentersGroupkeyStatus").empty();
+  }));
+  REQUIRE(send("DELETE", "/nacos/v1/auth/" + removed, admin).status == 200);
+  REQUIRE(form("POST", "/nacos/v1/cs/configs", "dataId=a&group=g&content=1", admin).body == "true");
+  const auto r = c.read_reply();
+  CHECK(static_cast<int>(r.status) == status);
+  CHECK((r.body == "a%02g%01\n") == (status == 200));
+}
+
 }  // namespace config_polls_test

@@ -1,4 +1,5 @@
 // Persistent instances over the v1 API, byte for byte as its clients read them.
+#include "tests/http/secured_server.hpp"
 #include "tests/nacos/http/naming_client.hpp"
 
 namespace naming_instances_test {
@@ -305,6 +306,7 @@ class recorded_subscriptions final : public naming::subscriptions {
     const std::lock_guard lock(mutex_);
     seen_ += key.namespace_id + ' ' + key.grouped() + ' ' + who.address() + ' ' + who.agent + ' ' +
              who.app + ' ' + who.clusters + '\n';
+    may_read_ = who.may_read;
     return naming::subscription_outcome::accepted;
   }
   std::vector<naming::subscriber> subscribers(const naming::service_key&) const override {
@@ -318,15 +320,43 @@ class recorded_subscriptions final : public naming::subscriptions {
     const std::lock_guard lock(mutex_);
     return seen_;
   }
+  /// For the latest subscriber.
+  bool may_read(const naming::service_key& key) {
+    const std::lock_guard lock(mutex_);
+    return !may_read_ || (*may_read_)(key);
+  }
 
   std::vector<naming::subscriber> listed;  ///< set before the server starts
 
  private:
   std::mutex mutex_;
   std::string seen_;
+  std::shared_ptr<const naming::read_check> may_read_;
 };
 
 }  // namespace
+
+TEST_CASE("a UDP subscription follows the permissions of its user") {
+  const auto seen = std::make_shared<recorded_subscriptions>();
+  http::naming_services services;
+  services.subscriptions = seen;
+  const auto auth = test::secured_server::settings();
+  const running_server s({}, services, auth);
+  const auto administer = [&](const char* method, const std::string& target) {
+    const test::http_headers as_server{{auth.identity_key, auth.identity_value}};
+    REQUIRE(s.send(method, "/nacos/v1/auth/" + target, {}, as_server).status == 200);
+  };
+  administer("POST", "users?username=ann&password=secret");
+  administer("POST", "roles?role=readers&username=ann");
+  administer("POST", "permissions?role=readers&resource=dev:g:naming/orders&action=r");
+  REQUIRE(s.get("/nacos/v1/ns/instance/list?serviceName=g@@orders&namespaceId=dev"
+                "&clientIP=127.0.0.9&udpPort=5000&username=ann&password=secret")
+              .status == 200);
+  CHECK(seen->may_read({"dev", "g", "orders"}));
+  CHECK_FALSE(seen->may_read({"dev", "g", "bills"}));
+  administer("DELETE", "users?username=ann");
+  CHECK_FALSE(seen->may_read({"dev", "g", "orders"}));
+}
 
 TEST_CASE("who polls with a port for pushes is subscribed") {
   const auto seen = std::make_shared<recorded_subscriptions>();

@@ -133,6 +133,23 @@ TEST_CASE("a push that is not acknowledged is repeated once, after 10 s, and the
   CHECK(counts.acked == 0);
 }
 
+TEST_CASE("a subscriber that may no longer read a service gets no push and no repetition") {
+  rig r;
+  bool is_permitted = true;
+  auto who = client_at(5000);
+  who.may_read =
+      std::make_shared<const read_check>([&](const service_key&) { return is_permitted; });
+  r.subscribe(orders, who);
+  r.subscribe(bills, client_at(5000));
+  CHECK(r.table.receivers(orders).size() == 1);
+  r.sent(orders, 5000, 1);
+  is_permitted = false;
+  CHECK(r.table.receivers(orders).empty());
+  CHECK(r.table.receivers(bills).size() == 1);
+  r.now += 10s;
+  CHECK(r.table.expire(r.now).empty());
+}
+
 TEST_CASE("what is acknowledged is not repeated, and its cost is counted") {
   rig r;
   r.subscribe(orders, client_at(5000));
