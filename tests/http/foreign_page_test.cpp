@@ -73,7 +73,7 @@ TEST_CASE("a foreign page cannot watch, subscribe or export with a GET", "[acces
     INFO(with.front().first);
     for (const auto* target :
          {"/kv/v1?watch=true", "/kv/v1?w%61tch=TRUE", "/admin/v1/groups/kv/content",
-          "/admin/v1/copies/a?part=0", "/nacos/v1/ns/instance/list?serviceName=a&udpPort=9",
+          "/nacos/v1/ns/instance/list?serviceName=a&udpPort=9",
           "/nacos/v2/ns/instance/list/?serviceName=a&port=9", "/nacos/v1/cs/configs?exportV2=true",
           "/nacos/v3/admin/cs/config/export"}) {
       INFO(target);
@@ -96,6 +96,10 @@ TEST_CASE("a node's own page and the address bar may watch", "[access]") {
   }
   r.headers = {{"Sec-Fetch-Site", "none"}};
   CHECK_FALSE(http::is_sent_by_foreign_page(r));
+  r.path = "/admin/v1/copies/a";
+  CHECK_FALSE(http::is_sent_by_foreign_page(r));
+  r.headers = {{"Sec-Fetch-Site", "cross-site"}};
+  CHECK(http::is_sent_by_foreign_page(r));
 }
 
 TEST_CASE("with the node's own port, only addresses and known host names pass", "[access]") {
