@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "durable/effect_options.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "raft/expected.hpp"
@@ -98,6 +99,7 @@ struct effect_definition {
   /// May block. Returns the encoded result, or a permanent failure: a rejection, a permanent_error
   /// or a result above value_bytes_max. Other exceptions pass through and call for a retry.
   std::function<encoded_outcome(std::string_view request, const attempt& current)> run{};
+  effect_options options{};
 };
 
 /// Immutable once app::definition() has returned it.
@@ -146,6 +148,7 @@ class context_backend {
   virtual void cancel_timer(std::string_view name) = 0;
   /// Returns an ID from the same sequence as request().
   virtual std::uint64_t effect(const effect_definition& effect, std::string request) = 0;
+  virtual void cancel_effect(std::uint64_t id) = 0;
   virtual void publish(std::string event) = 0;
   virtual void destroy() = 0;
 

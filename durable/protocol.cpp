@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -35,6 +36,28 @@ void fields(auto& f, codec::is<effect_done_command> auto& m) {
   f("key", m.key);
   f("failure", m.failure, as_error{});
   f("value", m.value, codec::as::binary{});
+  if (!final_part(f, m.is_rejection)) return;
+  f("is_rejection", m.is_rejection);
+  f.require(m.is_rejection, "is_rejection: must be left out if it is false");
+}
+
+void fields(auto& f, codec::is<control_command> auto& m) {
+  f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::cancel_timer)});
+  f("actor", m.actor);
+  f("timer", m.timer);
+}
+
+void fields(auto& f, codec::is<cancel_effect_command> auto& m) {
+  f("id", m.id);
+}
+
+void fields(auto& f, codec::is<resolve_all_command> auto& m) {
+  f("retry", m.retry);
+  f("actor", m.filter.actor);
+  f("name", m.filter.name);
+  f("reason", m.filter.reason, codec::as::text{error_message_bytes_max});
+  f("from", m.from);
+  f("until", m.until);
 }
 
 void fields(auto& f, codec::is<resolve_command> auto& m) {
@@ -109,6 +132,10 @@ void fields(auto& f, codec::is<batches_query> auto& m) {
   f("after", m.after, channel_position_list);
 }
 
+void fields(auto& f, codec::is<paused_query> auto& m) {
+  f("limit", m.limit, codec::as::limit{page_items_max});
+}
+
 void fields(auto& f, codec::is<published_event> auto& m) {
   f("value", m.value, codec::as::binary{});
   f("cursor", m.cursor);
@@ -127,6 +154,7 @@ void fields(auto& f, codec::is<actors_reply> auto& m) {
 }
 
 constexpr codec::as::list work_item_list{page_items_max, "item", as_listed_item{}};
+constexpr codec::as::tuple as_listed_backlog{15};
 
 void fields(auto& f, codec::is<inspect_reply> auto& m) {
   f("exists", m.exists);
@@ -134,6 +162,22 @@ void fields(auto& f, codec::is<inspect_reply> auto& m) {
   f("version", m.version);
   f("pending", m.pending, work_item_list);
   f("is_truncated", m.is_truncated);
+  if (!final_part(f, m.backlog.has_value())) return;
+  f("backlog", m.backlog, codec::as::optional{as_listed_backlog});
+  f.require(m.backlog.has_value(), "backlog: must be left out if there is none");
+}
+
+void fields(auto& f, codec::is<paused_reply> auto& m) {
+  f("actors", m.actors,
+    codec::as::list{pause_reasons.size() * page_items_max, "actor", as_listed_backlog});
+}
+
+void fields(auto& f, codec::is<control_reply> auto& m) {
+  f("count", m.count);
+  f("skipped", m.skipped);
+  f("next", m.next);
+  f("until", m.until);
+  f("has_more", m.has_more);
 }
 
 void fields(auto& f, codec::is<work_reply> auto& m) {
@@ -179,9 +223,9 @@ constexpr std::size_t command_header_bytes = 18;
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
 static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
-              static_cast<std::size_t>(operation::resync));
+              static_cast<std::size_t>(operation::resolve_all));
 static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
-              static_cast<std::size_t>(operation::read_batches));
+              static_cast<std::size_t>(operation::list_paused));
 
 /// Which alternative of `Variant` the bytes claim to be.
 template <class Variant>
@@ -228,6 +272,27 @@ raft::unexpected<error> malformed(std::string why) {
 std::optional<operation> operation_of(std::string_view request) {
   if (!command_alternative(request) && !query_alternative(request)) return std::nullopt;
   return static_cast<operation>(request[1]);
+}
+
+codec::group_level level_of(const shard_command& command) {
+  const auto is_new_kind = [](const channel_message& message) {
+    return message.item && message.item->kind > work_kind::effect;
+  };
+  const auto* const done = std::get_if<effect_done_command>(&command);
+  const auto* const batch = std::get_if<receive_command>(&command);
+  const bool is_new =
+      first_command + command.index() >= static_cast<std::size_t>(operation::control) ||
+      (done != nullptr && done->is_rejection) ||
+      (batch != nullptr && std::ranges::any_of(batch->messages, is_new_kind));
+  return is_new ? codec::group_level::level_3 : codec::group_level::third;
+}
+
+bool dead_letter_filter::matches(const work_item& letter) const {
+  const auto allows = [](const std::string& wanted, const std::string& value) {
+    return wanted.empty() || wanted == value;
+  };
+  return allows(actor.type, letter.actor.type) && allows(actor.key, letter.actor.key) &&
+         allows(name, letter.name) && letter.reason.message.find(reason) != std::string::npos;
 }
 
 void set_stamp(std::string& command, const leader_stamp& stamp) {
@@ -302,9 +367,14 @@ bool has_update(const poll_query& query, const poll_reply& reply) {
 }
 
 std::string_view name_of(work_kind kind) {
-  constexpr std::array<std::string_view, 5> names{"message", "request", "response", "timer",
-                                                  "effect"};
+  constexpr std::array<std::string_view, 7> names{"message", "request", "response", "timer",
+                                                  "effect",  "charge",  "refund"};
   return names.at(static_cast<std::size_t>(kind));
+}
+
+std::string_view name_of(pause_reason reason) {
+  constexpr std::array<std::string_view, 4> names{"", "operator", "own_sends", "shard_full"};
+  return names.at(static_cast<std::size_t>(reason));
 }
 
 error as_final(error failure) {
@@ -371,6 +441,8 @@ template std::string encode_reply(const receive_reply&);
 template std::string encode_reply(const acknowledge_reply&);
 template std::string encode_reply(const channels_reply&);
 template std::string encode_reply(const batches_reply&);
+template std::string encode_reply(const paused_reply&);
+template std::string encode_reply(const control_reply&);
 template raft::expected<call_reply, error> decode_reply(std::string_view);
 template raft::expected<poll_reply, error> decode_reply(std::string_view);
 template raft::expected<shard_status, error> decode_reply(std::string_view);
@@ -381,5 +453,7 @@ template raft::expected<receive_reply, error> decode_reply(std::string_view);
 template raft::expected<acknowledge_reply, error> decode_reply(std::string_view);
 template raft::expected<channels_reply, error> decode_reply(std::string_view);
 template raft::expected<batches_reply, error> decode_reply(std::string_view);
+template raft::expected<paused_reply, error> decode_reply(std::string_view);
+template raft::expected<control_reply, error> decode_reply(std::string_view);
 
 }  // namespace troupe::durable

@@ -5,6 +5,7 @@
 // handler's rejection is recorded, so it travels inside a successful result, in call_reply.
 #pragma once
 
+#include <array>
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "codec/group_level.hpp"
 #include "raft/expected.hpp"
 #include "troupe/error.hpp"
 
@@ -37,6 +39,9 @@ enum class operation : std::uint8_t {
   hold = 11,
   release = 12,
   resync = 13,
+  control = 14,
+  cancel_effect = 15,
+  resolve_all = 16,
   // Queries of clients.
   query = 64,
   poll = 65,
@@ -49,6 +54,7 @@ enum class operation : std::uint8_t {
   list_dead_letters = 71,
   list_channels = 72,
   read_batches = 73,
+  list_paused = 74,
 };
 
 /// Nullopt if the bytes do not start like a request. Does not validate the rest.
@@ -129,7 +135,11 @@ enum class work_kind : std::uint8_t {
   request = 1,
   response = 2,
   timer = 3,
-  effect = 4
+  effect = 4,
+  // Only between shards: `id` bytes of the messages of `actor` have entered or left the inboxes of
+  // the shard that sends this.
+  charge = 5,
+  refund = 6,
 };
 std::string_view name_of(work_kind kind);
 
@@ -216,6 +226,8 @@ struct effect_done_command {
   std::string key{};  ///< work_item::effect_key, because IDs repeat after a restore
   error failure{};
   std::string value{};
+  /// `failure` is the effect handler's own result, not the end of its retries. Needs level 3.
+  bool is_rejection = false;
 };
 /// Retries or drops a dead letter. Error: invalid_argument, if it is unknown or cannot be retried.
 struct resolve_command {
@@ -238,10 +250,60 @@ struct resync_command {
   std::uint32_t to = 0;
 };
 
+// The following commands need level 3. The reply to each is a control_reply.
+
+/// The values are in the log: never renumber them.
+enum class actor_action : std::uint8_t {
+  /// Calls get `overloaded`, and other work waits in the inbox. Queries still run.
+  pause = 0,
+  /// Ends any pause. An actor that was paused for its own sends may send as much again. Without an
+  /// actor: every actor that the shard paused tries its next handler again.
+  resume = 1,
+  /// Removes what is in the inbox now. A requester gets an error for each request or response.
+  purge = 2,
+  /// Deletes the state, tables, timers and inbox, and ends a pause. Pending effects continue.
+  erase = 3,
+  cancel_timer = 4,
+};
+
+/// Error: invalid_argument, for an unknown type or timer, or an actor of another shard.
+struct control_command {
+  actor_action action = actor_action::pause;
+  actor_address actor{};
+  std::string timer{};  ///< for cancel_timer
+};
+/// Ends a pending effect; its actor gets `outcome_unknown`. Error: invalid_argument if it has
+/// ended.
+struct cancel_effect_command {
+  std::uint64_t id = 0;
+};
+
+/// An empty field matches every dead letter.
+struct dead_letter_filter {
+  actor_address actor{};
+  std::string name{};    ///< of the handler or effect
+  std::string reason{};  ///< part of the error message
+
+  [[nodiscard]] bool matches(const work_item& letter) const;
+};
+/// Retries or drops the matching dead letters with IDs from `from` and below `until`, as far as the
+/// entry's budget lasts. While the reply has_more, repeat it with the reply's `next` and `until`.
+/// Error: overloaded.
+struct resolve_all_command {
+  bool retry = false;
+  dead_letter_filter filter{};
+  std::uint64_t from = 0;
+  std::uint64_t until = 0;  ///< 0: all that exist now, but not those that fail again
+};
+
 using shard_command =
     std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
                  resolve_command, reset_time_command, start_command, receive_command,
-                 acknowledge_command, hold_command, release_command, resync_command>;
+                 acknowledge_command, hold_command, release_command, resync_command,
+                 control_command, cancel_effect_command, resolve_all_command>;
+
+/// The lowest feature level at which a shard applies the command.
+codec::group_level level_of(const shard_command& command);
 
 // Queries.
 
@@ -295,9 +357,15 @@ struct batches_query {
   std::vector<channel_position> after{};
 };
 
+/// The actors that have been paused longest: up to `limit` for each reason. Send it only if the
+/// status counts some, because a node below level 3 does not know it. Reply: paused_reply.
+struct paused_query {
+  std::uint32_t limit = 100;
+};
+
 using shard_query =
     std::variant<actor_query, poll_query, schema_query, status_query, actors_query, inspect_query,
-                 effects_query, dead_letters_query, channels_query, batches_query>;
+                 effects_query, dead_letters_query, channels_query, batches_query, paused_query>;
 
 // Replies.
 
@@ -334,6 +402,62 @@ struct queue_size {
 
 inline constexpr std::uint64_t never_ms = UINT64_MAX;
 
+/// The values are stored: never renumber them.
+enum class pause_reason : std::uint8_t {
+  none = 0,
+  by_operator = 1,
+  own_sends = 2,   ///< its next handler sends more, and too many of its sends are waiting
+  shard_full = 3,  ///< its next handler adds work, and the shard holds too much
+};
+inline constexpr std::array pause_reasons{pause_reason::by_operator, pause_reason::own_sends,
+                                          pause_reason::shard_full};
+/// "operator", "own_sends" or "shard_full"; empty for none.
+std::string_view name_of(pause_reason reason);
+
+/// The work that waits for one actor or because of it. An actor without any has no such row.
+struct backlog {
+  actor_address actor{};
+  queue_size inbox{};
+  std::uint64_t first = 0;       ///< the number of the inbox's first item
+  std::uint64_t purged_to = 0;   ///< an operator has purged the items below this number
+  std::uint64_t deleted_to = 0;  ///< likewise, by deleting the actor
+  std::uint64_t turn = 0;        ///< its number in the queue of turns; 0 if it is not queued
+  /// Of its messages and requests that are not handled yet, and of the responses in its inbox.
+  std::uint64_t message_bytes = 0;
+  std::uint64_t effect_bytes = 0;  ///< of its pending effects
+  std::uint64_t awaited = 0;       ///< requests and effects whose result it has not handled yet
+  std::uint64_t destroyed_id = 0;  ///< it was destroyed after it had issued the IDs below this
+  pause_reason pause = pause_reason::none;
+  std::uint64_t paused_position = 0;  ///< shard_status::position when the pause began
+  std::uint64_t paused_ms = 0;
+};
+
+/// The actors that are paused for one reason. The other fields are those of the longest pause.
+struct paused_actors {
+  std::uint64_t count = 0;
+  std::uint64_t position = 0;
+  std::uint64_t since_ms = 0;  ///< 0 if there is none
+};
+
+/// All backlogs of a shard.
+struct backlog_totals {
+  std::uint64_t rows = 0;
+  queue_size inboxes{};           ///< also counted in shard_status::messages
+  std::uint64_t items_added = 0;  ///< to inboxes, over the shard's life
+  std::uint64_t first_turn = 1;
+  std::uint64_t next_turn = 1;
+  std::array<paused_actors, pause_reasons.size()> pauses{};
+  std::uint64_t retry_position = 0;  ///< actors that the shard paused before it try again
+  /// Results of effects that wait for the active version's schema; also counted as messages.
+  std::uint64_t undeclared_results = 0;
+  bool has_deliveries = false;
+
+  paused_actors& paused(pause_reason why) { return pauses.at(static_cast<std::size_t>(why) - 1); }
+  [[nodiscard]] const paused_actors& paused(pause_reason why) const {
+    return pauses.at(static_cast<std::size_t>(why) - 1);
+  }
+};
+
 struct shard_status {
   std::uint64_t position = 1;  ///< rises with every entry that writes
   std::uint64_t now_ms = 0;    ///< the highest stamp
@@ -343,7 +467,7 @@ struct shard_status {
   std::uint64_t next_tick_ms = never_ms;  ///< no timer or row is due earlier
   std::uint64_t next_id = 1;              ///< of requests, timers, effects and dead letters
   std::uint64_t last_effect_id = 0;
-  std::uint64_t oldest_message_ms = 0;  ///< when the oldest queued message was sent; 0 if none
+  std::uint64_t oldest_message_ms = 0;  ///< since when a deliver_command has had work; 0 if none
   std::uint64_t actors = 0;
   std::uint64_t timers = 0;
   std::uint64_t lanes = 0;
@@ -366,6 +490,15 @@ struct shard_status {
   std::uint64_t last_gap_ms = 0;
   std::uint32_t last_gap_from = 0;
 
+  // The rest keeps its defaults until an entry is applied at level 3.
+  codec::group_level level = codec::group_level::third;  ///< of the last entry
+  backlog_totals backlogs{};
+
+  [[nodiscard]] bool has_level_3() const { return level >= codec::group_level::level_3; }
+  /// Whether a deliver_command would have work.
+  [[nodiscard]] bool has_deliveries() const {
+    return has_level_3() ? backlogs.has_deliveries : messages.count > 0;
+  }
   /// Whether the shard was restored from another cluster and has not been started.
   [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {
     return position > 1 && origin != own_origin;
@@ -381,9 +514,24 @@ struct inspect_reply {
   bool exists = false;
   std::string state{};
   std::uint32_t version = 0;  ///< that stored the state
-  /// Its timers, the queued messages from and to it, and its effects: at most page_items_max.
+  /// Its timers, the queued messages to and from it, and its effects: at most page_items_max.
   std::vector<work_item> pending{};
   bool is_truncated = false;
+  std::optional<durable::backlog> backlog{};
+};
+
+struct paused_reply {
+  std::vector<backlog> actors{};  ///< by reason, then the longest pause first
+};
+
+struct control_reply {
+  /// The items that were purged or deleted, or the dead letters that were retried or dropped.
+  std::uint64_t count = 0;
+  // Only for a resolve_all_command.
+  std::uint64_t skipped = 0;  ///< they match, but cannot be retried
+  std::uint64_t next = 0;
+  std::uint64_t until = 0;
+  bool has_more = false;
 };
 
 struct work_reply {

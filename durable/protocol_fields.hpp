@@ -80,6 +80,15 @@ void fields(auto& f, codec::is<shard_place> auto& m) {
 bool final_place(codec::field_writer& w, const shard_place& place);
 bool final_place(codec::field_reader& r, shard_place& place);
 
+/// Starts a last part of a record that is written only if `is_needed`. Returns whether it is
+/// present.
+inline bool final_part(codec::field_writer& /*w*/, bool is_needed) {
+  return is_needed;
+}
+inline bool final_part(codec::field_reader& r, bool /*is_needed*/) {
+  return r.bytes_left() > 0;
+}
+
 inline constexpr codec::as::at_most as_shard_index{shard_count_max - 1};
 
 /// The rule for a set of shards: one bit each, lowest first, without the zero bytes at the end.
@@ -110,8 +119,47 @@ void fields_before_place(auto& f, codec::is<shard_status> auto& m) {
   f("dead_letters_dropped", m.dead_letters_dropped);
 }
 
+void fields(auto& f, codec::is<backlog> auto& m) {
+  f("actor", m.actor);
+  f("inbox", m.inbox);
+  f("first", m.first);
+  f("purged_to", m.purged_to);
+  f("deleted_to", m.deleted_to);
+  f("turn", m.turn);
+  f("message_bytes", m.message_bytes);
+  f("effect_bytes", m.effect_bytes);
+  f("awaited", m.awaited);
+  f("destroyed_id", m.destroyed_id);
+  f("pause", m.pause, codec::as::at_most{pause_reasons.size()});
+  f("paused_position", m.paused_position);
+  f("paused_ms", m.paused_ms);
+}
+
+void fields(auto& f, codec::is<backlog_totals> auto& m) {
+  f("backlog rows", m.rows);
+  f("inboxes", m.inboxes);
+  f("items_added", m.items_added);
+  f("first_turn", m.first_turn);
+  f("next_turn", m.next_turn);
+  for (auto& paused : m.pauses) {
+    f("paused count", paused.count);
+    f("paused position", paused.position);
+    f("paused since_ms", paused.since_ms);
+  }
+  f("retry_position", m.retry_position);
+  f("undeclared_results", m.undeclared_results);
+  f("has_deliveries", m.has_deliveries);
+}
+
+void fields_of_level_3(auto& f, codec::is<shard_status> auto& m) {
+  f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
+  f.require(m.has_level_3(), "level: must be left out if it is below 3");
+  f("backlogs", m.backlogs);
+}
+
 void fields_from_place(auto& f, codec::is<shard_status> auto& m) {
-  if (!final_place(f, m.place)) return;
+  if (!final_part(f, m.place.count > 1 || m.has_level_3())) return;
+  f("place", m.place);
   f("outgoing", m.outgoing);
   f("oldest_outgoing_ms", m.oldest_outgoing_ms);
   f("outgoing_added", m.outgoing_added);
@@ -120,6 +168,8 @@ void fields_from_place(auto& f, codec::is<shard_status> auto& m) {
   f("gaps", m.gaps);
   f("last_gap_ms", m.last_gap_ms);
   f("last_gap_from", m.last_gap_from, as_shard_index);
+  if (final_part(f, m.has_level_3())) return fields_of_level_3(f, m);
+  f.require(m.place.count > 1, "shard count: must be left out if it is 1");
 }
 
 void fields(auto& f, codec::is<shard_status> auto& m) {
@@ -128,7 +178,7 @@ void fields(auto& f, codec::is<shard_status> auto& m) {
 }
 
 void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
-  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::effect)});
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::refund)});
   f("id", m.id);
   f("time_ms", m.time_ms);
   f("actor", m.actor);

@@ -40,6 +40,14 @@ void add_status(shard_status& total, const shard_status& one) {
     (total.*queue).count += (one.*queue).count;
     (total.*queue).bytes += (one.*queue).bytes;
   }
+  total.backlogs.inboxes.count += one.backlogs.inboxes.count;
+  total.backlogs.inboxes.bytes += one.backlogs.inboxes.bytes;
+  total.backlogs.undeclared_results += one.backlogs.undeclared_results;
+  for (const auto reason : pause_reasons) {
+    auto& paused = total.backlogs.paused(reason);
+    paused.count += one.backlogs.paused(reason).count;
+    paused.since_ms = earlier_of(paused.since_ms, one.backlogs.paused(reason).since_ms);
+  }
   total.now_ms = std::max(total.now_ms, one.now_ms);
   total.next_tick_ms = std::min(total.next_tick_ms, one.next_tick_ms);
   total.oldest_message_ms = earlier_of(total.oldest_message_ms, one.oldest_message_ms);

@@ -109,6 +109,10 @@ class context {
     return start_effect(durable::type_of<Request>(), &request);
   }
 
+  /// Ends a pending effect of this actor: no further attempt starts, but one may be running or have
+  /// run. The effect's response is the error outcome_unknown. Does nothing if the effect has ended.
+  void cancel_effect(request_id id) { backend_.cancel_effect(id); }
+
   /// Sends an event to this actor's watchers. Its type must be the actor's `event`.
   template <class Event>
   void publish(const Event& event) {

@@ -130,6 +130,13 @@ void app_host::fetch_schema(std::uint32_t shard, std::function<void(error)> done
 
 void app_host::propose(std::uint32_t shard, const shard_command& command,
                        const propose_options& options, completion done) {
+  // An older replica would reject it with another text, which looks like a faulty processor.
+  if (level_of(command) > std::max(node_.facts->nodes->agreed(), codec::group_level::third)) {
+    return done(raft::unexpected(error{error_code::refused,
+                                       "this operation needs feature level 3. Upgrade every node, "
+                                       "and start it without --level-max",
+                                       {}}));
+  }
   node_.propose(groups_.at(shard), raft::bytes(encode(command)), options, std::move(done));
 }
 

@@ -1,5 +1,6 @@
 #include "durable/host/app_shard.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/logging.hpp"
@@ -55,6 +56,7 @@ void app_shard::committed(const commit_summary& summary) {
   observe(summary.status, summary.is_reloaded);
   polls().committed(summary);
   log_failures(summary);
+  log_warnings(summary);
   for (const auto& handled : summary.handlers) {
     if (!handled.trace.empty() && view().is_leading) log_traced_handler(app()->name, handled);
   }
@@ -75,6 +77,27 @@ void app_shard::log_failures(const commit_summary& summary) const {
   if (const auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
     actors::log_error("app {} cannot run: {}", group_name(), conflict.message);
   }
+}
+
+/// At most one line in ten seconds, because a flood repeats them for every message.
+void app_shard::log_warnings(const commit_summary& summary) {
+  const auto warned = std::ranges::find_if(
+      summary.handlers, [](const handler_report& handled) { return !handled.warning.empty(); });
+  if (summary.paused.empty() && warned == summary.handlers.end()) return;
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_warning_) return;
+  next_warning_ = now + std::chrono::seconds{10};
+  if (warned != summary.handlers.end()) {
+    actors::log_warning("app {}: handler {}.{} {}", group_name(), warned->actor.type, warned->name,
+                        warned->warning);
+  }
+  if (summary.paused.empty()) return;
+  const auto& paused = summary.paused.front();
+  actors::log_warning(
+      "app {}: actor {}/{} is paused until {}; if this lasts, run: troupectl doctor", group_name(),
+      paused.actor.type, paused.actor.key,
+      paused.pause == pause_reason::own_sends ? "fewer of its messages and effects are waiting"
+                                              : "the shard holds less work");
 }
 
 void app_shard::attempted(const effect_attempt& effect, const attempt_result& outcome) {

@@ -50,12 +50,14 @@ class app_shard final : public shard_host {
 
   void committed(const commit_summary& summary);
   void log_failures(const commit_summary& summary) const;
+  void log_warnings(const commit_summary& summary);
   void attempted(const effect_attempt& effect, const attempt_result& outcome) override;
 
   const std::uint32_t index_;
   const std::function<void(app_shard&)> stopped_;
   hosted_shard shard_{*this};
   std::atomic<bool> is_declared_{false};
+  std::chrono::steady_clock::time_point next_warning_;
   mutable std::mutex mutex_;
   app_counters counters_;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "durable/app_definition.hpp"
+#include "durable/shard/backlogs.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -116,7 +117,7 @@ bool is_well_formed(const receive_command& batch, const shard_place& place) {
   const auto is_valid = [&](const channel_message& message) {
     if (message.sequence <= std::exchange(last, message.sequence)) return false;
     const auto& item = message.item;
-    return !item || (item->kind <= work_kind::response &&
+    return !item || (item->kind != work_kind::timer && item->kind != work_kind::effect &&
                      check_key("", item->actor.key).code == error_code::ok &&
                      shard_of(item->actor.type, item->actor.key, place.count) == place.index);
   };
@@ -131,6 +132,7 @@ channel load_channel(const state_view& view, std::uint32_t peer) {
 }
 
 void add_outgoing(shard_write& w, std::uint32_t to, std::optional<work_item> item) {
+  if (item && item->kind < work_kind::response) charge(w, *item);
   const auto row = load_channel(w.batch, to);
   enqueue(w, row, next_sequence(row, w.record), std::move(item));
 }
@@ -156,6 +158,7 @@ bool delete_received(shard_write& w, std::span<const channel_position> received)
          head = next_outgoing(w.batch, row, row.acknowledged)) {
       w.batch.erase(outgoing_key(peer, head->sequence));
       row.acknowledged = head->sequence;
+      if (head->item && head->item->kind < work_kind::response) refund(w, *head->item);
       remove_from(row.queued, queued_size(*head));
       remove_from(status.outgoing, queued_size(*head));
       bytes += queued_size(*head);
@@ -201,9 +204,11 @@ error check_batch(const shard_write& w, const receive_command& batch, std::uint6
   // Responses are exempt from the limit, so a sender that takes none must be slowed down. The shard
   // with the shorter queue always accepts, so two shards never wait for each other.
   const auto queued_bytes = load_channel(w.batch, batch.from.index).queued.bytes;
-  if (queued_bytes > std::max(2 * w.limits.message_bytes_hard, batch.queued_bytes)) {
+  const auto limit = 2 * (w.has_level_3() ? w.limits.work_bytes_hard : w.limits.message_bytes_hard);
+  if (queued_bytes > std::max(limit, batch.queued_bytes)) {
     return later("the sender must first receive the messages that are queued for it");
   }
+  if (!has_inbox_space(w)) return later("the shard's inboxes are full");
   return {};
 }
 

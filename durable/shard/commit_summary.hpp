@@ -23,6 +23,7 @@ struct handler_report {
   std::string exception{};     ///< if it failed
   std::string trace{};         ///< the link of what it handled; see trace_link.hpp
   std::uint64_t span = 0;      ///< its own, if it has a link
+  std::string warning{};       ///< a likely mistake in a handler that returned
 };
 
 struct commit_summary {
@@ -32,6 +33,7 @@ struct commit_summary {
   std::vector<handler_report> handlers{};  ///< in order; also when a node replays its log
   std::uint64_t dead_letters_added = 0;
   std::uint64_t dead_letters_dropped = 0;
+  std::vector<backlog> paused{};  ///< the actors that the shard itself has paused
 };
 
 }  // namespace troupe::durable

@@ -25,7 +25,7 @@ attempt_result run_attempt(const app_definition& app, const effect_attempt& effe
   if (definition == nullptr) return retry("this node's program has no effect " + effect.name);
   try {
     auto outcome = definition->run(effect.request, current);
-    if (!outcome) return {.failure = as_final(std::move(outcome).error())};
+    if (!outcome) return {.failure = as_final(std::move(outcome).error()), .is_rejection = true};
     return {.value = *std::move(outcome)};
   } catch (const std::exception& e) {
     return retry(e.what());
@@ -187,10 +187,10 @@ void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   const auto entries = [](std::uint64_t total, std::uint64_t each) {
     return (total + each - 1) / each;
   };
+  const auto wanted = std::max(entries(status_->messages.count, limits.entry_handlers_max),
+                               entries(status_->messages.bytes, limits.entry_message_bytes_max));
   const auto delivers =
-      std::min(std::max(entries(status_->messages.count, limits.entry_handlers_max),
-                        entries(status_->messages.bytes, limits.entry_message_bytes_max)),
-               delivers_in_flight_max);
+      status_->has_deliveries() ? std::clamp<std::uint64_t>(wanted, 1, delivers_in_flight_max) : 0;
   for (auto sent = count(purpose::deliver); sent < delivers; ++sent) {
     send(out, {purpose::deliver}, encode(deliver_command{}));
   }
@@ -209,7 +209,8 @@ void driver::propose_results(driver_output& out) {
     const auto& outcome = *effect.outcome;
     auto failure = outcome.failure.code == error_code::ok ? error{} : as_final(outcome.failure);
     send(out, {purpose::effect_done, id},
-         encode(effect_done_command{id, effect.key, std::move(failure), outcome.value}));
+         encode(effect_done_command{id, effect.key, std::move(failure), outcome.value,
+                                    outcome.is_rejection && status_->has_level_3()}));
   }
 }
 

@@ -52,6 +52,7 @@ struct attempt_result {
   bool should_retry = false;
   error failure{};
   std::string value{};
+  bool is_rejection = false;  ///< `failure` is the handler's own result
 };
 
 /// Calls the effect's handler, which may block, and classifies its result. Does not throw.

@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "codec/checksum.hpp"
+#include "durable/shard/backlogs.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/timer_table.hpp"
 
@@ -69,13 +70,17 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
 
 bool handler_run::commit(shard_write& w, outbox& messages) {
   if (state_.empty()) return false;
-  w.record.status.next_id = next_id_;
-  for (auto& message : messages_) messages.push(std::move(message));
+  const bool has_issued_ids = std::exchange(w.record.status.next_id, next_id_) != next_id_;
+  for (auto& message : messages_) {
+    if (message.kind == work_kind::request) expect_result(w, actor_);
+    messages.push(std::move(message));
+  }
   for (const auto& pending : effects_) add_effect(w, pending);
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
 
   const bool exists = record_.revision != 0;
-  if (is_destroyed_) {
+  if (is_destroyed_ || stays_destroyed_) {
+    if (is_destroyed_ || has_issued_ids) mark_destroyed(w, actor_);
     commit_destruction(w);
     return exists || !events_.empty();
   }
@@ -222,6 +227,20 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));
   return new_id();
+}
+
+void handler_run::cancel_effect(std::uint64_t id) {
+  if (!scope_.shard.status.has_level_3()) {
+    throw handler_failure(error_code::refused,
+                          "cancel_effect needs feature level 3. Upgrade every node, and start it "
+                          "without --level-max");
+  }
+  charge(row_overhead_bytes);
+  cancelled_.push_back(id);
+}
+
+bool handler_run::sets_timers() const {
+  return std::ranges::any_of(timers_, [](const auto& one) { return one.second.next.has_value(); });
 }
 
 void handler_run::publish(std::string event) {

@@ -44,12 +44,22 @@ class handler_run final : public context_backend {
                     handler_input input);
   /// Writes what the handler did. Returns whether the actor's revision changed.
   bool commit(shard_write& w, outbox& messages);
+  /// Before commit(), for an actor that was destroyed earlier: it must not be stored again.
+  void keep_destroyed() { stays_destroyed_ = true; }
+  /// Deletes the actor's state, tables and timers. Part of commit() after destroy().
+  void commit_destruction(shard_write& w);
 
   [[nodiscard]] std::uint64_t revision() const { return record_.revision; }
   [[nodiscard]] std::uint64_t written_bytes() const { return written_bytes_; }
   /// Until commit().
   [[nodiscard]] const std::vector<work_item>& messages() const { return messages_; }
   [[nodiscard]] std::uint64_t effect_bytes() const { return effect_bytes_; }
+  [[nodiscard]] bool sets_timers() const;
+  /// The IDs that it passed to cancel_effect(), which may be anything.
+  [[nodiscard]] const std::vector<std::uint64_t>& cancelled() const { return cancelled_; }
+  /// For the log; empty if there is none.
+  [[nodiscard]] const std::string& warning() const { return warning_; }
+  [[nodiscard]] const actor_address& actor() const { return actor_; }
 
   [[nodiscard]] const std::string& key() const override { return actor_.key; }
   [[nodiscard]] std::int64_t now_ms() const override;
@@ -64,6 +74,7 @@ class handler_run final : public context_backend {
                  std::string message) override;
   void cancel_timer(std::string_view name) override;
   std::uint64_t effect(const effect_definition& effect, std::string request) override;
+  void cancel_effect(std::uint64_t id) override;
   void publish(std::string event) override;
   void destroy() override { is_destroyed_ = true; }
   [[nodiscard]] std::optional<std::string> get_row(std::string_view table,
@@ -86,7 +97,6 @@ class handler_run final : public context_backend {
   void post(work_item message);
   void change_timer(std::string_view name, std::optional<work_item> next);
   void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);
-  void commit_destruction(shard_write& w);
   void commit_rows_and_timers(shard_write& w);
 
   const run_scope& scope_;
@@ -103,8 +113,11 @@ class handler_run final : public context_backend {
 
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
   bool is_destroyed_ = false;
+  bool stays_destroyed_ = false;
   std::vector<work_item> messages_;
   std::vector<work_item> effects_;
+  std::vector<std::uint64_t> cancelled_;
+  std::string warning_;
   std::vector<std::string> events_;
   std::map<std::string, timer_change, std::less<>> timers_;
   /// By table and row key, in the order of the stored rows. Nullopt: erased.

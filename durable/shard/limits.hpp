@@ -16,17 +16,24 @@ struct shard_limits {
   std::uint64_t entry_message_bytes_max = mib;
   std::uint64_t entry_written_bytes_max = 16 * mib;
   std::uint64_t tick_rows_max = 4096;
+  std::uint64_t turn_items_max = 16;  ///< from one inbox, before the next actor's turn
 
   // One handler or actor. Above these, the handler fails with too_large.
   std::uint64_t handler_bytes_max = 4 * mib;
   std::uint64_t actor_timers_max = 10'000;
 
-  // Above a soft limit, a call that adds to the queue gets overloaded. Above a hard limit, any
-  // other handler that adds to it fails. Messages have one queue for each destination shard.
+  // The waiting sends of one actor. Above a soft limit, its calls that add to them get overloaded.
+  // Above a hard limit, it is paused before any other handler that does. The soft limit for
+  // messages also applies to the receiver's inbox. For level 2, see admission.hpp.
   std::uint64_t message_bytes_soft = 8 * mib;
   std::uint64_t message_bytes_hard = 32 * mib;
   std::uint64_t effect_bytes_soft = 64 * mib;
   std::uint64_t effect_bytes_hard = 128 * mib;
+  /// Above it, a call that adds to the messages for that other shard gets overloaded.
+  std::uint64_t channel_bytes_soft = 64 * mib;
+  // The same for all the messages and effects that wait in the shard.
+  std::uint64_t work_bytes_soft = 512 * mib;
+  std::uint64_t work_bytes_hard = 1024 * mib;
 
   // Above these, the oldest are dropped.
   std::uint64_t event_bytes_max = 16 * mib;

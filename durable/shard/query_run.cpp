@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "durable/shard/backlogs.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
@@ -70,11 +71,13 @@ class query_run {
     auto record = load_actor(scope_.view, scope_.shard, query.actor);
     inspect_reply out{record.revision != 0, std::move(record.state), record.version};
     std::uint64_t bytes = 0;
-    const auto collect = [&](std::string_view prefix, std::string_view from) {
+    const auto collect = [&](std::string_view prefix, std::string_view from, bool is_sent = false) {
       std::uint64_t rows = 0;
       scope_.view.scan(prefix, from, [&](std::string_view key, std::string_view value) {
         auto item = item_in_row(key, value);
-        const bool is_own = item.actor == query.actor || item.sender == query.actor;
+        // Charges, refunds and the places of due timers have no handler, and are not shown.
+        const bool is_own = !item.name.empty() &&
+                            (item.actor == query.actor ? !is_sent : item.sender == query.actor);
         const bool is_full = out.pending.size() == page_items_max || bytes > page_bytes_max;
         if (++rows > inspected_rows_max || (is_own && is_full)) {
           out.is_truncated = true;
@@ -88,6 +91,11 @@ class query_run {
     };
     collect(row_key(row_kind::timer, query.actor), {});
     collect(row_key(row_kind::message), row_key(row_kind::message, scope_.shard.first_message));
+    out.backlog = find_backlog(scope_.view, query.actor);
+    if (out.backlog) {
+      collect(row_key(row_kind::inbox, query.actor), first_inbox_key(*out.backlog));
+      if (out.backlog->message_bytes > 0) collect(row_key(row_kind::inbox), {}, true);
+    }
     collect(row_key(row_kind::outgoing), {});
     collect(row_key(row_kind::effect), {});
     return reply::ok(encode_reply(out));
@@ -109,6 +117,17 @@ class query_run {
   reply operator()(const batches_query& query) const {
     return reply::ok(
         encode_reply(read_batches(scope_.view, scope_.shard.status, scope_.limits, query)));
+  }
+
+  reply operator()(const paused_query& query) const {
+    paused_reply out;
+    for (const auto reason : pause_reasons) {
+      for (const auto& actor :
+           longest_paused(scope_.view, scope_.shard.status, reason, query.limit)) {
+        out.actors.push_back(get_row<backlog>(scope_.view, row_key(row_kind::backlog, actor)));
+      }
+    }
+    return reply::ok(encode_reply(out));
   }
 
  private:

@@ -18,6 +18,7 @@ namespace troupe::durable {
 /// The first byte of a key.
 enum class row_kind : char {
   actor = 'a',
+  backlog = 'b',
   lane = 'c',
   timer_index = 'd',
   event = 'e',
@@ -25,6 +26,8 @@ enum class row_kind : char {
   garbage = 'g',
   epoch = 'h',
   idempotency_key = 'i',
+  inbox = 'j',
+  turn = 'k',
   dead_letter = 'l',
   shard = 'm',
   event_index = 'n',
@@ -35,8 +38,10 @@ enum class row_kind : char {
   schema = 's',
   table = 't',
   outgoing = 'u',
+  pause_index = 'v',
   timer = 'w',
   expiry_index = 'x',
+  undeclared_result = 'z',
 };
 
 std::string row_key(row_kind kind);

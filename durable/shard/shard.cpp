@@ -95,6 +95,10 @@ reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
   auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
   if (!sent) return failed_reply(std::move(sent).error());
+  if (level_of(sent->command) > std::max(entry.level, codec::group_level::third)) {
+    // Retriable: its sender has seen level 3 elsewhere, so this shard is about to follow.
+    return failed_reply(error_code::no_leader, "the shard is not at feature level 3 yet");
+  }
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
   }
@@ -130,6 +134,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
   if (on_commit_) {
+    std::ranges::move(w.summary.paused, std::back_inserter(uncommitted_.paused));
     std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
               std::back_inserter(uncommitted_.handlers));
   }
@@ -155,7 +160,8 @@ reply shard::query(std::string_view request, const state_view& view) const {
 bool shard::query_may_scan(std::string_view request) const {
   const auto what = operation_of(request);
   return what == operation::list_actors || what == operation::inspect ||
-         what == operation::list_dead_letters || what == operation::list_channels;
+         what == operation::list_dead_letters || what == operation::list_channels ||
+         what == operation::list_paused;
 }
 
 void shard::loaded(const state_view& view) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -16,12 +17,24 @@ inline std::uint64_t take_id(std::uint64_t& next_id, const shard_place& place) {
   return std::exchange(next_id, next_id + place.count);
 }
 
+/// A backlog row that the entry has read; see backlogs.hpp.
+struct loaded_backlog {
+  backlog row{};
+  bool is_stored = false;
+  bool is_changed = false;
+};
+
 struct shard_write {
   state_batch& batch;
   const shard_limits& limits;
   shard_record record;       ///< written once, at the end of the entry
   commit_summary summary{};  ///< discarded if the entry is rejected
+  // Also written at the end.
+  std::map<actor_address, loaded_backlog> backlogs{};
+  /// The bytes that other shards' actors have added to this shard's inboxes, less those that left.
+  std::map<actor_address, std::int64_t> remote_charges{};
 
+  [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
   std::uint64_t take_id() { return durable::take_id(record.status.next_id, record.status.place); }
 };

@@ -45,6 +45,18 @@ void remove_timer(shard_write& w, const work_item& timer) {
   if (--w.record.status.timers == 0) w.record.next_timer_ms = never_ms;
 }
 
+void unindex_timer(shard_write& w, const work_item& timer) {
+  w.batch.erase(timer_index_key(timer));
+}
+
+std::uint64_t count_timer(shard_write& w, const actor_address& actor, bool is_added) {
+  const auto key = actor_key(actor.type, actor.key);
+  auto owner = get_row<actor_record>(w.batch, key);
+  is_added ? ++owner.timers : --owner.timers;
+  w.batch.put(key, encode_fields(owner));
+  return owner.state.size();
+}
+
 void remove_timers_of(shard_write& w, const actor_address& actor) {
   w.batch.scan(row_key(row_kind::timer, actor), {}, [&](auto /*key*/, auto value) {
     remove_timer(w, decode_row<work_item>(value));

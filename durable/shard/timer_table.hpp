@@ -23,7 +23,13 @@ std::optional<work_item> find_timer(const state_view& view, const actor_address&
 /// The actor must not have a timer of that name.
 void add_timer(shard_write& w, const work_item& timer);
 void remove_timer(shard_write& w, const work_item& timer);
+/// Keeps a due timer that ticks must no longer find, because it waits in its actor's inbox. It can
+/// still be cancelled or replaced.
+void unindex_timer(shard_write& w, const work_item& timer);
 void remove_timers_of(shard_write& w, const actor_address& actor);
+
+/// Updates actor_record::timers outside a handler. Returns the size of the actor's state.
+std::uint64_t count_timer(shard_write& w, const actor_address& actor, bool is_added);
 
 /// By due time, then in the order in which they were set.
 std::vector<timer_ref> due_timers(const shard_write& w, std::uint64_t count_max);

@@ -1,14 +1,19 @@
 #include "durable/shard/work_queues.hpp"
 
+#include "durable/shard/backlogs.hpp"
 #include "durable/shard/channels.hpp"
 
 namespace troupe::durable {
 
-std::uint64_t outbox::queued_bytes(const actor_address& receiver) const {
-  const auto& status = w_.record.status;
-  const auto to = shard_of(receiver.type, receiver.key, status.place.count);
-  return to == status.place.index ? status.messages.bytes : load_channel(w_.batch, to).queued.bytes;
+void fields(auto& f, codec::is<effect_result> auto& m) {
+  f("failure", m.failure, as_error{});
+  f("value", m.value, codec::as::binary{});
+  f("is_rejection", m.is_rejection);
+  f("is_cancelled", m.is_cancelled);
+  f("effect", m.effect);
 }
+
+outbox::outbox(shard_write& w) : w_(w), stored_(messages_of_level_2(w.record.status)) {}
 
 void outbox::push(work_item message) {
   const auto& place = w_.record.status.place;
@@ -35,6 +40,10 @@ work_item outbox::pop() {
 }
 
 void outbox::store() {
+  if (stored_ == 0 && w_.has_level_3()) {
+    while (!empty()) add_to_inbox(w_, pop());
+    return;
+  }
   auto& oldest_ms = w_.record.status.oldest_message_ms;
   if (stored_ == 0) {
     oldest_ms = unstored_.empty() ? 0 : unstored_.front().time_ms;
@@ -49,7 +58,25 @@ void outbox::store() {
   unstored_.clear();
 }
 
+void add_undeclared_result(shard_write& w, const effect_result& result) {
+  w.batch.put(row_key(row_kind::undeclared_result, result.effect.id), encode_fields(result));
+  add_to(w.record.status.messages, size_of(result.effect) + result.value.size());
+  ++w.record.status.backlogs.undeclared_results;
+}
+
+effect_result take_undeclared_result(shard_write& w) {
+  const auto row = first_row(w.batch, row_kind::undeclared_result, 0);
+  if (!row) throw std::runtime_error("a shard row is missing");
+  auto result = decode_row<effect_result>(row->second);
+  w.batch.erase(row->first);
+  remove_from(w.record.status.messages, size_of(result.effect) + result.value.size());
+  --w.record.status.backlogs.undeclared_results;
+  return result;
+}
+
 void add_effect(shard_write& w, const work_item& effect) {
+  charge(w, effect);
+  expect_result(w, effect.actor);
   w.batch.put(row_key(row_kind::effect, effect.id), encode_fields(effect));
   add_to(w.record.status.effects, size_of(effect));
   w.record.status.last_effect_id = effect.id;
@@ -71,7 +98,7 @@ void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_re
   const auto start = row_key(row_kind::dead_letter, w.record.first_dead_letter);
   w.batch.scan(row_key(row_kind::dead_letter), start, [&](auto key, auto value) {
     w.record.first_dead_letter = number_in(key) + 1;
-    remove_dead_letter(w, decode_row<work_item>(value));
+    remove_dead_letter(w, decode_row<work_item>(value), false);
     ++w.record.status.dead_letters_dropped;
     ++w.summary.dead_letters_dropped;
     return is_full();
@@ -85,9 +112,11 @@ std::optional<work_item> find_work(const state_view& view, row_kind kind, std::u
 void remove_effect(shard_write& w, const work_item& effect) {
   w.batch.erase(row_key(row_kind::effect, effect.id));
   remove_from(w.record.status.effects, size_of(effect));
+  refund(w, effect);
 }
 
-void remove_dead_letter(shard_write& w, const work_item& letter) {
+void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried) {
+  if (letter.kind == work_kind::response && !is_retried) settle_result(w, letter.actor);
   w.batch.erase(row_key(row_kind::dead_letter, letter.dead_letter_id));
   remove_from(w.record.status.dead_letters, size_of(letter));
 }

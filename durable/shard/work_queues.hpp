@@ -10,19 +10,20 @@
 
 namespace troupe::durable {
 
-/// The messages for this shard's actors, first in, first out, during one entry. A message that the
-/// same entry sends and takes is never written.
+/// The messages that one entry sends to this shard's actors, first in, first out. A message that
+/// the same entry sends and takes is never written. The others go to their receivers' inboxes.
+///
+/// At level 2 they go to one queue for the whole shard instead. So they do at level 3 while that
+/// queue is not empty, because they must not overtake it.
 class outbox {
  public:
-  explicit outbox(shard_write& w) : w_(w), stored_(w.record.status.messages.count) {}
+  explicit outbox(shard_write& w);
 
   [[nodiscard]] bool empty() const { return stored_ == 0 && unstored_.empty(); }
-  /// How many messages from earlier entries are left.
+  /// How many messages from earlier entries are left in the shard's queue.
   [[nodiscard]] std::uint64_t stored() const { return stored_; }
   /// A message for another shard's actor goes to that channel instead.
   void push(work_item message);
-  /// The size of the queue to which push() would add a message for this actor.
-  [[nodiscard]] std::uint64_t queued_bytes(const actor_address& receiver) const;
   /// The outbox must not be empty.
   work_item pop();
   /// Writes the remaining messages. Call it once, at the end of the entry.
@@ -35,6 +36,20 @@ class outbox {
   std::deque<work_item> unstored_;
 };
 
+/// How an effect has ended.
+struct effect_result {
+  work_item effect{};
+  error failure{};
+  std::string value{};
+  bool is_rejection = false;
+  bool is_cancelled = false;
+};
+
+/// Keeps a result until the schema says whether its actor has a handler for it.
+void add_undeclared_result(shard_write& w, const effect_result& result);
+/// There must be one.
+effect_result take_undeclared_result(shard_write& w);
+
 void add_effect(shard_write& w, const work_item& effect);
 /// Drops the oldest dead letters above the limit.
 void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_retry);
@@ -42,6 +57,6 @@ void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_re
 /// `kind` is row_kind::effect or row_kind::dead_letter.
 std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id);
 void remove_effect(shard_write& w, const work_item& effect);
-void remove_dead_letter(shard_write& w, const work_item& letter);
+void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried);
 
 }  // namespace troupe::durable

@@ -276,7 +276,7 @@ TEST_CASE("the status and an inspection show the messages for other shards") {
 }
 
 TEST_CASE("a full channel rejects only the calls that send on it") {
-  four_shards s({.message_bytes_soft = 50});
+  four_shards s({.channel_bytes_soft = 50});
   s.send(0, 1, "a");
   const auto again = test_shard::call_of(s.key(0), {s.note_on(1, "b")});
   CHECK(s[0].apply(again).code == error_code::overloaded);
@@ -287,11 +287,12 @@ TEST_CASE("a full channel rejects only the calls that send on it") {
 }
 
 TEST_CASE("a shard that takes no responses cannot make them pile up without limit") {
-  four_shards s({.message_bytes_hard = 500});
+  four_shards s({.work_bytes_hard = 500});
   auto replied = reply::ok();
   for (int i = 0; i < 100 && replied.success; ++i) {
     s[0].call(s.key(0), {{verb::request, s.key(1)}});
     replied = s[1].apply_bytes(s.batch(0, 1));
+    s[1].drain();
     if (replied.success) s[0].apply(acknowledge_command{{{1, UINT64_MAX}}});
   }
   CHECK(replied.code == error_code::overloaded);
@@ -490,13 +491,13 @@ TEST_CASE("a driver backs off from a failing destination and keeps serving the o
   CHECK(t.s.notes(1) == "a");
 }
 
-TEST_CASE("a call that sends to another shard writes two more rows and scans nothing") {
+TEST_CASE("a call that sends to another shard writes three more rows and scans nothing") {
   four_shards s;
   s.send(0, 1, "a");
   s[0].call(s.key(0), {{verb::note, "a"}});
   const auto plain_writes = s[0].writes;
   s[0].call(s.key(0), {{verb::note, "b"}, s.note_on(1, "b")});
-  CHECK(s[0].writes == plain_writes + 2);
+  CHECK(s[0].writes == plain_writes + 3);
   CHECK(s[0].reads + s[0].scans == 0);
 }
 

@@ -262,8 +262,8 @@ TEST_CASE("a failed effect without a response handler can be retried with the sa
   CHECK(d.started.at(1).key == d.started.at(0).key);
 }
 
-TEST_CASE("pending effects above their limits reject calls and then fail other handlers") {
-  test_shard s({.effect_bytes_soft = 0, .effect_bytes_hard = 150});
+TEST_CASE("at level 2 effects above their limits reject calls and then fail other handlers") {
+  shard_at_level_2 s({.effect_bytes_soft = 0, .effect_bytes_hard = 150});
   const step indirect{verb::send, "a", 0, {{verb::effect}}};
   s.call("a", {{verb::effect}});
   CHECK(s.apply(test_shard::call_of("a", {{verb::effect}})).code == error_code::overloaded);

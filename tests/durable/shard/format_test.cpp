@@ -75,7 +75,7 @@ TEST_CASE("a truncated or extended command or query or reply is rejected") {
 TEST_CASE("only known operations are recognised and only commands are stamped") {
   CHECK(operation_of(encode(tick_command{})) == operation::tick);
   CHECK(operation_of(encode(status_query{})) == operation::get_status);
-  for (const auto* header : {"\x01\x0e", "\x01\x4a", "\x02\x01"}) {
+  for (const auto* header : {"\x01\x3f", "\x01\x7f", "\x02\x01"}) {
     CHECK_FALSE(operation_of(header + std::string(16, '\0')));
   }
   const auto query = encode(inspect_query{{"type", std::string(20, 'k')}});
@@ -94,7 +94,7 @@ TEST_CASE("a cursor has exactly one text") {
 }
 
 TEST_CASE("each kind of row has its golden bytes") {
-  test_shard s({.entry_handlers_max = 2, .inline_response_bytes_max = 0});
+  shard_at_level_2 s({.entry_handlers_max = 2, .inline_response_bytes_max = 0});
   s.call("g", {{verb::put, "r"}});
   s.call("g", {{verb::destroy}});
   auto call = test_shard::call_of("k", {{verb::note_random},

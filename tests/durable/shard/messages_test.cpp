@@ -35,7 +35,7 @@ TEST_CASE("messages are handled once and in order across entries and duplicate d
   s.restart(probe_app());
   for (int i = 0; i < 3; ++i) s.apply(deliver_command{});
   CHECK(s.notes("b") == "1 2 3 4 5");
-  CHECK(s.rows('o') == 0);
+  CHECK(s.rows('b') + s.rows('j') + s.rows('k') == 0);
   CHECK(s.status().messages.bytes == 0);
   CHECK(s.status().oldest_message_ms == 0);
 }
@@ -94,11 +94,11 @@ TEST_CASE("the oldest dead letters are dropped and counted above their limit") {
   CHECK_FALSE(second.has_more);
 }
 
-TEST_CASE("actors that multiply messages without end stay within the limits and block no call") {
-  test_shard s({.entry_handlers_max = 8,
-                .message_bytes_soft = 1000,
-                .message_bytes_hard = 4000,
-                .dead_letter_bytes_max = 2000});
+TEST_CASE("at level 2 actors that multiply messages stay within the limits and block no call") {
+  shard_at_level_2 s({.entry_handlers_max = 8,
+                      .message_bytes_soft = 1000,
+                      .message_bytes_hard = 4000,
+                      .dead_letter_bytes_max = 2000});
   s.call("a", {{verb::bounce, "a"}, {verb::bounce, "b"}});
   for (int i = 0; i < 20; ++i) s.apply(deliver_command{});
   CHECK(s.summary.handlers.size() == 8);
@@ -110,8 +110,8 @@ TEST_CASE("actors that multiply messages without end stay within the limits and 
   CHECK(s.notes("c") == "served");
 }
 
-TEST_CASE("above the hard limit a large response becomes an error and a small one is delivered") {
-  test_shard s({.message_bytes_hard = 1000});
+TEST_CASE("at level 2 a large response above the hard limit fails and a small one is delivered") {
+  shard_at_level_2 s({.message_bytes_hard = 1000});
   const step large{verb::request, "b", 0, {{verb::respond, "", 2000}}};
   s.call("a", {large, large, {verb::request, "b", 0, {{verb::respond, "", 1}}}});
   CHECK_THAT(s.notes("a"), Catch::StartsWith("1=xx") && Catch::Contains(" 2!the app has more") &&

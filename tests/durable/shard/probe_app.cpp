@@ -82,6 +82,11 @@ struct script_run {
         });
       case verb::destroy:
         return c.destroy();
+      case verb::cancel_effect:
+        return c.cancel_effect(static_cast<request_id>(s.number));
+      case verb::unless_noted:
+        if (notes.empty()) perform(s.inner);
+        return;
     }
   }
 };

@@ -32,6 +32,8 @@ enum class verb : std::uint8_t {
   get,           ///< appends the row's size, or "none", to the response
   scan,          ///< appends the keys from `text` on to the response, running `inner` at the first
   destroy,
+  cancel_effect,  ///< with the ID `number`
+  unless_noted,   ///< runs `inner` if the actor has no notes
 };
 
 struct step {

@@ -38,8 +38,8 @@ class counting_batch final : public state_batch {
 }  // namespace
 
 test_shard::test_shard(shard_limits limits, std::shared_ptr<const app_definition> app,
-                       bool declares, std::uint32_t shard_index)
-    : limits_(limits), shard_index_(shard_index) {
+                       bool declares, std::uint32_t shard_index, codec::group_level first_level)
+    : level(first_level), limits_(limits), shard_index_(shard_index) {
   const declare_command declare{encode_schema(app->schema), {shard_index, app->shard_count}};
   restart(std::move(app));
   if (declares && !apply(declare).success) throw std::runtime_error("declare failed");
@@ -56,9 +56,9 @@ reply test_shard::apply_bytes(std::string bytes) {
   set_stamp(bytes, stamp);
   persistence::memory_batch batch(state);
   counting_batch counted(batch, *this);
+  const raft::bytes data(std::move(bytes));
   auto response = processor->apply(
-      {raft::log_index{index}, raft::term{term}, raft::bytes(std::move(bytes)), false, version},
-      counted);
+      {raft::log_index{index}, raft::term{term}, data, false, version, level}, counted);
   ++index;
   if (response.success) state.apply(batch.take_changes());
   processor->committed();
@@ -114,7 +114,7 @@ void test_shard::tick(std::uint64_t elapsed_ms) {
 std::size_t test_shard::drain() {
   for (std::size_t entries = 0; entries < 1000; ++entries) {
     const auto now = status();
-    if (now.messages.count > 0) {
+    if (now.has_deliveries()) {
       apply(deliver_command{});
     } else if (now.next_tick_ms <= stamp.time_ms) {
       apply(tick_command{});

@@ -19,7 +19,8 @@ class test_shard {
   /// Declares the schema, unless told not to.
   explicit test_shard(shard_limits limits = {},
                       std::shared_ptr<const app_definition> app = probe_app(), bool declares = true,
-                      std::uint32_t shard_index = 0);
+                      std::uint32_t shard_index = 0,
+                      codec::group_level first_level = codec::newest_group_level);
 
   /// Starts this program on the same state.
   void restart(std::shared_ptr<const app_definition> app);
@@ -57,6 +58,7 @@ class test_shard {
   std::uint64_t index = 1;
   std::uint64_t term = 1;
   std::uint32_t version = 1;
+  codec::group_level level = codec::newest_group_level;
 
   persistence::memory_space state;
   std::unique_ptr<shard> processor;
@@ -70,6 +72,12 @@ class test_shard {
  private:
   shard_limits limits_;
   std::uint32_t shard_index_;
+};
+
+/// A shard of a cluster that has not reached level 3.
+struct shard_at_level_2 : test_shard {
+  explicit shard_at_level_2(shard_limits limits = {})
+      : test_shard(limits, probe_app(), true, 0, codec::group_level::third) {}
 };
 
 /// Gives `to` the state and the log position of `from`, as a backup or a lagging replica has them.

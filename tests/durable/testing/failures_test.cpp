@@ -98,23 +98,19 @@ TEST_CASE("messages are handled once and in order if the leader fails while it d
 TEST_CASE("actors that message each other without end starve no others and fill no queue") {
   const int copies = GENERATE(1, 2);
   CAPTURE(copies);
-  const shard_limits limits{.entry_handlers_max = 8,
-                            .message_bytes_soft = 2'000,
-                            .message_bytes_hard = 8'000,
-                            .dead_letter_bytes_max = 8'000};
+  const shard_limits limits{
+      .entry_handlers_max = 8, .message_bytes_soft = 2'000, .message_bytes_hard = 8'000};
   simulation sim(app("game").actors<player, stock>(), with_limits(1, limits));
   REQUIRE(sim.call(sim.ref<player>("a"), ball{copies}));
-  int hits = 0;
   for (int round = 1; round <= 5; ++round) {
     sim.run_for(200ms);
     REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}, {.timeout = 50ms}));
-    const int before = std::exchange(hits, *sim.call(sim.ref<player>("b"), ring::count{}));
-    CHECK(hits > before);
     CHECK(sim.backup()->shards[0]->keys.size() <
-          (limits.message_bytes_hard + limits.dead_letter_bytes_max) / row_overhead_bytes);
+          2 * limits.message_bytes_hard / row_overhead_bytes);
   }
-  CHECK(hits > 250);
-  CHECK((sim.pending().dead_letters > 0) == (copies > 1));
+  CHECK(*sim.call(sim.ref<player>("b"), ring::count{}) > (copies > 1 ? 25 : 250));
+  CHECK(sim.status_of(0).backlogs.paused(pause_reason::own_sends).count == (copies > 1 ? 2 : 0));
+  CHECK(sim.pending().dead_letters == 0);
 }
 
 TEST_CASE("a timer is not early and at most 2 s late after a failover with one wrong clock") {

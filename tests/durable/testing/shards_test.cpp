@@ -170,7 +170,7 @@ TEST_CASE("two shards that flood each other lose nothing and do not deadlock") {
 }
 
 TEST_CASE("a shard that is down for two days loses nothing and delays no other") {
-  auto options = with_limits(1, {.message_bytes_soft = 1'000});
+  auto options = with_limits(1, {.channel_bytes_soft = 1'000});
   options.nodes = 9;
   options.replicas = 3;
   sharded_bank b(4, options);

@@ -35,6 +35,9 @@ class recording_backend final : public context_backend {
     actions.push_back("effect " + effect.response_name);
     return 10;
   }
+  void cancel_effect(std::uint64_t id) override {
+    actions.push_back("cancel effect " + std::to_string(id));
+  }
   void publish(std::string) override { actions.emplace_back("publish"); }
   void destroy() override { actions.emplace_back("destroy"); }
   std::optional<std::string> get_row(std::string_view, std::string_view key) const override {

@@ -1,0 +1,131 @@
+// The commands with which an operator acts on actors, effects and dead letters.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "durable/shard/admission.hpp"
+#include "durable/shard/backlogs.hpp"
+#include "durable/shard/entry_run.hpp"
+#include "durable/shard/timer_table.hpp"
+
+namespace troupe::durable {
+
+reply entry_run::finish_with(const control_reply& done) {
+  finish_writing();
+  return reply::ok(encode_reply(done));
+}
+
+reply entry_run::operator()(const control_command& control) {
+  const auto& actor = control.actor;
+  if (control.action == actor_action::resume && actor == actor_address{}) {
+    begin_writing();
+    w_.record.status.backlogs.retry_position = w_.record.status.position;
+    return finish_with({});
+  }
+  auto problem = check_own_address(scope_, active_, actor);
+  if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+  begin_writing();
+  control_reply done;
+  switch (control.action) {
+    case actor_action::pause:
+      set_pause(w_, actor, pause_reason::by_operator);
+      break;
+    case actor_action::resume:
+      forgive(w_, actor);
+      end_pause(w_, actor);
+      break;
+    case actor_action::purge:
+      done.count = purge_inbox(w_, actor, false);
+      break;
+    case actor_action::erase:
+      work_.delete_actor(actor);
+      done.count = purge_inbox(w_, actor, true);
+      end_pause(w_, actor);
+      break;
+    case actor_action::cancel_timer: {
+      const auto timer = find_timer(w_.batch, actor, control.timer);
+      if (!timer) return failed_reply(error_code::invalid_argument, "timer: does not exist");
+      remove_timer(w_, *timer);
+      count_timer(w_, actor, false);
+      try_again(w_, actor);
+      break;
+    }
+  }
+  return finish_with(done);
+}
+
+reply entry_run::operator()(const cancel_effect_command& cancel) {
+  auto effect = find_work(w_.batch, row_kind::effect, cancel.id);
+  if (!effect) {
+    return failed_reply(error_code::invalid_argument,
+                        "effect " + std::to_string(cancel.id) + " is not pending");
+  }
+  begin_writing();
+  work_.cancel_effect(*std::move(effect));
+  return finish_with({.count = 1});
+}
+
+error entry_run::resolve_letter(work_item letter, bool retry) {
+  if (retry) {
+    if (auto full = admit_retry(w_, letter); full.code != error_code::ok) return full;
+  }
+  remove_dead_letter(w_, letter, retry);
+  if (!retry) return {};
+  letter.time_ms = w_.now_ms();
+  letter.dead_letter_id = 0;
+  letter.failed_ms = 0;
+  letter.reason = {};
+  letter.can_retry = false;
+  if (letter.kind == work_kind::effect) {
+    letter.id = w_.take_id();  // a driver looks only at IDs that it has not seen; the key stays
+    add_effect(w_, letter);
+  } else {
+    work_.send(std::move(letter));
+  }
+  return {};
+}
+
+reply entry_run::operator()(const resolve_command& resolve) {
+  const auto name = "dead letter " + std::to_string(resolve.id);
+  auto letter = find_work(w_.batch, row_kind::dead_letter, resolve.id);
+  if (!letter) return failed_reply(error_code::invalid_argument, name + " does not exist");
+  if (resolve.retry && !letter->can_retry) {
+    return failed_reply(error_code::invalid_argument,
+                        name + " can only be dropped: its sender has already received the error");
+  }
+  begin_writing();
+  auto full = resolve_letter(*std::move(letter), resolve.retry);
+  return full.code == error_code::ok ? finish_with_status() : failed_reply(std::move(full));
+}
+
+reply entry_run::operator()(const resolve_all_command& resolve) {
+  control_reply done{.until = resolve.until == 0 ? w_.record.status.next_id : resolve.until};
+  std::vector<work_item> matching;
+  std::uint64_t rows = 0;
+  std::uint64_t bytes = 0;
+  const auto from = std::max(resolve.from, w_.record.first_dead_letter);
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    done.next = number_in(key);
+    if (done.next >= done.until) return false;
+    done.has_more = rows++ == w_.limits.tick_rows_max || bytes > w_.limits.entry_written_bytes_max;
+    if (done.has_more) return false;
+    bytes += value.size();
+    auto letter = decode_row<work_item>(value);
+    if (resolve.filter.matches(letter)) matching.push_back(std::move(letter));
+    return true;
+  };
+  w_.batch.scan(row_key(row_kind::dead_letter), row_key(row_kind::dead_letter, from), visit);
+  begin_writing();
+  for (auto& letter : matching) {
+    if (resolve.retry && !letter.can_retry) {
+      ++done.skipped;
+      continue;
+    }
+    auto full = resolve_letter(std::move(letter), resolve.retry);
+    if (full.code != error_code::ok) return failed_reply(std::move(full));
+    ++done.count;
+  }
+  return finish_with(done);
+}
+
+}  // namespace troupe::durable
