@@ -17,7 +17,7 @@ namespace troupe::durable {
 
 class effect_pool {
  public:
-  explicit effect_pool(std::size_t threads_max) : threads_max_(threads_max) {}
+  explicit effect_pool(std::size_t threads_max = 16) : threads_max_(threads_max) {}
   effect_pool(const effect_pool&) = delete;
   effect_pool& operator=(const effect_pool&) = delete;
   ~effect_pool() { stop(); }

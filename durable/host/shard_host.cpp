@@ -21,7 +21,7 @@ constexpr std::chrono::seconds delivery_timeout{3};
 }  // namespace
 
 shared_capacity::shared_capacity(const host_services& node)
-    : effects(std::make_shared<effect_pool>(driver_options{}.attempts_max)),
+    : effects(std::make_shared<effect_pool>()),
       polls(std::make_shared<poll_places>(waiting_polls_max, node.client_memory)) {}
 
 shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string group,
@@ -48,6 +48,7 @@ void shard_host::start(caf::actor_system& system) {
     std::chrono::milliseconds pause{voter_clocks::sample_interval_ms};
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
     if (!actors::contained("a shard's driver", [&] { pause = self->take_turn(); })) {
+      const std::lock_guard lock(self->work_mutex_);
       self->work_.reset();
     }
     return pause;
@@ -196,8 +197,14 @@ std::chrono::milliseconds shard_host::take_turn() {
       std::min({limit_ms, poll_ms - std::min(poll_ms, monotonic_ms), drive(replica, cluster_ms)}));
 }
 
+void shard_host::inspect_work(const std::function<void(const leader_work&)>& read) const {
+  const std::lock_guard lock(work_mutex_);
+  if (work_) read(*work_);
+}
+
 /// Returns the time until the driver needs another turn.
 std::uint64_t shard_host::drive(const replica_view& replica, std::uint64_t now_ms) {
+  const std::lock_guard lock(work_mutex_);
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
   due_ms_ = never_ms;
   const auto watched = replica.is_leading ? monitor() : nullptr;

@@ -75,6 +75,8 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   /// 0 if it is unknown.
   [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock(view()).time_ms; }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
+  /// Calls `read` between two turns of the driver, if this replica runs one. From any thread.
+  void inspect_work(const std::function<void(const leader_work&)>& read) const;
   [[nodiscard]] error check_level(const codec::agreement& agreement) const;
 
   [[nodiscard]] virtual bool may_wait(const poll_query& query) const;
@@ -108,7 +110,8 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   clock_state clock_state_ = clock_state::unknown;
   std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 
-  // Only the driver actor uses these.
+  // Only the driver actor changes these.
+  mutable std::mutex work_mutex_;  ///< locked before mutex_
   std::optional<leader_work> work_;
   std::uint64_t work_driver_ = 0;
 };
