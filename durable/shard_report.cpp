@@ -79,6 +79,7 @@ shard_report total_of(const std::vector<shard_report>& shards) {
     if (total.problem.empty() || (one.has_schema_conflict && !total.has_schema_conflict)) {
       total.problem = one.problem;
     }
+    for (const auto& overdue : one.overdue_effects) add_overdue(total.overdue_effects, overdue);
     if (one.node.is_none()) continue;
     const auto version = one.status.schema_version;
     const bool is_first = std::exchange(total.node, one.node).is_none();

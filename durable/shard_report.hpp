@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "durable/effects/effect_report.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/cluster_clock.hpp"
 #include "raft/types.hpp"
@@ -23,6 +24,9 @@ struct shard_report {
   std::string problem{};  ///< why it cannot accept calls, apart from a stop; empty if it can
   clock_reading clock{};
   shard_status status{};
+  /// One entry per effect type and node. After a survey, also those of former leaders. They travel
+  /// in an effect_report, because older releases accept no further field here.
+  std::vector<overdue_effect> overdue_effects{};
 };
 
 /// One report for several shards: the sums of their counts, the earliest of their pending times,

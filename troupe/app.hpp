@@ -14,6 +14,7 @@
 
 #include "durable/api/define_actor.hpp"
 #include "durable/app_definition.hpp"
+#include "durable/effect_options.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe {
@@ -33,7 +34,7 @@ struct attempt {
   /// so that it can ignore repeats.
   std::string key;
   std::uint32_t number = 1;  ///< starts again at 1 on a new leader
-  time_point deadline{};     ///< the handler must return by this time
+  time_point deadline{};     ///< return by this time; see effect_options::timeout
   /// The W3C header to send along if the call that led to this effect was traced; otherwise empty.
   std::string traceparent{};
 };
@@ -69,9 +70,9 @@ class app {
   /// Adds the handler for context::effect(Request). It is called as handler(request, attempt) on
   /// the leader, from several threads at once, and may block. It returns void, a T or an
   /// outcome<T>. After an exception it is retried; after a rejection or a permanent_error it is
-  /// not.
+  /// not. Each effect type has its own threads, so a slow one delays no other.
   template <class Request, class Handler>
-  app& effect(Handler handler) {
+  app& effect(Handler handler, const effect_options& options = {}) {
     if constexpr (!durable::has_fields<Request>) {
       static_assert(durable::never<Request>,
                     "troupe: add TROUPE_FIELDS(type, fields...) to the effect's request");
@@ -90,7 +91,8 @@ class app {
       };
       add_effect({.request = &durable::type_of<Request>,
                   .result = &durable::type_of<value>,
-                  .run = std::move(run)});
+                  .run = std::move(run),
+                  .options = options});
     }
     return *this;
   }

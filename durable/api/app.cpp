@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "codec/group_name.hpp"
+#include "durable/effects/effect_attempt.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/protocol.hpp"
 
@@ -27,6 +28,33 @@ void check_app_options(const std::string& name, const app_options& options) {
     throw std::invalid_argument("idempotency_key_ttl is " + std::to_string(ttl.count()) +
                                 " ms; it must be from 1 s to 365 days");
   }
+}
+
+void check_effect_options(const durable::effect_definition& effect) {
+  using namespace std::chrono_literals;
+  const auto& options = effect.options;
+  const auto require = [&](bool is_valid, const std::string& option, std::int64_t value,
+                           const std::string& rule) {
+    if (is_valid) return;
+    throw std::invalid_argument("effect '" + effect.name + "': " + option + " is " +
+                                std::to_string(value) + rule);
+  };
+  require(options.timeout >= 1ms && options.timeout <= 24h, "timeout", options.timeout.count(),
+          " ms; it must be from 1 ms to 24 hours");
+  require(options.retries.value_or(0) >= 0, "retries", options.retries.value_or(0),
+          "; it must be 0 or more, or unset for no limit");
+  constexpr int concurrency_max = 1024;
+  require(options.concurrency >= 1 && options.concurrency <= concurrency_max, "concurrency",
+          options.concurrency, "; it must be from 1 to " + std::to_string(concurrency_max));
+  const auto longest = options.retry_delay_max;
+  require(longest >= 1ms && longest <= 6h, "retry_delay_max", longest.count(),
+          " ms; it must be from 1 ms to 6 hours");
+  require(options.retry_delay_min >= 1ms && options.retry_delay_min <= longest, "retry_delay_min",
+          options.retry_delay_min.count(),
+          " ms; it must be from 1 ms to retry_delay_max, which is " +
+              std::to_string(longest.count()) + " ms");
+  require(options.retry_period >= 0ms && options.retry_period <= std::chrono::days{30},
+          "retry_period", options.retry_period.count(), " ms; it must be from 0 to 30 days");
 }
 
 std::uint32_t checked_shard_count(int count) {
@@ -77,16 +105,7 @@ durable::by_name<Definition> index_definitions(const std::string& what,
 void app::add_effect(durable::effect_definition added) {
   added.name = added.request().name;
   added.response_name = durable::response_name_of(added.result());
-  added.run = [run = std::move(added.run)](std::string_view request,
-                                           const attempt& current) -> durable::encoded_outcome {
-    try {
-      return run(request, current);
-    } catch (const permanent_error& e) {
-      return reject(e.what());
-    } catch (const durable::handler_failure& e) {
-      return raft::unexpected(error{e.code(), e.what(), {}});
-    }
-  };
+  durable::catch_permanent_errors(added);
   effects_.push_back(std::move(added));
 }
 
@@ -94,6 +113,7 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
   try {
     check_app_options(name_, options_);
     if (actors_.empty()) throw std::invalid_argument("it has no actor types; call actors<...>()");
+    for (const auto& effect : effects_) check_effect_options(effect);
     auto defined = std::make_shared<durable::app_definition>();
     defined->name = name_;
     defined->version = options_.version;

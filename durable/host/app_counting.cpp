@@ -45,6 +45,7 @@ void add_counters(app_counters& total, const app_counters& more) {
   };
   add_runs(total.handlers, more.handlers);
   add_runs(total.effects, more.effects);
+  for (const auto& [name, count] : more.overdue_attempts) total.overdue_attempts[name] += count;
   for (const auto delay : {&app_counters::timer_delay, &app_counters::message_delay}) {
     (total.*delay).count += (more.*delay).count;
     (total.*delay).total_ms += (more.*delay).total_ms;

@@ -2,9 +2,9 @@
 // how they are reported.
 #pragma once
 
+#include "durable/effects/effect_attempt.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "durable/shard/commit_summary.hpp"
-#include "durable/shard/driver.hpp"
 
 namespace troupe::durable {
 

@@ -1,8 +1,10 @@
 #include "durable/host/app_host.hpp"
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
-#include "actors/callback.hpp"
+#include "actors/logging.hpp"
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
@@ -11,30 +13,6 @@
 #include "placement/wording.hpp"
 
 namespace troupe::durable {
-namespace {
-
-/// Completes when its last reference is released.
-class app_survey {
- public:
-  app_survey(std::vector<shard_report> by_shard,
-             std::function<void(std::vector<shard_report>)> done)
-      : by_shard_(std::move(by_shard)), done_(std::move(done)) {}
-  app_survey(const app_survey&) = delete;
-  app_survey& operator=(const app_survey&) = delete;
-  ~app_survey() { actors::call_back(done_, std::move(by_shard_)); }
-
-  void add(std::vector<shard_report> reports) {
-    const std::lock_guard lock(mutex_);
-    for (auto& report : reports) keep_better(by_shard_, std::move(report));
-  }
-
- private:
-  std::mutex mutex_;
-  std::vector<shard_report> by_shard_;
-  std::function<void(std::vector<shard_report>)> done_;
-};
-
-}  // namespace
 
 app_host::app_host(std::shared_ptr<const app_definition> app, host_services node)
     : app_(std::move(app)),
@@ -60,6 +38,7 @@ std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor
   if (is_stopped_) return host;
   const auto former = slots_.at(shard).local.exchange(host);
   host->start(system);
+  if (!clock_) watch_effects(system);
   lock.unlock();
   if (former) former->stop();
   return host;
@@ -69,13 +48,14 @@ void app_host::remove(app_shard& stopped) {
   const std::lock_guard lock(mutex_);
   auto& local = slots_[stopped.index()].local;
   if (local.load().get() != &stopped) return;
-  stopped.add_counters_to(of_former_shards_);
+  stopped.add_counters_to(own_counters_);
   local.store(nullptr);
 }
 
 void app_host::stop() {
   std::unique_lock lock(mutex_);
   is_stopped_ = true;
+  if (clock_) clock_->unsubscribe(this);
   lock.unlock();
   remote_polls_->release();
   for (const auto& shard : local_shards()) shard->stop();
@@ -192,9 +172,12 @@ app_report app_host::report() const {
                .waiting_polls = shared_.polls->taken(),
                .running_effects = shared_.effects->running()};
   for (const auto& shard : local_shards()) r.shards.push_back(shard->report());
+  const auto overdue = local_effects({}).overdue;
+  assign_overdue(r.shards, overdue);
+  for (const auto& one : overdue) add_overdue(r.overdue_effects, one);
   // At one moment, or a shard that leaves would be counted twice or not at all.
   const std::lock_guard lock(mutex_);
-  r.counters = of_former_shards_;
+  r.counters = own_counters_;
   for (const auto& slot : slots_) {
     if (const auto local = slot.local.load()) local->add_counters_to(r.counters);
   }
@@ -210,7 +193,9 @@ void app_host::survey(std::function<void(std::vector<shard_report>)> done) {
   const auto all = std::make_shared<app_survey>(std::move(silent), std::move(done));
   auto here = report();
   all->add(std::move(here.shards));
+  all->add(local_effects({}).overdue);
   if (!here.problem.empty()) return;
+  ask_for_effects({}, [all](const effect_report& other) { all->add(other.overdue); });
   for (const auto& other : node_.nodes->others()) {
     node_.nodes->ask(other.node, app_part, raft::bytes(app_->name), std::chrono::seconds{1},
                      [all](const result& r) {
@@ -220,6 +205,65 @@ void app_host::survey(std::function<void(std::vector<shard_report>)> done) {
                        }
                      });
   }
+}
+
+// ---- effects -----------------------------------------------------------------------------------
+
+/// Until stop(), because an attempt can outlast its shard's leadership and its replica.
+void app_host::watch_effects(caf::actor_system& system) {
+  clock_ = node_clock::of(node_);
+  clock_->subscribe(this, system, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->note_late_attempts();
+  });
+  auto respond = [weak = weak_from_this()](const raft::bytes& request, const completion& done) {
+    const auto ids = decode_effect_ids(request.view());
+    if (!ids) return done(raft::unexpected(ids.error()));
+    const auto self = weak.lock();
+    const auto report = self ? self->local_effects(*ids) : effect_report{};
+    done(response{raft::bytes(encode_effect_report(report)), {}, {}});
+  };
+  node_.nodes->serve(std::string(effects_part) + app_->name, std::move(respond));
+}
+
+void app_host::note_late_attempts() {
+  for (const auto& [name, late] : shared_.effects->take_late_jobs(effect_pool::clock::now())) {
+    actors::log_warning(
+        "app {}: effect {} is overdue: {} attempts, such as that of ID {}, have exceeded its "
+        "timeout of {} ms; each keeps one of its threads until the handler returns",
+        app_->name, name, late.count, late.last.id, late.last.timeout.count());
+    const std::lock_guard lock(mutex_);
+    own_counters_.overdue_attempts[name] += late.count;
+  }
+}
+
+effect_report app_host::local_effects(const std::vector<std::uint64_t>& ids) const {
+  effect_report report{.overdue = shared_.effects->overdue(effect_pool::clock::now())};
+  for (auto& one : report.overdue) one.node = node_.facts->self;
+  if (ids.empty()) return report;
+  for (const auto& shard : local_shards()) shard->add_progress_to(report.progress, ids);
+  return report;
+}
+
+void app_host::ask_for_effects(const std::vector<std::uint64_t>& ids,
+                               const std::function<void(const effect_report&)>& each) const {
+  const auto part = std::string(effects_part) + app_->name;
+  const raft::bytes request(encode_effect_ids(ids));
+  for (const auto& other : node_.nodes->others()) {
+    node_.nodes->ask(other.node, part, request, std::chrono::seconds{1}, [each](const result& r) {
+      if (!r) return;
+      if (const auto report = decode_effect_report(r->data.view())) each(*report);
+    });
+  }
+}
+
+void app_host::progress_of_effects(const std::vector<std::uint64_t>& ids,
+                                   const effect_survey::callback& done) {
+  const auto count = std::min<std::ptrdiff_t>(std::ssize(ids), page_items_max);
+  const std::set<std::uint64_t> distinct(ids.begin(), ids.begin() + count);
+  const std::vector<std::uint64_t> wanted(distinct.begin(), distinct.end());
+  const auto all = std::make_shared<effect_survey>(wanted.size(), done);
+  if (all->add(local_effects(wanted).progress)) return;
+  ask_for_effects(wanted, [all](const effect_report& other) { all->add(other.progress); });
 }
 
 }  // namespace troupe::durable

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "durable/host/app_shard.hpp"
+#include "durable/host/app_survey.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/remote_polls.hpp"
 
@@ -18,6 +19,8 @@ namespace troupe::durable {
 
 /// The request is an app's name, and the response encode_reports() of report().shards.
 inline constexpr std::string_view app_part = "#app";
+/// An app's name follows. The request is encode_effect_ids(), and the response an effect_report.
+inline constexpr std::string_view effects_part = "#effects ";
 
 /// Create it with std::make_shared.
 class app_host final : public hosted_app, public std::enable_shared_from_this<app_host> {
@@ -42,6 +45,8 @@ class app_host final : public hosted_app, public std::enable_shared_from_this<ap
                              completion done) override;
   [[nodiscard]] app_report report() const override;
   void survey(std::function<void(std::vector<shard_report>)> done) override;
+  void progress_of_effects(const std::vector<std::uint64_t>& ids,
+                           const effect_survey::callback& done) override;
   void release_polls() override;
 
  private:
@@ -58,6 +63,13 @@ class app_host final : public hosted_app, public std::enable_shared_from_this<ap
                                                    groups::group_entry::service needs) const;
   [[nodiscard]] std::string problem() const;
 
+  void watch_effects(caf::actor_system& system);
+  void note_late_attempts();
+  [[nodiscard]] effect_report local_effects(const std::vector<std::uint64_t>& ids) const;
+  /// `each` gets the report of every other node that responds.
+  void ask_for_effects(const std::vector<std::uint64_t>& ids,
+                       const std::function<void(const effect_report&)>& each) const;
+
   const std::shared_ptr<const app_definition> app_;
   const host_services node_;
   const shared_capacity shared_;
@@ -66,7 +78,8 @@ class app_host final : public hosted_app, public std::enable_shared_from_this<ap
 
   mutable std::mutex mutex_;
   std::vector<shard_slot> slots_;  ///< by shard
-  app_counters of_former_shards_;
+  app_counters own_counters_;      ///< those of former shards, and those that belong to no shard
+  std::shared_ptr<node_clock> clock_;  ///< null until the first shard starts
   bool is_stopped_ = false;
 };
 

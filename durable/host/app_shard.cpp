@@ -132,6 +132,17 @@ void app_shard::add_counters_to(app_counters& total) const {
   add_counters(total, counters_);
 }
 
+void app_shard::add_progress_to(std::vector<effect_progress>& all,
+                                const std::vector<std::uint64_t>& ids) {
+  const auto now_ms = cluster_time_ms();
+  inspect_work([&](const leader_work& work) {
+    for (const auto id : ids) {
+      if (shard_of_id(id, app()->shard_count) != index_) continue;
+      all.push_back(work.effects().progress_of(id, now_ms));
+    }
+  });
+}
+
 shard_report app_shard::report() {
   const auto replica = view();
   shard_report r{.shard = index_, .node = self(), .is_leading = replica.is_leading};

@@ -27,6 +27,8 @@ class app_shard final : public shard_host {
   /// Null until the replica has loaded or applied one.
   [[nodiscard]] std::shared_ptr<const schema> stored_schema() const;
   [[nodiscard]] shard_report report();
+  /// Appends those of the effects that belong to this shard, if this replica leads.
+  void add_progress_to(std::vector<effect_progress>& all, const std::vector<std::uint64_t>& ids);
   void add_counters_to(app_counters& total) const;
 
   // request_gate

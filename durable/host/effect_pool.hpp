@@ -1,44 +1,79 @@
-// effect_pool: the threads on which an app's effect handlers run and may block. Independent of
-// what they do. Thread-safe.
+// effect_pool: the threads on which an app's effect handlers run and may block, and which of them
+// are overdue. Independent of what they do, and of which shards this node leads. Thread-safe.
 //
-//   bound   threads_max threads, started on demand; each shard's driver queues as many jobs
+//   bound   each job holds one of slots(), and gets a thread at once; threads start on demand
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
+#include <map>
+#include <memory>
 #include <mutex>
+#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
+
+#include "durable/effects/effect_report.hpp"
+#include "durable/effects/effect_slots.hpp"
 
 namespace troupe::durable {
 
 class effect_pool {
  public:
-  explicit effect_pool(std::size_t threads_max = 16) : threads_max_(threads_max) {}
+  using clock = std::chrono::steady_clock;
+
+  struct job_facts {
+    std::string effect{};  ///< the name of its type
+    std::uint32_t shard = 0;
+    std::uint64_t id = 0;
+    std::chrono::milliseconds timeout{};
+  };
+  struct late_jobs {
+    std::uint64_t count = 0;
+    job_facts last{};
+  };
+
+  effect_pool() = default;
   effect_pool(const effect_pool&) = delete;
   effect_pool& operator=(const effect_pool&) = delete;
   ~effect_pool() { stop(); }
 
+  [[nodiscard]] const std::shared_ptr<effect_slots>& slots() const { return slots_; }
   /// Does nothing after stop(). Throws std::system_error if a thread cannot be started.
-  void run(std::function<void()> job, const void* owner = nullptr);
-  /// Drops the jobs of `owner` that have not started.
-  void clear(const void* owner = nullptr);
-  /// Drops all such jobs, and waits for the others.
+  void run(job_facts facts, std::function<void()> job);
+  /// Drops the jobs that have not started, and waits for the others.
   void stop();
+
   [[nodiscard]] std::size_t running() const;
+  /// One entry for each effect type and shard, without a node.
+  [[nodiscard]] std::vector<overdue_effect> overdue(clock::time_point now) const;
+  /// By effect type: the jobs that have passed their deadline since the last call, also those that
+  /// have returned meanwhile.
+  [[nodiscard]] std::map<std::string, late_jobs> take_late_jobs(clock::time_point now);
 
  private:
-  void work();
+  struct running_job {
+    job_facts facts;
+    clock::time_point started;
+    bool is_noted = false;  ///< in late_
+  };
 
-  const std::size_t threads_max_;
+  void work();
+  void note_if_late(running_job& job, clock::time_point now);
+
+  const std::shared_ptr<effect_slots> slots_ = std::make_shared<effect_slots>();
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<std::pair<const void*, std::function<void()>>> jobs_;
+  std::deque<std::pair<job_facts, std::function<void()>>> jobs_;
+  std::list<running_job> running_;
+  std::map<std::string, late_jobs> late_;
   std::vector<std::thread> threads_;
-  std::size_t busy_ = 0;
   bool is_stopped_ = false;
 };
 

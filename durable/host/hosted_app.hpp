@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "durable/app_definition.hpp"
+#include "durable/effects/effect_report.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard_report.hpp"
 #include "troupe/group.hpp"
@@ -43,6 +44,8 @@ struct app_counters {
   delay_sum timer_delay{};
   delay_sum message_delay{};
   std::uint64_t dead_letters = 0;
+  /// By effect: the attempts on this node that have passed their deadline, whatever their result.
+  std::map<std::string, std::uint64_t> overdue_attempts{};
 };
 
 /// This node's part of an app.
@@ -52,6 +55,8 @@ struct app_report {
   std::uint64_t waiting_polls = 0;
   app_counters counters{};
   std::uint64_t running_effects = 0;
+  /// Running on this node now, one entry per effect type; also for shards that have left the node.
+  std::vector<overdue_effect> overdue_effects{};
 };
 
 class hosted_app {
@@ -92,6 +97,16 @@ class hosted_app {
   /// Asks all nodes, for up to a second. `done` gets one report for each shard, in order: its
   /// leader's, or else that of the replica that has applied most.
   virtual void survey(std::function<void(std::vector<shard_report>)> done) = 0;
+  /// The attempts and last errors of pending effects, which only their shards' leaders know. Takes
+  /// the IDs of one page, of any shards, and ignores those beyond page_items_max. Asks the other
+  /// nodes for up to a second, unless this one leads all those shards. `done` is called once, on
+  /// any thread, with the effects by ID. One is missing if its leader has not responded or runs an
+  /// older release: show its progress as unknown. One that has ended has 0 attempts.
+  virtual void progress_of_effects(
+      const std::vector<std::uint64_t>& /*ids*/,
+      const std::function<void(std::map<std::uint64_t, effect_progress>)>& done) {
+    done({});
+  }
   /// For a graceful shutdown: completes the waiting polls, and lets no more wait.
   virtual void release_polls() = 0;
 };

@@ -31,7 +31,7 @@ struct leader_work::inbox {
 leader_work::leader_work(leader_services services, effect_pool& effects, std::uint64_t origin)
     : effects_(effects),
       inbox_(std::make_shared<inbox>(std::move(services))),
-      driver_(inbox_->services.app, {.origin = origin}) {}
+      driver_(inbox_->services.app, {origin, effects.slots(), inbox_->services.wake}) {}
 
 std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_version,
                                std::uint64_t now_ms) {
@@ -51,27 +51,22 @@ std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_
     };
     inbox_->services.send(std::move(request), std::move(done));
   }
-  for (auto& effect : out.attempts) start(std::move(effect));
+  for (auto& effect : out.attempts) start(std::move(effect), status.place.index);
   return out.wake_ms;
 }
 
-void leader_work::start(effect_attempt effect) {
-  // The driver counts on an attempt to start well within an hour (last_attempt_ms), but other
-  // shards may fill the pool for longer.
-  const auto latest_start = std::chrono::steady_clock::now() + std::chrono::minutes{30};
-  auto job = [to = inbox_, latest_start, effect = std::move(effect)] {
-    if (std::chrono::steady_clock::now() > latest_start) {
-      const error late{error_code::overloaded, "no effect thread was free", {}};
-      return to->put(to->attempts, effect.id, attempt_result{true, late});
-    }
-    using std::chrono::milliseconds;
+void leader_work::start(effect_attempt effect, std::uint32_t shard) {
+  using std::chrono::milliseconds;
+  const milliseconds timeout(effect.timeout_ms);
+  effect_pool::job_facts facts{effect.name, shard, effect.id, timeout};
+  auto job = [to = inbox_, timeout, effect = std::move(effect)] {
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
-    const attempt current{effect.key, effect.number, now + milliseconds(effect.timeout_ms)};
+    const attempt current{effect.key, effect.number, now + timeout};
     auto outcome = run_traced_attempt(*to->services.app, effect, current);
     to->services.attempted(effect, outcome);
     to->put(to->attempts, effect.id, std::move(outcome));
   };
-  effects_.run(std::move(job), this);
+  effects_.run(std::move(facts), std::move(job));
 }
 
 }  // namespace troupe::durable

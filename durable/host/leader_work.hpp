@@ -27,15 +27,15 @@ class leader_work {
   leader_work(leader_services services, effect_pool& effects, std::uint64_t origin);
   leader_work(const leader_work&) = delete;
   leader_work& operator=(const leader_work&) = delete;
-  /// Drops the attempts that have not started.
-  ~leader_work() { effects_.clear(this); }
+  ~leader_work() = default;
 
   /// Returns the cluster time at which to call it again, unless an input comes first.
   std::uint64_t run(const shard_status& status, std::uint32_t active_version, std::uint64_t now_ms);
+  [[nodiscard]] const effect_schedule& effects() const { return driver_.effects(); }
 
  private:
   struct inbox;
-  void start(effect_attempt effect);
+  void start(effect_attempt effect, std::uint32_t shard);
 
   effect_pool& effects_;
   const std::shared_ptr<inbox> inbox_;

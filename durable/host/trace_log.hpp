@@ -7,8 +7,8 @@
 
 #include <string>
 
+#include "durable/effects/effect_attempt.hpp"
 #include "durable/shard/commit_summary.hpp"
-#include "durable/shard/driver.hpp"
 
 namespace troupe::durable {
 

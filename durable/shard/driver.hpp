@@ -7,63 +7,27 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "durable/app_definition.hpp"
+#include "durable/effects/effect_schedule.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/channel_sender.hpp"
+#include "durable/shard/request_pause.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
 
 struct driver_options {
-  std::uint64_t origin = 0;         ///< the one in this leader's stamps
-  std::uint32_t attempts_max = 16;  ///< effects that run or wait for their effect_done at once
-  std::uint64_t attempt_timeout_ms = 60'000;
-  std::uint64_t backoff_ms_min = 1'000;
-  std::uint64_t backoff_ms_max = 600'000;
-  /// After an effect was created. Half the default idempotency_key_ttl, so that an app that
-  /// receives the effect still has its key at the last retry.
-  std::uint64_t give_up_ms = 43'200'000;
-  /// No attempt starts later than this after the effect was created, even after an outage: an
-  /// earlier leader may have run it, and the receiver may have forgotten its key.
-  std::uint64_t last_attempt_ms = 82'800'000;
-  std::uint64_t pause_ms = 100;  ///< after a failed request; doubles up to 8 times this
-};
-
-/// Run it on a worker thread, and report its result with attempt_finished(), exactly once.
-struct effect_attempt {
-  std::uint64_t id = 0;
-  std::string name{};  ///< for app_definition::find_effect()
-  std::string request{};
-  std::string key{};
-  actor_address actor{};
-  std::uint32_t number = 1;  ///< starts at 1 with each driver
-  std::uint64_t timeout_ms = 0;
-  std::string trace{};  ///< see trace_link.hpp
-};
-
-struct attempt_result {
-  /// The handler threw, or could not be run. `failure` says why, and the effect is retried.
-  bool should_retry = false;
-  error failure{};
-  std::string value{};
-  bool is_rejection = false;  ///< `failure` is the handler's own result
-};
-
-/// Calls the effect's handler, which may block, and classifies its result. Does not throw.
-attempt_result run_attempt(const app_definition& app, const effect_attempt& effect,
-                           const attempt& current);
-
-struct driver_output {
-  std::vector<driver_request> requests{};
-  std::vector<effect_attempt> attempts{};
-  /// Call take_output() again at this cluster time, unless an input comes first.
-  std::uint64_t wake_ms = never_ms;
+  std::uint64_t origin = 0;  ///< the one in this leader's stamps
+  /// Shared by the drivers of one app on a node.
+  std::shared_ptr<effect_slots> slots = std::make_shared<effect_slots>();
+  /// Asks for a take_output(), from any thread, when a slot has become free.
+  std::function<void()> wake{};
 };
 
 class driver {
@@ -79,53 +43,24 @@ class driver {
 
   /// Call it after any inputs. `now_ms` is the time that a stamp would get now; not 0.
   [[nodiscard]] driver_output take_output(std::uint64_t now_ms);
+  [[nodiscard]] const effect_schedule& effects() const { return effects_; }
 
  private:
-  enum class purpose : std::uint8_t { status, declare, deliver, tick, fetch, refetch, effect_done };
-  struct in_flight {
-    purpose why = purpose::status;
-    std::uint64_t effect_id = 0;
-  };
-  /// An effect that has one of the attempts_max places.
-  struct active_effect {
-    std::uint32_t attempts = 0;
-    std::uint64_t created_ms = 0;
-    std::string key{};
-    std::optional<attempt_result> outcome{};
-    bool is_proposed = false;
-  };
-  struct backoff {
-    std::uint64_t effect_id = 0;
-    std::uint32_t attempts = 0;
-  };
+  enum class purpose : std::uint8_t { status, declare, deliver, tick };
 
-  void send(driver_output& out, in_flight what, std::string bytes);
+  void send(driver_output& out, purpose why, std::string bytes);
   [[nodiscard]] std::size_t count(purpose why) const;
-  [[nodiscard]] bool fetched(const in_flight& what, work_reply page);
-  void start_attempts(driver_output& out, std::uint64_t now_ms);
-  void settle_attempts(std::uint64_t now_ms);
   void propose_due_work(driver_output& out, std::uint64_t now_ms);
-  void propose_results(driver_output& out);
-  void fetch_effects(driver_output& out, std::uint64_t now_ms);
 
   std::shared_ptr<const app_definition> app_;
-  driver_options options_;
+  std::uint64_t origin_;
   std::optional<shard_status> status_;
   std::uint32_t active_version_ = 1;
   std::uint64_t last_request_id_ = 0;
-  std::map<std::uint64_t, in_flight> requests_;
+  std::map<std::uint64_t, purpose> requests_;
+  request_pause pause_;
   channel_sender channels_;
-
-  bool has_failed_ = false;  ///< since the last output
-  std::uint64_t pause_ms_ = 0;
-  std::uint64_t paused_until_ms_ = 0;
-
-  std::uint64_t unseen_effect_id_ = 1;  ///< all pending effects below it are in the maps below
-  std::size_t reserved_places_ = 0;     ///< for the fetch in flight
-  bool is_turn_of_retries_ = false;
-  std::map<std::uint64_t, active_effect> active_;
-  std::multimap<std::uint64_t, backoff> waiting_;  ///< by time; bounded by the shard's effect limit
-  std::vector<effect_attempt> ready_;
+  effect_schedule effects_;
 };
 
 }  // namespace troupe::durable

@@ -11,7 +11,8 @@ simulated_driver::simulated_driver(simulated_cluster& cluster, simulated_member&
     : cluster_(cluster),
       member_(member),
       app_(std::move(app)),
-      driver_(app_, {.origin = cluster.origin()}) {}
+      driver_(app_, {cluster.origin(), cluster.effects().slots_of(member.id()),
+                     [this] { later({}, [](simulated_driver& /*woken*/) {}); }}) {}
 
 std::uint64_t simulated_driver::step(const shard_status& status, std::uint64_t now_ms) {
   driver_.set_active_version(cluster_.active_version());
@@ -61,6 +62,7 @@ void simulated_driver::submit(driver_request request) {
 }
 
 void simulated_driver::start(effect_attempt effect) {
+  slots_[effect.id] = std::move(effect.slot);
   later(cluster_.events().random_delay(20), [effect = std::move(effect)](simulated_driver& d) {
     auto& cluster = d.cluster_;
     auto ran = cluster.effects().run(*d.app_, effect, cluster.now());
@@ -70,6 +72,7 @@ void simulated_driver::start(effect_attempt effect) {
     if (!ran) cluster.fail(ran.error().message);
     d.later(cluster.events().random_delay(20),
             [id = effect.id, finished = *std::move(ran)](simulated_driver& same) {
+              same.slots_.erase(id);
               same.driver_.attempt_finished(id, finished);
             });
   });

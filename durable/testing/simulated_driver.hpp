@@ -2,6 +2,7 @@
 // requests and effect attempts in virtual time. Independent of Raft.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "durable/shard/driver.hpp"
@@ -30,6 +31,7 @@ class simulated_driver : public std::enable_shared_from_this<simulated_driver> {
   simulated_member& member_;
   std::shared_ptr<const app_definition> app_;
   driver driver_;
+  std::map<std::uint64_t, effect_slot> slots_;  ///< of the running attempts, by effect
 };
 
 }  // namespace troupe::durable

@@ -16,6 +16,7 @@ set(fuzz_target_sources
   ${root}/persistence/sealed_record.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
+  ${root}/durable/effects/effect_report.cpp
   ${root}/durable/protocol.cpp
   ${root}/durable/shard_report.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp

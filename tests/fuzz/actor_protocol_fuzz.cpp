@@ -47,6 +47,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                "a request has an operation");
   check(bytes, durable::parse_cursor, [](const auto& cursor) { return to_string(cursor); });
   check(bytes, durable::decode_reports, durable::encode_reports);
+  check(bytes, durable::decode_effect_ids, durable::encode_effect_ids);
+  check(bytes, durable::decode_effect_report, durable::encode_effect_report);
   check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
                 durable::actors_reply, durable::inspect_reply, durable::work_reply,
                 durable::receive_reply, durable::acknowledge_reply, durable::channels_reply,

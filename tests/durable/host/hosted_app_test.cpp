@@ -22,6 +22,7 @@ struct add    { int amount = 0;           TROUPE_FIELDS(add, amount) };
 struct remind { std::int64_t in_ms = 0;   TROUPE_FIELDS(remind, in_ms) };
 struct ring   { std::int64_t due_ms = 0;  TROUPE_FIELDS(ring, due_ms) };
 struct notify {                           TROUPE_FIELDS(notify) };
+struct fetch  {                           TROUPE_FIELDS(fetch) };
 struct sign   {                           TROUPE_FIELDS(sign) };
 struct whoami {                           TROUPE_FIELDS(whoami) };
 struct date   {                           TROUPE_FIELDS(date) };
@@ -32,7 +33,7 @@ struct total  {                           TROUPE_FIELDS(total) };
 struct tally {
   int sum = 0;
   TROUPE_FIELDS(tally, sum)
-  using api = list<add, remind, notify, sign, whoami, date, today, total>;
+  using api = list<add, remind, notify, fetch, sign, whoami, date, today, total>;
   using internal = list<ring, response_of<int>>;
   using event = add;
 
@@ -46,6 +47,7 @@ struct tally {
   }
   void on(context& c, ring m) { sum += c.now().time_since_epoch().count() >= m.due_ms ? 1 : -1; }
   void on(context& c, notify m) { c.effect(m); }
+  void on(context& c, fetch) { c.effect(add{3}); }
   void on(context&, const response_of<int>& r) { sum += r ? *r : -1; }
   std::string on(context& c, sign) { return c.caller(); }
   std::string on(const context& c, whoami) const { return c.caller(); }
@@ -191,6 +193,48 @@ TEST_CASE("an effect that throws is retried with the same key, and the actor get
   const std::lock_guard lock(guard);
   REQUIRE(keys.size() == 2);
   CHECK(keys[0] == keys[1]);
+}
+
+TEST_CASE("every node shows an overdue effect, which delays no other type and may still succeed") {
+  std::promise<void> release;
+  auto added = app("tallies").actors<tally>();
+  added.effect<notify>(
+      [released = release.get_future().share()](notify, const attempt& a) {
+        if (a.number == 1) throw std::runtime_error("the mail server is down");
+        released.wait_for(patience);
+        return 10;
+      },
+      {.timeout = 1ms, .concurrency = 1, .retry_delay_min = 1ms});
+  added.effect<add>([](add m, const attempt&) { return m.amount; });
+  app_cluster c(3, added);
+  const ref<tally> actor(c.at(1), "tallies", "a");
+  REQUIRE(actor.call(notify{}, patient).get());
+
+  for (auto& [id, n] : c.nodes()) {
+    const auto hosted = durable::find_app(*n, "tallies");
+    REQUIRE(eventually([&] {
+      std::promise<std::map<std::uint64_t, durable::effect_progress>> found;
+      hosted->progress_of_effects({1, 1}, [&](auto all) { found.set_value(std::move(all)); });
+      return found.get_future().get()[1] ==
+             durable::effect_progress{1, 2, true, true, 0, "the mail server is down"};
+    }));
+    REQUIRE(eventually([&] {
+      std::promise<durable::shard_report> total;
+      hosted->survey([&](const auto& shards) { total.set_value(durable::total_of(shards)); });
+      const auto overdue = total.get_future().get().overdue_effects;
+      return !overdue.empty() && overdue[0].name == "notify" && overdue[0].count == 1;
+    }));
+  }
+  const auto leader = c.await_leader("tallies").value();
+  CHECK(eventually([&] { return c.report(leader).counters.overdue_attempts["notify"] > 0; }));
+  CHECK(c.report(leader).overdue_effects.size() == 1);
+
+  const ref<tally> other(c.at(1), "tallies", "b");
+  REQUIRE(other.call(fetch{}, patient).get());
+  CHECK(await_nonzero(other) == 3);
+  CHECK(c.report(leader).overdue_effects.size() == 1);
+  release.set_value();
+  CHECK(await_nonzero(actor) == 10);
 }
 
 TEST_CASE("a native client cannot forge its caller, a stamp or a driver operation") {

@@ -36,4 +36,23 @@ TEST_CASE("the total of shards sums their counts, and a silent shard adds only i
   CHECK(total.problem == "silent");
 }
 
+TEST_CASE("the total of shards sums overdue effects by type and node") {
+  const auto total = durable::total_of(
+      {{.overdue_effects = {{"mail", node_id{1}, 0, 2, 70}, {"mail", node_id{2}, 0, 1, 5}}},
+       {.overdue_effects = {{"mail", node_id{1}, 1, 3, 90}}}});
+  REQUIRE(total.overdue_effects.size() == 2);
+  CHECK(total.overdue_effects[0].count == 5);
+  CHECK(total.overdue_effects[0].longest_ms == 90);
+}
+
+TEST_CASE("an effect report has its golden bytes, and leaves a shard report's unchanged") {
+  const durable::overdue_effect overdue{"m", node_id{2}, 3, 4, 5};
+  const auto bytes = durable::encode_effect_report({{{9, 2, true, false, 7, "e"}}, {overdue}});
+  CHECK(bytes == "\x91\x96\x09\x02\xc3\xc2\x07\xc4\x01\x65\x91\x95\xa1m\x02\x03\x04\x05");
+  CHECK(durable::encode_effect_report(durable::decode_effect_report(bytes).value()) == bytes);
+  CHECK(durable::encode_effect_ids({1, 2}) == "\x92\x01\x02");
+  CHECK(durable::encode_reports({{.overdue_effects = {overdue}}}) ==
+        durable::encode_reports({shard_report{}}));
+}
+
 }  // namespace shard_report_test

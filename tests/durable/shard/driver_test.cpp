@@ -10,10 +10,23 @@
 namespace troupe::durable::shard_test {
 namespace {
 
+/// probe_app() with these options for the effect `charge`.
+std::shared_ptr<const app_definition> charging(const effect_options& options) {
+  auto changed = std::make_shared<app_definition>(*probe_app());
+  changed->effects.at("charge").options = options;
+  return changed;
+}
+
+/// Ends an effect without a driver, as a cancellation does.
+void remove_row(test_shard& s, const work_item& effect) {
+  s.apply(effect_done_command{effect.id, effect.effect_key, {}, encode_value(std::string())});
+}
+
 /// A driver whose requests go straight to the shard.
 struct driven {
-  explicit driven(test_shard& target, driver_options options = {.origin = 7})
-      : s(target), logic(probe_app(), options) {}
+  explicit driven(test_shard& target, driver_options options = {.origin = 7},
+                  const effect_options& of_charge = {})
+      : s(target), logic(charging(of_charge), std::move(options)) {}
 
   /// Until the driver has nothing to send. Returns the number of requests.
   std::size_t settle() {
@@ -161,7 +174,7 @@ TEST_CASE("effect keys differ between effects and clusters and a result needs th
   CHECK(restored.effects().size() == 2);
 }
 
-TEST_CASE("a driver runs at most 16 effects at once") {
+TEST_CASE("by default a driver runs at most 16 effects of one type at once") {
   test_shard s;
   driven d(s);
   s.call("a", std::vector<step>(40, {verb::notify}));
@@ -214,7 +227,7 @@ TEST_CASE("after an outage, an effect runs only while its receiver still has the
 
 TEST_CASE("retries and new effects do not starve each other") {
   test_shard s;
-  driven d(s, {.origin = 7, .attempts_max = 1, .backoff_ms_min = 0});
+  driven d(s, {.origin = 7}, {.concurrency = 1, .retry_delay_min = {}});
   s.call("a", {{verb::effect, "throw"}, {verb::effect, "x"}, {verb::effect, "y"}});
   d.settle();
   std::string order;
@@ -270,6 +283,219 @@ TEST_CASE("at level 2 effects above their limits reject calls and then fail othe
   s.call("a", {indirect, indirect});
   CHECK(s.effects().size() == 2);
   CHECK(s.dead_letters().size() == 1);
+}
+
+TEST_CASE("effects that never return delay neither another type nor its retries") {
+  test_shard s;
+  for (int i = 0; i < 3; ++i) s.call("a", std::vector<step>(page_items_max, {verb::effect}));
+  s.call("a", {{verb::notify}});
+  driven d(s, {.origin = 7}, {.concurrency = 2});
+  CHECK(d.settle() == 7);  // four pages and three reads
+  REQUIRE(d.started.size() == 3);
+  REQUIRE(d.started[2].name == "notice");
+  d.logic.attempt_finished(d.started[2].id, {true, {error_code::refused, "down", ""}});
+  d.started.pop_back();
+  d.settle();
+  CHECK(d.wake() == 1000);
+  REQUIRE(d.started.size() == 3);
+  CHECK(d.started[2].number == 2);
+}
+
+TEST_CASE("actors take turns for the attempts of one effect type") {
+  test_shard s;
+  driven d(s, {.origin = 7}, {.concurrency = 1});
+  s.call("a", std::vector<step>(100, {verb::effect}));
+  d.settle();
+  s.call("b", std::vector<step>(2, {verb::effect}));
+  s.call("c", {{verb::effect}});
+  std::string order;
+  for (int i = 0; i < 8; ++i, d.finish()) order += d.started.at(0).actor.key;
+  CHECK(order == "aabcabaa");
+}
+
+TEST_CASE("the shards of a node take turns for an effect type's slots") {
+  test_shard first;
+  test_shard second;
+  int wakes = 0;
+  const driver_options node{.origin = 7, .wake = [&] { ++wakes; }};
+  driven busy(first, node, {.concurrency = 1});
+  driven other(second, node, {.concurrency = 1});
+  first.call("a", std::vector<step>(10, {verb::effect}));
+  second.call("b", {{verb::effect, "cancelled"}, {verb::effect, "kept"}, {verb::notify}});
+  busy.settle();
+  other.settle();
+  REQUIRE(other.started.size() == 1);
+  CHECK(other.started[0].name == "notice");
+  other.finish();
+  remove_row(second, second.effects().at(0));
+
+  busy.finish();
+  CHECK(wakes == 1);
+  CHECK(busy.started.empty());
+  other.settle();  // finds the row gone, and passes the slot on
+  CHECK(other.started.empty());
+  busy.settle();
+  REQUIRE(busy.started.size() == 1);
+  busy.finish();
+  other.settle();
+  CHECK(decode_value<charge>(other.started.at(0).request).value().text == "kept");
+}
+
+TEST_CASE("an attempt of a deposed leader keeps its slot, and its claims do not") {
+  test_shard s;
+  const driver_options node{.origin = 7};
+  s.call("a", {{verb::effect}});
+  std::optional<driven> deposed(std::in_place, s, node, effect_options{.concurrency = 1});
+  std::optional<driven> waiting(std::in_place, s, node, effect_options{.concurrency = 1});
+  driven current(s, node, {.concurrency = 1});
+  deposed->settle();
+  waiting->settle();
+  auto running = std::move(deposed->started);
+  deposed.reset();
+  current.settle();
+  CHECK(current.started.empty());
+  running.clear();
+  waiting.reset();
+  current.settle();
+  CHECK(current.started.size() == 1);
+}
+
+TEST_CASE("an effect's options set its pauses and end its retries") {
+  using std::chrono::milliseconds;
+  effect_options options{.timeout = milliseconds{70},
+                         .retry_delay_min = milliseconds{10},
+                         .retry_delay_max = milliseconds{30}};
+  std::vector<std::uint64_t> expected{10, 20, 30};
+  SECTION("by number") {
+    options.retries = 3;
+  }
+  SECTION("by age") {
+    options.retry_period = milliseconds{31};
+  }
+  SECTION("at once") {
+    options.retries = 0;
+    expected.clear();
+  }
+  test_shard s;
+  driven d(s, {.origin = 7}, options);
+  s.call("a", {{verb::effect, "throw"}});
+  d.settle();
+  CHECK(d.started.at(0).timeout_ms == 70);
+  std::vector<std::uint64_t> delays;
+  for (d.finish(); d.wake_ms != never_ms && delays.size() < 10; d.finish()) {
+    delays.push_back(d.wake());
+  }
+  CHECK(delays == expected);
+  CHECK(s.dead_letters().size() == 1);
+}
+
+TEST_CASE("a long retry period allows attempts after 23 hours") {
+  test_shard s;
+  s.call("a", {{verb::effect}});
+  s.stamp.time_ms += std::uint64_t{48} * 3'600'000;
+  driven d(s, {.origin = 7}, {.retry_period = std::chrono::days{3}});
+  d.settle();
+  CHECK(d.started.size() == 1);
+}
+
+TEST_CASE("a pending effect shows its attempts and last error, and a late success counts") {
+  test_shard s;
+  driven d(s);
+  s.call("a", {{verb::effect, "late"}});
+  const auto progress = [&] { return d.logic.effects().progress_of(1, s.stamp.time_ms); };
+  CHECK(progress() == effect_progress{.id = 1});
+  d.settle();
+  const std::string kept(last_error_bytes_max - 1, 'x');
+  d.logic.attempt_finished(1, {true, {error_code::refused, kept + "\xc3\xa9", ""}});
+  d.started.clear();
+  d.settle();
+  CHECK(progress() == effect_progress{1, 1, false, false, start_ms + 1000, kept});
+  d.wake();
+  CHECK(progress() == effect_progress{1, 2, true, false, 0, kept});
+  s.stamp.time_ms += 60'001;
+  CHECK(d.settle() == 0);
+  CHECK(progress().is_overdue);
+  d.finish();
+  CHECK(s.notes("a") == "1=late");
+  CHECK(progress() == effect_progress{.id = 1});
+}
+
+TEST_CASE("cancelled effects get no further attempt, and cost one read together") {
+  test_shard s;
+  driven d(s, {.origin = 7}, {.concurrency = 1});
+  s.call("a", std::vector<step>(200, {verb::effect, "throw"}));
+  d.settle();
+  d.finish();
+  for (const auto& effect : s.read<work_reply>(effects_query{0, 200}).items) remove_row(s, effect);
+  d.logic.attempt_finished(d.started.at(0).id, {true, {error_code::refused, "down", ""}});
+  d.started.clear();
+  CHECK(d.settle() == 1);
+  d.wake();
+  CHECK(d.started.empty());
+  CHECK(d.logic.effects().queued() == 0);
+  CHECK(d.wake_ms == never_ms);
+}
+
+TEST_CASE("a type whose threads all hang does not collect cancelled effects") {
+  test_shard s;
+  driven d(s, {.origin = 7}, {.concurrency = 1});
+  s.call("a", {{verb::effect, "hangs"}, {verb::effect, "waits"}});
+  for (int round = 0; round < 3; ++round) {
+    const auto first = s.status().next_id;
+    s.call("b", std::vector<step>(700, {verb::effect}));
+    d.settle();
+    for (const auto& one : s.read<work_reply>(effects_query{first, 700}).items) remove_row(s, one);
+  }
+  d.settle();
+  CHECK(d.logic.effects().queued() <= effect_schedule::ended_effects_max);
+  REQUIRE(d.started.size() == 1);
+  d.finish();
+  CHECK(d.started.at(0).id == 2);
+}
+
+TEST_CASE("a result that the shard rejects is proposed again, and delays no other work") {
+  test_shard s;
+  driven d(s);
+  s.call("a", {{verb::effect, "x"}});
+  d.settle();
+  d.logic.attempt_finished(1, run_attempt(*probe_app(), d.started.at(0), {}));
+  d.started.clear();
+  const auto done = d.logic.take_output(start_ms).requests.at(0);
+  d.logic.completed(done.id, raft::unexpected(error{error_code::overloaded, "", ""}));
+  s.call("b", {{verb::notify}, {verb::set_timer, "t", 0, {{verb::note, "fired"}}}});
+  d.settle();
+  CHECK(d.started.size() == 1);
+  CHECK(s.notes("b") == "fired");
+  CHECK(s.notes("a").empty());
+  CHECK(d.wake() == 100);
+  CHECK(s.notes("a") == "1=x");
+}
+
+TEST_CASE("effect options are checked, and are not part of the schema") {
+  using namespace std::chrono_literals;
+  const auto define = [](const effect_options& options) {
+    const auto handler = [](const notice& /*m*/, const attempt& /*current*/) {};
+    return app("probes").actors<probe>().effect<notice>(handler, options).definition();
+  };
+  const std::vector<std::pair<std::string, effect_options>> invalid{
+      {"timeout", {.timeout = 0ms}},
+      {"timeout", {.timeout = std::chrono::milliseconds::max()}},
+      {"retries", {.retries = -1}},
+      {"concurrency", {.concurrency = 0}},
+      {"concurrency", {.concurrency = 1025}},
+      {"retry_delay_min", {.retry_delay_min = 0ms}},
+      {"retry_delay_min", {.retry_delay_min = 11min}},
+      {"retry_delay_max", {.retry_delay_max = 7h}},
+      {"retry_period", {.retry_period = -1ms}},
+      {"retry_period", {.retry_period = 721h}}};
+  for (const auto& [name, options] : invalid) {
+    const auto defined = define(options);
+    REQUIRE_FALSE(defined);
+    CHECK_THAT(defined.error().message, Catch::Contains("'notice': " + name + " is"));
+  }
+  const auto extreme = define({24h, 0, 1024, 6h, 6h, 720h}).value();
+  CHECK(extreme->find_effect("notice")->options.concurrency == 1024);
+  CHECK(encode_schema(extreme->schema) == encode_schema(define({}).value()->schema));
 }
 
 }  // namespace troupe::durable::shard_test

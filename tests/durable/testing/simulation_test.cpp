@@ -48,6 +48,46 @@ struct dice {
   }
 };
 
+struct old_quote {
+  int cents = 0;
+  TROUPE_NAMED_FIELDS(old_quote, "quote", "cents", cents)
+};
+struct new_quote {
+  int cents = 0;
+  int tax = 0;
+  TROUPE_NAMED_FIELDS(new_quote, "quote", "cents", cents, "tax", tax)
+};
+struct text_quote {
+  std::string cents{};
+  TROUPE_NAMED_FIELDS(text_quote, "quote", "cents", cents)
+};
+struct spent {
+  TROUPE_FIELDS(spent)
+};
+
+template <class Quote>
+struct buyer {
+  int cents = 0;
+  TROUPE_NAMED_FIELDS(buyer, "buyer", "cents", cents)
+  using api = list<roll, spent>;
+  using internal = list<response_of<Quote>>;
+
+  void on(context& c, roll m) { c.effect(m); }
+  void on(context& /*c*/, const response_of<Quote>& r) { cents += r ? r->cents : -1; }
+  [[nodiscard]] int on(const context& /*c*/, spent /*m*/) const { return cents; }
+};
+
+template <class Quote>
+Quote price(roll /*m*/, const attempt& /*current*/) {
+  return {100};
+}
+
+template <class Quote>
+app market(std::uint32_t version, const effect_options& options = {}) {
+  app made("market", {.version = version});
+  return made.actors<buyer<Quote>>().template effect<roll>(price<Quote>, options);
+}
+
 }  // namespace
 
 TEST_CASE("an unpaid order returns its stock after kills and partitions") {
@@ -89,6 +129,61 @@ TEST_CASE("a simulation names an effect that needs a stub, or whose stub has the
   if (GENERATE(false, true)) sim.stub<ring::job>([](ring::job, const attempt&) { return 1; });
   sim.ref<ring::member>("a").call(ring::step{"b"}, {}, [](const auto&) {});
   CHECK_THROWS_WITH(sim.run_for(1s), Catch::Contains("stub") && Catch::Contains("job"));
+}
+
+TEST_CASE("a stub of either version serves an effect throughout a rolling upgrade") {
+  simulation sim(market<old_quote>(1));
+  SECTION("the old one") {
+    sim.stub<roll>(price<old_quote>);
+  }
+  SECTION("the new one") {
+    sim.stub<roll>(price<new_quote>);
+  }
+  const auto ann = sim.ref<buyer<old_quote>>("ann");
+  for (int node = 0; node <= 3; ++node) {
+    if (node > 0) sim.upgrade(node, market<new_quote>(2));
+    REQUIRE(sim.call(ann, roll{}));
+    REQUIRE(sim.drain());
+  }
+  CHECK(*sim.call(ann, spent{}) == 400);
+}
+
+TEST_CASE("a simulation rejects a stub whose result has a field of another type") {
+  simulation sim(market<old_quote>(1));
+  sim.stub<roll>([](roll, const attempt&) { return text_quote{}; });
+  sim.ref<buyer<old_quote>>("ann").call(roll{}, {}, [](const auto&) {});
+  CHECK_THROWS_WITH(sim.run_for(1s), Catch::Contains("stub for roll"));
+}
+
+TEST_CASE("a stub is retried as the effect's options say, and not after a permanent error") {
+  simulation sim(market<old_quote>(1, {.retries = 2}), {.repeats = false});
+  const bool is_permanent = GENERATE(false, true);
+  sim.stub<roll>([&](roll, const attempt&) -> old_quote {
+    if (is_permanent) throw permanent_error("no such item");
+    throw std::runtime_error("down");
+  });
+  const auto ann = sim.ref<buyer<old_quote>>("ann");
+  REQUIRE(sim.call(ann, roll{}));
+  REQUIRE(sim.drain());
+  CHECK(sim.effects<roll>().at(0).attempts == (is_permanent ? 1 : 3));
+  CHECK(*sim.call(ann, spent{}) == -1);
+}
+
+TEST_CASE("the shards that a simulated node leads share an effect type's concurrency") {
+  simulation sim(market<old_quote>(1, {.concurrency = 1}).shards(8),
+                 {.nodes = 1, .repeats = false});
+  std::vector<time_point> starts;
+  sim.stub<roll>([&](roll m, const attempt& current) {
+    starts.push_back(sim.now());
+    return price<old_quote>(m, current);
+  });
+  for (int i = 0; i < 100; ++i) {
+    sim.ref<buyer<old_quote>>(std::to_string(i)).call(roll{}, {}, [](const auto&) {});
+  }
+  REQUIRE(sim.run_until([&] { return starts.size() == 100; }, 1min));
+  // An attempt takes at least 2 ms.
+  CHECK(std::ranges::adjacent_find(starts, [](auto a, auto b) { return b - a < 2ms; }) ==
+        starts.end());
 }
 
 TEST_CASE("a simulation names the seed, actor and command that are not deterministic") {

@@ -1,0 +1,42 @@
+#include "durable/effects/effect_attempt.hpp"
+
+#include <exception>
+#include <utility>
+
+#include "durable/protocol_fields.hpp"
+#include "troupe/app.hpp"
+
+namespace troupe::durable {
+
+void catch_permanent_errors(effect_definition& effect) {
+  effect.run = [run = std::move(effect.run)](std::string_view request,
+                                             const attempt& current) -> encoded_outcome {
+    try {
+      return run(request, current);
+    } catch (const permanent_error& e) {
+      return reject(e.what());
+    } catch (const handler_failure& e) {
+      return raft::unexpected(error{e.code(), e.what(), {}});
+    }
+  };
+}
+
+attempt_result run_attempt(const app_definition& app, const effect_attempt& effect,
+                           const attempt& current) {
+  const auto retry = [](std::string why) {
+    return attempt_result{true, {error_code::refused, std::move(why), {}}};
+  };
+  const auto* definition = app.find_effect(effect.name);
+  if (definition == nullptr) return retry("this node's program has no effect " + effect.name);
+  try {
+    auto outcome = definition->run(effect.request, current);
+    if (!outcome) return {.failure = as_final(std::move(outcome).error()), .is_rejection = true};
+    return {.value = *std::move(outcome)};
+  } catch (const std::exception& e) {
+    return retry(e.what());
+  } catch (...) {
+    return retry("the effect handler threw");
+  }
+}
+
+}  // namespace troupe::durable

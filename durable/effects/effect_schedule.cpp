@@ -1,0 +1,269 @@
+#include "durable/effects/effect_schedule.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "codec/checksum.hpp"
+#include "durable/protocol_fields.hpp"
+
+namespace troupe::durable {
+namespace {
+
+std::uint64_t ms_in(std::chrono::milliseconds time) {
+  return static_cast<std::uint64_t>(time.count());
+}
+
+/// No attempt starts later than this after the effect was created, even after an outage: an earlier
+/// leader may have run it, and the receiver may have forgotten its key. By default an hour less
+/// than idempotency_key_ttl, so that an app that receives the effect still has the key.
+std::uint64_t last_attempt_ms(const effect_options& options) {
+  return ms_in(std::max(options.retry_period, effect_options{}.retry_period) +
+               std::chrono::hours{11});
+}
+
+std::uint64_t retry_delay_ms(const effect_options& options, std::uint32_t attempts) {
+  constexpr std::uint32_t doublings_max = 32;
+  return std::min(ms_in(options.retry_delay_min) << std::min(attempts - 1, doublings_max),
+                  ms_in(options.retry_delay_max));
+}
+
+/// Does not split a UTF-8 sequence.
+std::string start_of_error(const std::string& message) {
+  auto size = std::min(message.size(), last_error_bytes_max);
+  while (size > 0 && (static_cast<unsigned char>(message[size]) & 0xc0U) == 0x80U) --size;
+  return message.substr(0, size);
+}
+
+}  // namespace
+
+effect_schedule::effect_type::effect_type(const std::string& name, const effect_options& given,
+                                          effect_slots& from, std::function<void()> wake)
+    : options(given),
+      slots(from, name, static_cast<std::size_t>(given.concurrency), std::move(wake)) {}
+
+effect_schedule::effect_schedule(std::shared_ptr<const app_definition> app,
+                                 std::shared_ptr<effect_slots> slots, std::function<void()> wake)
+    : app_(std::move(app)), slots_(std::move(slots)), wake_(std::move(wake)) {}
+
+effect_schedule::effect_type& effect_schedule::type_named(const std::string& name) {
+  if (const auto known = types_.find(name); known != types_.end()) return known->second;
+  const auto* definition = app_->find_effect(name);
+  const auto options = definition == nullptr ? effect_options{} : definition->options;
+  return types_.try_emplace(name, name, options, *slots_, wake_).first->second;
+}
+
+// ---- inputs ------------------------------------------------------------------------------------
+
+bool effect_schedule::completed(std::uint64_t request_id, const result& outcome) {
+  const auto request = requests_.extract(request_id);
+  if (!request) return false;
+  const auto [type, id] = request.mapped();
+  if (type == nullptr) {
+    listed(id, outcome);
+  } else if (type->active.at(id).at == active_effect::stage::reading) {
+    was_read(*type, id, outcome);
+  } else if (outcome) {
+    type->pause.completed(true);
+    type->active.erase(id);
+    histories_.erase(id);
+  } else {
+    type->pause.completed(false);
+    type->active.at(id).at = active_effect::stage::ending;
+  }
+  return true;
+}
+
+/// A page holds all pending effects from `from` to its `next`, so the others in that range have
+/// ended. Dropping them all at once saves a read for each, over the same deleted rows.
+std::optional<work_reply> effect_schedule::accept_page(std::uint64_t from, const result& outcome) {
+  if (!outcome) return std::nullopt;
+  auto page = decode_reply<work_reply>(outcome->data.view());
+  // No progress means that the query saw an older state than the status.
+  if (!page || page->next <= from) return std::nullopt;
+  for (auto& [name, type] : types_) {
+    for (const auto id : type.waiting.ids_in(from, page->next)) {
+      if (std::ranges::binary_search(page->items, id, {}, &work_item::id)) continue;
+      type.waiting.remove(id);
+      histories_.erase(id);
+    }
+  }
+  return *std::move(page);
+}
+
+void effect_schedule::listed(std::uint64_t from, const result& outcome) {
+  is_listing_ = false;
+  const auto page = accept_page(from, outcome);
+  listing_pause_.completed(page.has_value());
+  if (!page) return;
+  unlisted_id_ = page->next;
+  has_more_ = page->has_more;
+  for (const auto& item : page->items) {
+    auto& type = type_named(item.name);
+    if (type.active.contains(item.id)) continue;
+    type.waiting.add(item.id, codec::checksum64(item.actor.type, item.actor.key));
+  }
+}
+
+void effect_schedule::was_read(effect_type& type, std::uint64_t id, const result& outcome) {
+  auto page = accept_page(id, outcome);
+  type.pause.completed(page.has_value());
+  if (!page) {
+    type.active.erase(id);
+    return type.waiting.add_retry(id, 0);
+  }
+  if (page->items.empty() || page->items.front().id != id) {
+    type.active.erase(id);  // it was cancelled, or another leader has ended it
+    histories_.erase(id);
+    return;
+  }
+  auto& item = page->items.front();
+  auto& effect = type.active.at(id);
+  effect.at = active_effect::stage::read;
+  effect.key = item.effect_key;
+  effect.created_ms = item.time_ms;
+  effect.next = {.id = id,
+                 .name = std::move(item.name),
+                 .request = std::move(item.payload),
+                 .key = std::move(item.effect_key),
+                 .actor = std::move(item.actor),
+                 .timeout_ms = ms_in(type.options.timeout),
+                 .trace = std::move(item.trace),
+                 .slot = std::move(effect.next.slot)};
+}
+
+void effect_schedule::attempt_finished(std::uint64_t effect_id, attempt_result outcome) {
+  for (auto& [name, type] : types_) {
+    const auto found = type.active.find(effect_id);
+    if (found == type.active.end()) continue;
+    found->second.at = active_effect::stage::returned;
+    found->second.outcome = std::move(outcome);
+    return;
+  }
+}
+
+// ---- outputs -----------------------------------------------------------------------------------
+
+void effect_schedule::take_output(const shard_status& status, std::uint64_t now_ms,
+                                  std::uint64_t& last_request_id, driver_output& out) {
+  const auto send = [&](in_flight what, bool is_query, std::string bytes) {
+    requests_.emplace(++last_request_id, what);
+    out.requests.push_back({last_request_id, is_query, std::move(bytes)});
+  };
+  for (auto& [name, type] : types_) {
+    advance_attempts(type, now_ms, out);
+    if (!type.pause.is_over(now_ms, out.wake_ms)) {
+      static_cast<void>(type.slots.take(0));
+      continue;
+    }
+    for (auto& [id, effect] : type.active) {
+      if (effect.at != active_effect::stage::ending) continue;
+      effect.at = active_effect::stage::proposed;
+      const auto& failure = effect.outcome.failure;
+      send({&type, id}, false,
+           encode(effect_done_command{
+               .id = id,
+               .key = effect.key,
+               .failure = failure.code == error_code::ok ? error{} : as_final(failure),
+               .value = effect.outcome.value,
+               .is_rejection = effect.outcome.is_rejection && status.has_level_3()}));
+    }
+    const auto places = static_cast<std::size_t>(type.options.concurrency) - type.active.size();
+    for (auto& slot : type.slots.take(type.waiting.ready(now_ms, places))) {
+      const auto id = type.waiting.pop(now_ms);
+      type.active[id].next.slot = std::move(slot);
+      send({&type, id}, true, encode(effects_query{id, 1}));
+    }
+    out.wake_ms = std::min(out.wake_ms, type.waiting.next_retry_ms(now_ms));
+  }
+  if (is_listing_ || !listing_pause_.is_over(now_ms, out.wake_ms)) return;
+  is_listing_ = needs_listing(status);
+  if (is_listing_) {
+    send({nullptr, unlisted_id_}, true, encode(effects_query{unlisted_id_, page_items_max}));
+  }
+}
+
+void effect_schedule::advance_attempts(effect_type& type, std::uint64_t now_ms,
+                                       driver_output& out) {
+  for (auto at = type.active.begin(); at != type.active.end();) {
+    auto& [id, effect] = *at;
+    if (effect.at == active_effect::stage::read) start(type.options, effect, now_ms, out);
+    const bool stays =
+        effect.at != active_effect::stage::returned || settle(type, id, effect, now_ms);
+    at = stays ? std::next(at) : type.active.erase(at);
+  }
+}
+
+void effect_schedule::start(const effect_options& options, active_effect& effect,
+                            std::uint64_t now_ms, driver_output& out) {
+  auto next = std::exchange(effect.next, {});
+  if (now_ms >= effect.created_ms + last_attempt_ms(options)) {
+    effect.at = active_effect::stage::ending;
+    effect.outcome.failure = {error_code::refused,
+                              "the effect may or may not have run, and is too old for another "
+                              "attempt: its receiver may have forgotten the key",
+                              {}};
+    return;
+  }
+  effect.at = active_effect::stage::running;
+  effect.deadline_ms = now_ms + next.timeout_ms;
+  next.number = ++histories_[next.id].attempts;
+  out.attempts.push_back(std::move(next));
+}
+
+bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect& effect,
+                             std::uint64_t now_ms) {
+  effect.at = active_effect::stage::ending;
+  auto& failure = effect.outcome.failure;
+  if (failure.code == error_code::ok) return true;
+  auto& past = histories_[id];
+  past.last_error = start_of_error(failure.message);
+  if (!effect.outcome.should_retry) return true;
+
+  const auto& options = type.options;
+  if (now_ms >= effect.created_ms + ms_in(options.retry_period) ||
+      (options.retries && std::cmp_greater(past.attempts, *options.retries))) {
+    failure.message.insert(0, "no attempt succeeded; the last error: ");
+    return true;
+  }
+  type.waiting.add_retry(id, now_ms + retry_delay_ms(options, past.attempts));
+  return false;
+}
+
+/// A type that makes no progress reads no rows, so it does not notice that its effects have been
+/// cancelled. Once most queued effects are, the listing starts over, which drops them.
+bool effect_schedule::needs_listing(const shard_status& status) {
+  if (has_more_) return true;
+  const bool is_current = status.next_id >= unlisted_id_;
+  if (is_current && queued() > 2 * status.effects.count + ended_effects_max) {
+    unlisted_id_ = 1;
+    return true;
+  }
+  return status.effects.count > 0 && status.last_effect_id >= unlisted_id_;
+}
+
+// ---- reports -----------------------------------------------------------------------------------
+
+effect_progress effect_schedule::progress_of(std::uint64_t effect_id, std::uint64_t now_ms) const {
+  effect_progress progress{.id = effect_id};
+  const auto past = histories_.find(effect_id);
+  if (past == histories_.end()) return progress;
+  progress.attempts = past->second.attempts;
+  progress.last_error = past->second.last_error;
+  for (const auto& [name, type] : types_) {
+    progress.retry_ms = std::max(progress.retry_ms, type.waiting.retry_ms(effect_id));
+    const auto found = type.active.find(effect_id);
+    if (found == type.active.end() || found->second.at != active_effect::stage::running) continue;
+    progress.is_running = true;
+    progress.is_overdue = now_ms > found->second.deadline_ms;
+  }
+  return progress;
+}
+
+std::size_t effect_schedule::queued() const {
+  std::size_t count = 0;
+  for (const auto& [name, type] : types_) count += type.waiting.size();
+  return count;
+}
+
+}  // namespace troupe::durable

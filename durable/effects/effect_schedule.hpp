@@ -1,0 +1,114 @@
+// effect_schedule: the part of a driver that decides when each pending effect is attempted, and
+// proposes the results. Independent of clocks, threads and the network. Nothing in it is needed by
+// the next leader. Not thread-safe.
+//
+// It lists the shard's effects once, and keeps their IDs in one queue per type. Types share
+// nothing else, so none can delay another. Each attempt starts with a read of the effect's row,
+// so a cancelled effect gets no further one.
+//
+//   bound   twice the shard's pending effects, plus ended_effects_max; no request bodies
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "durable/effects/effect_attempt.hpp"
+#include "durable/effects/effect_queue.hpp"
+#include "durable/effects/effect_report.hpp"
+#include "durable/shard/channel_sender.hpp"
+#include "durable/shard/request_pause.hpp"
+
+namespace troupe::durable {
+
+struct driver_output {
+  std::vector<driver_request> requests{};
+  std::vector<effect_attempt> attempts{};
+  /// Call take_output() again at this cluster time, unless an input comes first.
+  std::uint64_t wake_ms = never_ms;
+};
+
+class effect_schedule {
+ public:
+  /// Cancelled effects that may stay queued before the shard's are listed again.
+  static constexpr std::size_t ended_effects_max = 1024;
+
+  /// `wake` asks for a take_output(), from any thread, when a slot has become free.
+  effect_schedule(std::shared_ptr<const app_definition> app, std::shared_ptr<effect_slots> slots,
+                  std::function<void()> wake);
+
+  /// Returns false if the request is not one of its own.
+  bool completed(std::uint64_t request_id, const result& outcome);
+  void attempt_finished(std::uint64_t effect_id, attempt_result outcome);
+  /// Appends what to do now, with request IDs after `last_request_id`.
+  void take_output(const shard_status& status, std::uint64_t now_ms, std::uint64_t& last_request_id,
+                   driver_output& out);
+
+  /// An effect that it does not know has had no attempt.
+  [[nodiscard]] effect_progress progress_of(std::uint64_t effect_id, std::uint64_t now_ms) const;
+  /// The effects that wait for an attempt.
+  [[nodiscard]] std::size_t queued() const;
+
+ private:
+  /// An effect from the read of its row until its result is stored or it waits for a retry.
+  struct active_effect {
+    enum class stage : std::uint8_t { reading, read, running, returned, ending, proposed };
+
+    stage at = stage::reading;
+    effect_attempt next{};  ///< until it runs
+    std::string key{};
+    std::uint64_t created_ms = 0;
+    std::uint64_t deadline_ms = 0;
+    attempt_result outcome{};
+  };
+  struct effect_type {
+    effect_type(const std::string& name, const effect_options& given, effect_slots& from,
+                std::function<void()> wake);
+
+    effect_options options;
+    effect_slots::claim slots;
+    effect_queue waiting;
+    std::map<std::uint64_t, active_effect> active;  ///< at most options.concurrency
+    request_pause pause;
+  };
+  struct history {
+    std::uint32_t attempts = 0;
+    std::string last_error{};
+  };
+  /// A read or an effect_done_command, by the effect's stage. Without a type, a listing.
+  struct in_flight {
+    effect_type* type = nullptr;
+    std::uint64_t id = 0;  ///< of the effect, or the first to list
+  };
+
+  effect_type& type_named(const std::string& name);
+  [[nodiscard]] std::optional<work_reply> accept_page(std::uint64_t from, const result& outcome);
+  void listed(std::uint64_t from, const result& outcome);
+  void was_read(effect_type& type, std::uint64_t id, const result& outcome);
+  void start(const effect_options& options, active_effect& effect, std::uint64_t now_ms,
+             driver_output& out);
+  /// Returns false if the effect now waits for a retry.
+  [[nodiscard]] bool settle(effect_type& type, std::uint64_t id, active_effect& effect,
+                            std::uint64_t now_ms);
+  void advance_attempts(effect_type& type, std::uint64_t now_ms, driver_output& out);
+  [[nodiscard]] bool needs_listing(const shard_status& status);
+
+  std::shared_ptr<const app_definition> app_;
+  std::shared_ptr<effect_slots> slots_;
+  std::function<void()> wake_;
+  std::map<std::string, effect_type> types_;
+  std::map<std::uint64_t, history> histories_;  ///< of the effects that have had an attempt
+  std::map<std::uint64_t, in_flight> requests_;
+
+  std::uint64_t unlisted_id_ = 1;  ///< every pending effect below it is queued or active
+  bool is_listing_ = false;
+  bool has_more_ = false;  ///< after the last page
+  request_pause listing_pause_;
+};
+
+}  // namespace troupe::durable
