@@ -18,11 +18,17 @@ inline constexpr std::size_t trace_link_bytes = 56;
 /// Or a timer that sets itself again would be traced for ever.
 inline constexpr unsigned char trace_depth_max = 32;
 
-/// For a call. Empty unless `traceparent` is valid and sampled.
+/// For a call. Empty unless `traceparent` is valid. It keeps the `sampled` flag.
 std::string first_trace_link(std::string_view traceparent);
-/// For the work that the handler with this span starts. Empty at trace_depth_max.
-std::string next_trace_link(std::string_view link, std::uint64_t span);
+/// For the work that the handler with this span starts. Empty at trace_depth_max. A link that is
+/// not sampled keeps its parent, because no span is logged; below feature level 3 it ends here.
+std::string next_trace_link(std::string_view link, std::uint64_t span, bool has_level_3);
+/// Whether sampled or not.
 std::optional<codec::trace_context> parent_in(std::string_view link);
+/// Whether the link is valid and its spans are logged.
+bool is_sampled(std::string_view link);
+/// The W3C header with the link's parent and flag; empty if the link is not valid.
+std::string traceparent_in(std::string_view link);
 /// 16 digits, as in a span ID.
 std::string hex_of_number(std::uint64_t number);
 

@@ -35,7 +35,7 @@ struct attempt {
   std::string key;
   std::uint32_t number = 1;  ///< starts again at 1 on a new leader
   time_point deadline{};     ///< return by this time; see effect_options::timeout
-  /// The W3C header to send along if the call that led to this effect was traced; otherwise empty.
+  /// The W3C header to send along if the call that led to this effect had one; otherwise empty.
   std::string traceparent{};
 };
 

@@ -17,8 +17,8 @@ struct call_options {
   /// kept for app_options::idempotency_key_ttl. Queries ignore it.
   std::string idempotency_key{};
   std::chrono::milliseconds timeout{10'000};  ///< including retries
-  /// A W3C header, with which nodes log the command's handlers and effects; see
-  /// docs/how-to/trace-a-write.md. Ignored if it is malformed or not sampled, and by queries.
+  /// A W3C header, which the command's effects get. If it is sampled, nodes log the handlers and
+  /// effects; see docs/how-to/trace-a-write.md. Ignored if it is malformed, and by queries.
   std::string traceparent{};
 };
 

@@ -29,7 +29,7 @@ bool may_log_span() {
 
 void log_traced_handler(const std::string& app, const handler_report& handled) {
   const auto parent = parent_in(handled.trace);
-  if (!parent || !may_log_span()) return;
+  if (!parent || !is_sampled(handled.trace) || !may_log_span()) return;
   constexpr std::array results{"returned", "rejected", "failed"};
   actors::log_info("trace {} span {} parent {} {} {}/{}.{}: waited {} ms; {}", parent->trace_id,
                    hex_of_number(handled.span), parent->span_id,
@@ -41,7 +41,10 @@ void log_traced_handler(const std::string& app, const handler_report& handled) {
 attempt_result run_traced_attempt(const app_definition& app, const effect_attempt& effect,
                                   attempt current) {
   const auto parent = parent_in(effect.trace);
-  if (!parent) return run_attempt(app, effect, current);
+  if (!parent || !is_sampled(effect.trace)) {
+    current.traceparent = traceparent_in(effect.trace);
+    return run_attempt(app, effect, current);
+  }
   groups::write_trace span(
       *parent,
       "effect " + app.name + '/' + effect.name + " attempt " + std::to_string(effect.number),

@@ -14,10 +14,10 @@ namespace troupe::durable {
 
 inline constexpr unsigned trace_lines_per_second_max = 100;
 
-/// Does nothing unless the handler was traced. Only the leader calls it.
+/// Does nothing unless the handler's trace is sampled. Only the leader calls it.
 void log_traced_handler(const std::string& app, const handler_report& handled);
 
-/// Like run_attempt(). If the effect is traced, it gives the attempt a span and logs it.
+/// Like run_attempt(). Passes the effect's trace on; if that is sampled, with a span that it logs.
 attempt_result run_traced_attempt(const app_definition& app, const effect_attempt& effect,
                                   attempt current);
 

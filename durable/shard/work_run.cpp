@@ -106,7 +106,7 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
   const auto span = span_of_next_handler(call.trace);
   handler_run run(scope_, call.actor, call.caller, handlers_++);
-  run.set_trace(next_trace_link(call.trace, span));
+  run.set_trace(next_trace_link(call.trace, span, w_.has_level_3()));
   auto result = invoke(run, *target.type, *target.handler, {.message = call.message});
   if (result.how == handler_report::result::returned) {
     problem = admit_call(w_, run);
@@ -137,7 +137,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   }
   const std::string no_caller;
   handler_run run(scope_, item.actor, no_caller, ordinal);
-  run.set_trace(next_trace_link(item.trace, span));
+  run.set_trace(next_trace_link(item.trace, span, w_.has_level_3()));
   auto result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
                        {.message = item.payload, .request_id = item.id, .failure = item.failure});
   if (result.how == handler_report::result::returned && !w_.has_level_3()) {
@@ -170,7 +170,7 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   const auto* const answering = item.kind == work_kind::request ? handler_of(item) : nullptr;
   if (answering != nullptr) {
     messages_.push(response_to_request(item, *answering, w_.now_ms(), *std::move(result),
-                                       next_trace_link(item.trace, span)));
+                                       next_trace_link(item.trace, span, w_.has_level_3())));
   }
   if (how == handler_report::result::returned) {
     if (item.kind == work_kind::response) settle_result(w_, item.actor);

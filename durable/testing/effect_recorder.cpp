@@ -40,9 +40,7 @@ outcome<attempt_result> effect_recorder::run(const app_definition& app,
   ++all[position->second].attempts;
 
   attempt current{effect.key, effect.number, now + std::chrono::milliseconds(effect.timeout_ms)};
-  if (const auto parent = parent_in(effect.trace)) {
-    current.traceparent = codec::encode_traceparent(*parent);
-  }
+  current.traceparent = traceparent_in(effect.trace);
   const auto* real = app.find_effect(effect.name);
   if (real == nullptr) return run_attempt(app, effect, current);
   const auto* stub = stubs_.find_effect(effect.name);

@@ -9,17 +9,6 @@ namespace troupe::http {
 
 namespace {
 
-/// Two such headers are as malformed as one with two values.
-std::optional<codec::trace_context> traceparent_of(const request& r) {
-  std::optional<std::string_view> found;
-  for (const auto& [name, value] : r.headers) {
-    if (!equal_ignoring_case(name, "traceparent")) continue;
-    if (found) return std::nullopt;
-    found = value;
-  }
-  return found ? codec::decode_traceparent(trimmed(*found)) : std::nullopt;
-}
-
 /// Counted per process, because the process has one log.
 bool may_begin_trace(route_tally::clock::time_point now) {
   static std::mutex counting;
@@ -35,10 +24,20 @@ bool may_begin_trace(route_tally::clock::time_point now) {
 
 }  // namespace
 
+std::string_view traceparent_of(const request& r) {
+  std::optional<std::string_view> found;
+  for (const auto& [name, value] : r.headers) {
+    if (!equal_ignoring_case(name, "traceparent")) continue;
+    if (found) return {};
+    found = value;
+  }
+  return trimmed(found.value_or(""));
+}
+
 groups::write_trace* request_trace::of(const request& r, const route_tally& route,
                                        route_tally::clock::time_point begun) {
   if (std::exchange(is_decided_, true)) return trace_.get();
-  const auto parent = traceparent_of(r);
+  const auto parent = codec::decode_traceparent(traceparent_of(r));
   if (parent && may_begin_trace(route_tally::clock::now())) {
     trace_ = std::make_shared<groups::write_trace>(*parent, route.route, begun);
   }

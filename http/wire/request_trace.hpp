@@ -2,7 +2,7 @@
 // does so at the first write, so reads and rejected requests cost nothing. Independent of the
 // stages.
 //
-// Limit: traces_per_second_max per process. Further writes run untraced.
+// Limit: traces_per_second_max per process. Further writes are not logged.
 #pragma once
 
 #include <string>
@@ -12,6 +12,9 @@
 #include "http/wire/request_counts.hpp"
 
 namespace troupe::http {
+
+/// The unchecked value of the header. Empty if there is none, or more than one.
+std::string_view traceparent_of(const request& r);
 
 /// One thread at a time.
 class request_trace {

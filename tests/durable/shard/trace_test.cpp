@@ -45,6 +45,20 @@ TEST_CASE("each handler of a traced call is a child of the one that caused it") 
   CHECK(is_child(s.summary.handlers.at(0).trace, timer));
 }
 
+TEST_CASE("a trace that is not sampled reaches an effect unchanged, from level 3 on") {
+  const auto unsampled = test_traceparent.substr(0, 54) + '0';
+  const bool has_level_3 = GENERATE(false, true);
+  shard_at_level_2 s;
+  if (has_level_3) s.level = codec::group_level::level_3;
+  auto call = test_shard::call_of("a", {{verb::send, "b", 0, {{verb::effect}}}});
+  call.trace = first_trace_link(unsampled);
+  s.call(call);
+  const auto link = s.effects().at(0).trace;
+  CHECK(link == (has_level_3 ? unsampled + '\x02' : ""));
+  CHECK(traceparent_in(link) == (has_level_3 ? unsampled : ""));
+  CHECK_FALSE(is_sampled(link));
+}
+
 TEST_CASE("the trace of an endless exchange ends") {
   test_shard s;
   call_traced(s, {{verb::bounce, "a"}});
@@ -52,15 +66,17 @@ TEST_CASE("the trace of an endless exchange ends") {
   CHECK(s.summary.handlers.at(trace_depth_max).trace.empty());
 }
 
-TEST_CASE("a trace link has its golden bytes, and only a sampled traceparent makes one") {
+TEST_CASE("a trace link has its golden bytes, and only a valid traceparent makes one") {
   const auto link = first_trace_link(test_traceparent);
   const auto stored = "\xc4\x38" + test_traceparent + '\0';
   CHECK(encode(call_command{.trace = link}) == encode(call_command{}) + stored);
   CHECK_THAT(encode_reply(work_reply{{{.trace = link}}}),
              Catch::StartsWith(std::string("\x91\xdc\x00\x13", 4)) && Catch::Contains(stored));
-  CHECK(next_trace_link(link, 0x1f) == test_traceparent.substr(0, 36) + "000000000000001f-01\x01");
-  CHECK(first_trace_link(test_traceparent.substr(0, 54) + '0').empty());
-  CHECK(next_trace_link(std::string(trace_link_bytes, '\n'), 1).empty());
+  CHECK(next_trace_link(link, 0x1f, false) ==
+        test_traceparent.substr(0, 36) + "000000000000001f-01\x01");
+  CHECK(first_trace_link(test_traceparent.substr(0, 54) + 'g').empty());
+  CHECK(first_trace_link(test_traceparent.substr(0, 54)).empty());
+  CHECK(next_trace_link(std::string(trace_link_bytes, '\n'), 1, true).empty());
   CHECK_FALSE(decode_command(encode(call_command{.trace = "short"})));
 }
 
