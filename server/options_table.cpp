@@ -81,7 +81,7 @@ const setting settings[] = {
     {node,
      "level-max",
      "N",
-     "2",
+     "3",
      "highest feature level that groups may use; keep the old one while a rollback must work",
      number<&o::level_max>,
      {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},

@@ -60,7 +60,7 @@ class CopiesTest(unittest.TestCase):
         with Cluster() as cluster:
             cluster.start()
             first, second, third = cluster.nodes
-            wait_until(lambda: third.group(KV)["level"] == 2, "the level that this needs")
+            wait_until(lambda: third.group(KV)["level"] >= 2, "the level that this needs")
             put(first, 0, 1)
             third.terminate()
             copy = cluster.directory + "/copy"

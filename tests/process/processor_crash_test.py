@@ -52,7 +52,7 @@ class Crashes(FaultyCase):
             node, = cluster.nodes
             configure(node)
             cluster.start()
-            wait_until(lambda: node.group(GROUP)["level"] == 2, "level 2")
+            wait_until(lambda: node.group(GROUP)["level"] >= 2, "level 2")
             call(node, "abort")
             supervise([node], all_suspended([node]), "suspended")
             at = problem(node, "suspended")
@@ -110,6 +110,6 @@ class Crashes(FaultyCase):
             node.flags = node.flags[:-2]
             self.restart(node)
         supervise(nodes, lambda: all_suspended(nodes)() and all(
-            (node.group(GROUP) or {}).get("level") == 2 for node in nodes), "level 2")
+            (node.group(GROUP) or {}).get("level", 0) >= 2 for node in nodes), "level 2")
         self.skip(nodes[0], nodes[0])
         self.wait_healthy("0")

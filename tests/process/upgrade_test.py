@@ -12,7 +12,7 @@ from snapshot_test import contents_agree
 from waiting import wait_until
 
 RELEASED = released_programs()
-NEWEST_LEVEL = 2
+NEWEST_LEVEL = 3
 DIRECTORY = "cluster:directory"
 
 
@@ -57,7 +57,9 @@ class UpgradeTest(unittest.TestCase):
             # Halfway, and back. While one old node runs, the level stays even without the flag.
             self.replace(first, None, held, puts)
             self.replace(second, None, [], puts)
-            self.assertEqual(second.group(DIRECTORY)["last"], 0)
+            self.wait_for_level(cluster, old_level)
+            if old_level < 2:
+                self.assertEqual(second.group(DIRECTORY)["last"], 0)
             for node in (second, first):
                 self.replace(node, released, [], puts)
             # With the flag, a rollback stays possible after the last node.
