@@ -154,7 +154,7 @@ void fields(auto& f, codec::is<actors_reply> auto& m) {
 }
 
 constexpr codec::as::list work_item_list{page_items_max, "item", as_listed_item{}};
-constexpr codec::as::tuple as_listed_backlog{15};
+constexpr codec::as::tuple as_listed_backlog{17};
 
 void fields(auto& f, codec::is<inspect_reply> auto& m) {
   f("exists", m.exists);

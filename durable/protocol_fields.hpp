@@ -127,9 +127,11 @@ void fields(auto& f, codec::is<backlog> auto& m) {
   f("deleted_to", m.deleted_to);
   f("turn", m.turn);
   f("message_bytes", m.message_bytes);
+  f("response_bytes", m.response_bytes);
   f("effect_bytes", m.effect_bytes);
   f("awaited", m.awaited);
   f("destroyed_id", m.destroyed_id);
+  f("is_revived", m.is_revived);
   f("pause", m.pause, codec::as::at_most{pause_reasons.size()});
   f("paused_position", m.paused_position);
   f("paused_ms", m.paused_ms);

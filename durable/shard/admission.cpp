@@ -122,8 +122,13 @@ pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_i
   const auto taken = is_in_inbox && item.kind != work_kind::timer ? size_of(item) : 0;
   if (sent > 0 || run.effect_bytes() > 0) {
     const auto& own = backlog_of(w, item.actor);
-    const bool is_own = item.kind == work_kind::response || item.sender == item.actor;
-    if ((own.message_bytes > w.limits.message_bytes_hard && sent > (is_own ? taken : 0)) ||
+    const auto limit = w.limits.message_bytes_hard;
+    const bool is_own = item.kind != work_kind::response && item.sender == item.actor;
+    // Only the actor itself can drain its responses, so they stop only a handler that multiplies
+    // them.
+    const bool is_multiplying = item.kind == work_kind::response && run.results() > 1;
+    if ((own.message_bytes > limit && sent > (is_own ? taken : 0)) ||
+        (own.response_bytes > limit && is_multiplying) ||
         (own.effect_bytes > w.limits.effect_bytes_hard && run.effect_bytes() > 0)) {
       return pause_reason::own_sends;
     }

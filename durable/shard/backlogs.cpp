@@ -61,14 +61,16 @@ std::string pause_key(const backlog& b) {
 }
 
 /// `bytes` is negative for a refund.
-void add_charge(shard_write& w, const actor_address& payer, bool is_effect, std::int64_t bytes) {
+void add_charge(shard_write& w, const actor_address& payer, work_kind kind, std::int64_t bytes) {
   const auto& place = w.record.status.place;
   if (shard_of(payer.type, payer.key, place.count) != place.index) {
     w.remote_charges[payer] += bytes;
     return;
   }
   auto& b = change_backlog(w, payer);
-  auto& count = is_effect ? b.effect_bytes : b.message_bytes;
+  const bool is_effect = kind == work_kind::effect;
+  auto& messages = kind == work_kind::response ? b.response_bytes : b.message_bytes;
+  auto& count = is_effect ? b.effect_bytes : messages;
   const auto limit = is_effect ? w.limits.effect_bytes_hard : w.limits.message_bytes_hard;
   const bool was_above = count > limit;
   const auto size = static_cast<std::uint64_t>(std::abs(bytes));
@@ -80,8 +82,7 @@ void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
   if (!w.has_level_3() || item.kind == work_kind::timer) return;
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
-  add_charge(w, payer, item.kind == work_kind::effect,
-             sign * static_cast<std::int64_t>(size_of(item)));
+  add_charge(w, payer, item.kind, sign * static_cast<std::int64_t>(size_of(item)));
 }
 
 /// A sender's own shard stops counting a message once this shard has received it. Without these
@@ -260,13 +261,15 @@ void refund(shard_write& w, const work_item& item) {
 
 void apply_remote_charge(shard_write& w, const work_item& notice) {
   const auto bytes = static_cast<std::int64_t>(std::min(notice.id, 2 * w.limits.work_bytes_hard));
-  add_charge(w, notice.actor, false, notice.kind == work_kind::charge ? bytes : -bytes);
+  add_charge(w, notice.actor, work_kind::message,
+             notice.kind == work_kind::charge ? bytes : -bytes);
 }
 
 void forgive(shard_write& w, const actor_address& actor) {
   auto& b = change_backlog(w, actor);
-  if (b.message_bytes > w.limits.message_bytes_hard) b.message_bytes = 0;
-  if (b.effect_bytes > w.limits.effect_bytes_hard) b.effect_bytes = 0;
+  if (b.message_bytes > w.limits.message_bytes_soft) b.message_bytes = 0;
+  if (b.response_bytes > w.limits.message_bytes_soft) b.response_bytes = 0;
+  if (b.effect_bytes > w.limits.effect_bytes_soft) b.effect_bytes = 0;
 }
 
 // ---- pauses ------------------------------------------------------------------------------------
@@ -346,7 +349,16 @@ void settle_result(shard_write& w, const actor_address& actor) {
 
 void mark_destroyed(shard_write& w, const actor_address& actor) {
   if (!w.has_level_3() || backlog_of(w, actor).awaited == 0) return;
-  change_backlog(w, actor).destroyed_id = w.record.status.next_id;
+  auto& b = change_backlog(w, actor);
+  b.destroyed_id = w.record.status.next_id;
+  b.is_revived = false;
+}
+
+void note_issued_ids(shard_write& w, const actor_address& actor, bool is_destroyed) {
+  if (!w.has_level_3() || backlog_of(w, actor).destroyed_id == 0) return;
+  auto& b = change_backlog(w, actor);
+  b.is_revived = b.is_revived || !is_destroyed;
+  if (!b.is_revived) b.destroyed_id = w.record.status.next_id;
 }
 
 }  // namespace troupe::durable

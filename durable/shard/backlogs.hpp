@@ -54,7 +54,7 @@ void charge(shard_write& w, const work_item& item);
 void refund(shard_write& w, const work_item& item);
 /// Applies a work_kind::charge or work_kind::refund from another shard.
 void apply_remote_charge(shard_write& w, const work_item& notice);
-/// Resets the counts that are above their hard limits.
+/// Resets the counts that are above their soft limits. A lost history may have left them there.
 void forgive(shard_write& w, const actor_address& actor);
 
 // Pauses.
@@ -78,5 +78,8 @@ void expect_result(shard_write& w, const actor_address& actor);
 void settle_result(shard_write& w, const actor_address& actor);
 /// Marks the results that the actor awaits now as those of a destroyed actor.
 void mark_destroyed(shard_write& w, const actor_address& actor);
+/// After a handler that has made requests or started effects. Those of a destroyed actor's handler
+/// are marked too, unless that would also mark those of a new actor with the same key.
+void note_issued_ids(shard_write& w, const actor_address& actor, bool is_destroyed);
 
 }  // namespace troupe::durable

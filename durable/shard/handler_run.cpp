@@ -70,7 +70,8 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
 
 bool handler_run::commit(shard_write& w, outbox& messages) {
   if (state_.empty()) return false;
-  const bool has_issued_ids = std::exchange(w.record.status.next_id, next_id_) != next_id_;
+  w.record.status.next_id = next_id_;
+  if (results_ > 0) note_issued_ids(w, actor_, stays_destroyed_);
   for (auto& message : messages_) {
     if (message.kind == work_kind::request) expect_result(w, actor_);
     messages.push(std::move(message));
@@ -80,7 +81,7 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
 
   const bool exists = record_.revision != 0;
   if (is_destroyed_ || stays_destroyed_) {
-    if (is_destroyed_ || has_issued_ids) mark_destroyed(w, actor_);
+    if (is_destroyed_) mark_destroyed(w, actor_);
     commit_destruction(w);
     return exists || !events_.empty();
   }
@@ -175,6 +176,7 @@ std::uint64_t handler_run::request(const actor_definition& to, std::string_view 
         .actor = {to.name, std::string(key)},
         .name = handler.name,
         .payload = std::move(message)});
+  ++results_;
   return new_id();
 }
 
@@ -226,6 +228,7 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));
+  ++results_;
   return new_id();
 }
 

@@ -54,6 +54,8 @@ class handler_run final : public context_backend {
   /// Until commit().
   [[nodiscard]] const std::vector<work_item>& messages() const { return messages_; }
   [[nodiscard]] std::uint64_t effect_bytes() const { return effect_bytes_; }
+  /// How many requests and effects it has started.
+  [[nodiscard]] std::uint64_t results() const { return results_; }
   [[nodiscard]] bool sets_timers() const;
   /// The IDs that it passed to cancel_effect(), which may be anything.
   [[nodiscard]] const std::vector<std::uint64_t>& cancelled() const { return cancelled_; }
@@ -110,6 +112,7 @@ class handler_run final : public context_backend {
   std::uint64_t random_numbers_ = 0;
   std::uint64_t written_bytes_ = 0;
   std::uint64_t effect_bytes_ = 0;
+  std::uint64_t results_ = 0;
 
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
   bool is_destroyed_ = false;

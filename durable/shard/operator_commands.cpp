@@ -40,6 +40,7 @@ reply entry_run::operator()(const control_command& control) {
     case actor_action::erase:
       work_.delete_actor(actor);
       done.count = purge_inbox(w_, actor, true);
+      forgive(w_, actor);
       end_pause(w_, actor);
       break;
     case actor_action::cancel_timer: {

@@ -145,7 +145,10 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
     if (full.code != error_code::ok) result = failed_with(std::move(full));
   } else if (result.how == handler_report::result::returned) {
     const auto reason = reason_to_wait(w_, run, item, result.response.size(), is_in_inbox);
-    if (reason != pause_reason::none) return raft::unexpected(reason);
+    if (reason != pause_reason::none) {
+      written_bytes_ += run.written_bytes();  // it has taken the time all the same
+      return raft::unexpected(reason);
+    }
     if (item.kind == work_kind::response && run.revision() == 0 &&
         item.id < backlog_of(w_, item.actor).destroyed_id) {
       run.keep_destroyed();

@@ -52,6 +52,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
                 durable::actors_reply, durable::inspect_reply, durable::work_reply,
                 durable::receive_reply, durable::acknowledge_reply, durable::channels_reply,
-                durable::batches_reply>(bytes);
+                durable::batches_reply, durable::paused_reply, durable::control_reply>(bytes);
   return 0;
 }

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "codec/checksum.hpp"
+#include "durable/protocol_fields.hpp"
 #include "persistence/big_endian.hpp"
 #include "tests/durable/shard/protocol_samples.hpp"
 #include "tests/durable/shard/test_shard.hpp"
@@ -43,6 +44,8 @@ raft::expected<std::string, error> recode(const std::string& name, std::string_v
   if (name == "acknowledge_reply") return recode_reply<acknowledge_reply>(bytes);
   if (name == "channels_reply") return recode_reply<channels_reply>(bytes);
   if (name == "batches_reply") return recode_reply<batches_reply>(bytes);
+  if (name == "paused_reply") return recode_reply<paused_reply>(bytes);
+  if (name == "control_reply") return recode_reply<control_reply>(bytes);
   if (const auto query = decode_query(bytes)) return encode(*query);
   const auto sent = decode_command(bytes);
   if (!sent) return raft::unexpected(sent.error());
@@ -147,6 +150,30 @@ TEST_CASE("each kind of row has its golden bytes") {
       "x 00000000001cfde06330313233343536373839616263646566 : 00;"
       "x 0000000005359e4069000570726f626500016b00017569 : 71;";
   CHECK(rows == without_spaces(golden));
+}
+
+TEST_CASE("the rows of an inbox have their golden bytes") {
+  test_shard s;
+  s.apply(control_command{actor_action::pause, {"probe", "k"}});
+  s.call("k2", {{verb::send, "k"}});
+  s.apply(control_command{actor_action::purge, {"probe", "k"}});
+  std::string rows;
+  for (const auto& [key, value] : s.state.keys()) {
+    if (key != "s" && key != "m" && key.front() != 'h') {
+      rows += key.front() + hex_of(key.substr(1)) + ":" + hex_of(value) + ";";
+    }
+  }
+  const auto* const golden =
+      "b 000570726f626500016b : a570726f6265a16b 0154 00 01 00 01 000000 00 00 c2 01 03 ce000f4240;"
+      "b 000570726f626500026b32 : a570726f6265a26b32 0000 00 00 00 00 540000 00 00 c2 00 00 00;"
+      "j 000570726f626500016b0000000000000000 : 0000ce000f4240a570726f6265a16ba570726f6265a26b32a6"
+      "736372697074c4018000a0a0a0000000a0c2;"
+      "k 0000000000000001 : a570726f6265a16b ce000f4240;"
+      "v 0000000000000001 0000000000000003 000570726f62656b : a570726f6265a16b;";
+  CHECK(rows == without_spaces(golden));
+  const auto totals = s.status().backlogs;
+  CHECK(hex_of(encode_fields(totals)) ==
+        without_spaces("02 0154 01 01 02 0103ce000f4240 000000 000000 00 00 c3"));
 }
 
 }  // namespace troupe::durable::shard_test

@@ -33,6 +33,9 @@ inline std::vector<protocol_sample> protocol_samples() {
   auto declare_shard =
       command("declare_shard", declare_command{"\x80", {1, 4}}, "02", "c40180 0104");
   declare_shard.optional_bytes = 2;
+  auto rejection = command("rejection", effect_done_command{9, "f", refused, "", true}, "05",
+                           "09 a166 45a165 c400 c3");
+  rejection.optional_bytes = 1;
   const shard_status sharded{.next_tick_ms = 0,
                              .place = {9, 16},
                              .outgoing = {1, 2},
@@ -62,6 +65,18 @@ inline std::vector<protocol_sample> protocol_samples() {
       command("hold", hold_command{}, "0b", ""),
       command("release", release_command{}, "0c", ""),
       command("resync", resync_command{3}, "0d", "03"),
+      command("control", control_command{actor_action::cancel_timer, actor, "w"}, "0e",
+              "04 a174a16b a177"),
+      command("cancel_effect", cancel_effect_command{9}, "0f", "09"),
+      command("resolve_all", resolve_all_command{true, {actor, "n", "e"}, 1, 2}, "10",
+              "c3 a174a16b a16e a165 01 02"),
+      rejection,
+      {"list_paused", encode(paused_query{5}), "014a 05"},
+      {"paused_reply",
+       encode_reply(paused_reply{
+           {{actor, {1, 2}, 3, 4, 5, 6, 7, 8, 9, 10, 13, true, pause_reason::own_sends, 11, 12}}}),
+       "91 dc0011 a174a16b 0102 030405060708090a0d c3 02 0b0c"},
+      {"control_reply", encode_reply(control_reply{1, 2, 3, 4, true}), "01020304c3"},
       {"query", encode(actor_query{actor, "n", "\x80", "u"}), "0140 a174a16b a16e c40180 a175"},
       {"poll", encode(poll_query{actor, event_cursor{1, 2, 3}, 4, 5, 6}),
        "0141 a174a16b 91 93010203 9104 05 06"},

@@ -62,7 +62,8 @@ struct commits_state_without_timer : shard {
 struct keeps_delivered_messages : shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
-    lossy_batch lossy(batch, {row_kind::shard}, {row_kind::message});
+    lossy_batch lossy(batch, {row_kind::shard, row_kind::backlog, row_kind::turn},
+                      {row_kind::inbox, row_kind::backlog, row_kind::turn});
     // After a gap in the indexes, the shard reads its row instead of using the cached one.
     auto apart = entry;
     apart.index = raft::log_index{2 * entry.index.value()};
