@@ -20,8 +20,8 @@ bool takes_administration_json(std::string_view path) {
            path.find("/ops/") != std::string_view::npos;
   }
   // Text commands and backups are not JSON, and have their own limits.
-  return path.starts_with("/admin/v1/") && !path.ends_with("/command") &&
-         path != "/admin/v1/restore/backup";
+  const bool is_command = path.starts_with("/admin/v1/groups/") && path.ends_with("/command");
+  return path.starts_with("/admin/v1/") && !is_command && path != "/admin/v1/restore/backup";
 }
 
 /// Each value inside an array or object follows one of these characters. Checks no syntax.
