@@ -321,6 +321,8 @@ status state_store::impl::erase(std::span<const raft::group_id> groups) {
       const std::lock_guard turn(owner->mutex);
       ++owner->epoch;
       owner->erased_through = owner->epoch;
+      // Or a scan of the emptied group could record a range as empty that an older view still has.
+      owner->held->gaps->clear();
     }
     const auto added = ranges.DeleteRange(generation_key(group), end_of(group));
     if (!added.ok()) return to_status(added, "write state in", db_->GetName());
