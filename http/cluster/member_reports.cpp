@@ -14,6 +14,8 @@ namespace troupe::http {
 namespace {
 
 constexpr const char* report_target = "/nacos/v1/core/cluster/report";
+/// Between the announcements of a new node during its first interval.
+constexpr std::chrono::milliseconds announcement_pause{50};
 
 bool is_member(const node_status& status, raft::node_id node) {
   return std::any_of(status.members.begin(), status.members.end(),
@@ -28,7 +30,19 @@ std::shared_ptr<member_reports> member_reports::open(boost::asio::io_context& io
                                                      member_report_options options) {
   std::shared_ptr<member_reports> made(
       new member_reports(io, std::move(view), std::move(servers), std::move(options)));
-  boost::asio::post(made->strand_, [made] { made->wait(); });
+  const auto first_turn = std::chrono::steady_clock::now() + made->options_.interval;
+  // Until the address is known, other nodes leave this one out when they collect clients.
+  const auto announce_early = [made, first_turn](const auto& again) -> void {
+    if (made->stopped_) return;
+    if (made->servers_->find(made->options_.node) ||
+        std::chrono::steady_clock::now() >= first_turn) {
+      return made->wait();
+    }
+    made->announce();
+    made->timer_.expires_after(announcement_pause);
+    made->timer_.async_wait([again](boost::system::error_code) { again(again); });
+  };
+  boost::asio::post(made->strand_, [announce_early] { announce_early(announce_early); });
   return made;
 }
 
