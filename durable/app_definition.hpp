@@ -10,6 +10,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "durable/effect_options.hpp"
 #include "durable/encoding/schema.hpp"
@@ -85,6 +86,8 @@ struct actor_definition {
   /// Calls `use` with a default-constructed actor.
   void (*with_instance)(void* argument, void (*use)(void* argument, void* actor)) = nullptr;
   void (*migrate)(void* actor, context& c, int from) = nullptr;  ///< null if the type has none
+  /// About hooks and handlers that would never run.
+  std::vector<std::string> (*warnings)() = nullptr;
 
   /// Null if there is none.
   [[nodiscard]] const handler_definition* find_handler(std::string_view handler) const;

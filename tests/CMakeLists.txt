@@ -179,6 +179,10 @@ if(Python3_FOUND)
            COMMAND Python3::Interpreter
                    ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_errors_test.py
                    ${CMAKE_CXX_COMPILER})
+  add_test(NAME "durable: a declaration that would lose data gives a compiler warning"
+           COMMAND Python3::Interpreter
+                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_warnings_test.py
+                   ${CMAKE_CXX_COMPILER})
   add_test(NAME "docs: what comments cite is there"
            COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/nacos/citations_test.py)
   add_test(NAME "docs: the reference check detects broken links"

@@ -7,6 +7,9 @@
 //
 // A field that equals its default is not stored. A default must therefore be a constant, and can
 // never change. The order of the fields does not matter.
+//
+// List every member, also those of base classes. One that is in none of these lists reads back as
+// its default, so it gets a warning from the compiler or when the app starts.
 #pragma once
 
 #include "durable/encoding/type_of.hpp"
@@ -16,9 +19,9 @@
 ///     struct place { std::string item; int count = 0; TROUPE_FIELDS(place, item, count) };
 #define TROUPE_FIELDS(type, ...)                                              \
   TROUPE_WIRE_NAME(type, #type, #__VA_ARGS__)                                 \
-  void troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
+  auto troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
     TROUPE_CHECK_SELF(type)                                                   \
-    troupe_list.add(#__VA_ARGS__, false __VA_OPT__(, ) __VA_ARGS__);          \
+    return troupe_list.add(#__VA_ARGS__, false __VA_OPT__(, ) __VA_ARGS__);   \
   }
 
 /// The same with explicit names, so that renaming in C++ changes nothing stored. A name is a
@@ -27,17 +30,25 @@
 ///     TROUPE_NAMED_FIELDS(place_order, "place", "item", article, "count", quantity)
 #define TROUPE_NAMED_FIELDS(type, name, ...)                                  \
   TROUPE_WIRE_NAME(type, name, #__VA_ARGS__)                                  \
-  void troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
+  auto troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
     TROUPE_CHECK_SELF(type)                                                   \
-    troupe_list.add_named(false __VA_OPT__(, ) __VA_ARGS__);                  \
+    return troupe_list.add_named(__VA_ARGS__);                                \
   }
 
 /// A field can never be removed, because stored values may have it. Move it from TROUPE_FIELDS to
 /// this list instead. It is still loaded and stored, so migrate() can read it and reset it, but it
 /// is missing from JSON, and clients cannot set it.
 #define TROUPE_RETIRED_FIELDS(...)                                                    \
-  void troupe_retired_fields(::troupe::durable::field_collector& troupe_list) const { \
-    troupe_list.add(#__VA_ARGS__, true, __VA_ARGS__);                                 \
+  auto troupe_retired_fields(::troupe::durable::field_collector& troupe_list) const { \
+    return troupe_list.add(#__VA_ARGS__, true, __VA_ARGS__);                          \
+  }
+
+/// Lists the members that are deliberately not stored or sent, such as a cache. They may have any
+/// type, and have their defaults at the start of every handler. For a base class whose members
+/// cannot be named, list `static_cast<const base&>(*this)`.
+#define TROUPE_TRANSIENT_FIELDS(...)                                                    \
+  auto troupe_transient_fields(::troupe::durable::field_collector& troupe_list) const { \
+    return troupe_list.add_transient(#__VA_ARGS__, __VA_ARGS__);                        \
   }
 
 // Internal.
@@ -45,6 +56,8 @@
   static_assert(::troupe::durable::has_distinct_items(items),             \
                 "troupe: list each field and each field name only once"); \
   using troupe_self = type; /* NOLINT(bugprone-macro-parentheses) */      \
+  friend struct ::troupe::durable::member_access;                         \
+  TROUPE_WARNER                                                           \
   static constexpr ::std::string_view troupe_name() {                     \
     return name;                                                          \
   }

@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "durable/api/actor_warnings.hpp"
 #include "durable/api/handler_traits.hpp"
 #include "durable/app_definition.hpp"
 #include "troupe/context.hpp"
@@ -129,15 +130,16 @@ actor_definition define_actor() {
       Actor instance = Actor();
       use(argument, std::addressof(instance));
     };
-    if constexpr (requires(Actor & a, context & c) { a.migrate(c, 1); }) {
+    if constexpr (has_migrate<Actor>) {
       actor.migrate = [](void* a, context& c, int from) {
-        static_cast<Actor*>(a)->migrate(c, from);
+        static_cast<void>(static_cast<Actor*>(a)->migrate(c, from));
       };
     } else {
       static_assert(
           !requires { &Actor::migrate; },
           "troupe: declare migrate as void migrate(troupe::context&, int from)");
     }
+    actor.warnings = &warnings_of_actor<Actor>;
     define_handlers<Actor, true>(actor, typename api_of<Actor>::type{});
     define_handlers<Actor, false>(actor, typename internal_of<Actor>::type{});
   }

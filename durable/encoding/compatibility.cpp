@@ -1,4 +1,4 @@
-// Implements check_compatible() of schema.hpp.
+// Implements check_compatible() and first_difference() of schema.hpp.
 #include <optional>
 
 #include "durable/encoding/schema.hpp"
@@ -86,6 +86,12 @@ class schema_comparison {
 };
 
 }  // namespace
+
+std::optional<std::string> first_difference(const schema& base, std::string base_name,
+                                            const schema& extended, std::string extended_name) {
+  return schema_comparison(base, std::move(base_name), extended, std::move(extended_name))
+      .difference();
+}
 
 error check_compatible(const schema& stored, const schema& own) {
   const auto stored_name = "the stored version " + std::to_string(stored.version);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -96,5 +97,8 @@ inline constexpr std::size_t value_structs_max = 65'536;
 /// retire fields and change idempotency_key_ttl_ms. Error: invalid_argument, naming the first
 /// difference and the fix.
 [[nodiscard]] error check_compatible(const schema& stored, const schema& own);
+/// The first thing in `base` that `extended` does not keep. The names stand for the two in it.
+std::optional<std::string> first_difference(const schema& base, std::string base_name,
+                                            const schema& extended, std::string extended_name);
 
 }  // namespace troupe::durable

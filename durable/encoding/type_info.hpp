@@ -4,9 +4,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
+
+#include "durable/encoding/member_layout.hpp"
 
 namespace troupe::durable {
 
@@ -63,30 +68,31 @@ struct type_info {
   // Structs.
   std::string_view name{};
   std::vector<field_info> fields{};  ///< in name order
+  std::string warning{};             ///< about an unlisted member; otherwise empty
+  /// Whether a new object still has the defaults in `fields`.
+  bool (*has_constant_defaults)() = nullptr;
 };
 
-/// Collects the members that TROUPE_FIELDS lists, from a default-constructed struct.
-class field_collector {
- public:
-  field_collector(const void* prototype, std::size_t size_bytes)
-      : prototype_(prototype), size_bytes_(size_bytes) {}
+/// Whether each field of the struct has its default.
+bool has_defaults(const type_info& type, const void* value);
+/// The structs among these types and inside them, each once.
+std::vector<const type_info*> structs_in(std::vector<const type_info*> types);
 
-  /// `names` is the text of the macro's arguments. Defined in type_of.hpp.
-  template <class... Members>
-  void add(std::string_view names, bool is_retired, const Members&... members);
-  /// Alternating names and members. Defined in type_of.hpp.
-  template <class Member, class... Rest>
-  void add_named(bool is_retired, std::string_view name, const Member& member, const Rest&... rest);
-  void add_named(bool /*is_retired*/) {}
+/// The types of the members that a macro lists.
+template <class... Members>
+struct member_types {
+  template <class... Others>
+  constexpr member_types<Members..., Others...> operator+(member_types<Others...> /*more*/) const {
+    return {};
+  }
+};
 
-  [[nodiscard]] type_info finish(std::string_view name, void (*reset)(void*)) &&;
-
- private:
-  void add_one(std::string_view name, type_getter type, const void* member, bool is_retired);
-
-  const void* prototype_;
-  std::size_t size_bytes_;
-  std::vector<field_info> fields_;
+/// The members among alternating names and members.
+template <class... Arguments>
+struct named_types : std::type_identity<member_types<>> {};
+template <class Name, class Member, class... Rest>
+struct named_types<Name, Member, Rest...>
+    : std::type_identity<decltype(member_types<Member>() + typename named_types<Rest...>::type())> {
 };
 
 /// Removes the first item of a comma-separated list and returns it without spaces.
@@ -99,6 +105,45 @@ constexpr std::string_view take_item(std::string_view& items) {
   while (item.ends_with(' ')) item.remove_suffix(1);
   return item;
 }
+
+/// Collects the members that TROUPE_FIELDS lists, from a default-constructed struct.
+class field_collector {
+ public:
+  field_collector(const void* prototype, std::size_t size_bytes)
+      : prototype_(prototype), size_bytes_(size_bytes) {}
+
+  /// `names` is the text of the macro's arguments. Defined in type_of.hpp.
+  template <class... Members>
+  member_types<Members...> add(std::string_view names, bool is_retired, const Members&... members);
+  /// Alternating names and members. Defined in type_of.hpp.
+  template <class Member, class... Rest>
+  auto add_named(std::string_view name, const Member& member, const Rest&... rest) ->
+      typename named_types<void, Member, Rest...>::type;
+  static member_types<> add_named() { return {}; }
+  /// Members of any type, which are not stored.
+  template <class... Members>
+  member_types<Members...> add_transient([[maybe_unused]] std::string_view names,
+                                         const Members&... members) {
+    (add_extent(take_item(names), std::addressof(members), sizeof(Members), false), ...);
+    return {};
+  }
+
+  /// Where a member is that none of the lists has.
+  [[nodiscard]] std::optional<std::string> find_unlisted(const struct_layout& layout) const;
+  [[nodiscard]] type_info finish(std::string_view name, void (*reset)(void*)) &&;
+
+ private:
+  void add_one(std::string_view name, type_getter type, const void* member, std::size_t size_bytes,
+               bool is_retired);
+  void add_extent(std::string_view name, const void* member, std::size_t size_bytes,
+                  bool is_struct);
+
+  const void* prototype_;
+  std::size_t size_bytes_;
+  std::vector<field_info> fields_;
+  std::vector<listed_member> listed_;
+  bool has_extents_ = true;  ///< false if a transient member is a bit-field or a reference
+};
 
 constexpr bool has_distinct_items(std::string_view items) {
   while (!items.empty()) {

@@ -10,7 +10,10 @@
 #include <type_traits>
 #include <vector>
 
+#include "durable/encoding/compile_warning.hpp"
+#include "durable/encoding/member_access.hpp"
 #include "durable/encoding/type_info.hpp"
+#include "durable/encoding/unlisted_members.hpp"
 #include "raft/bytes.hpp"
 
 namespace troupe::durable {
@@ -100,15 +103,42 @@ type_info describe_container() {
   return info;
 }
 
+TROUPE_DEFINE_WARNING(unlisted_member,
+                      "a member of this struct or of a base is not stored; add it to "
+                      "TROUPE_FIELDS, or to TROUPE_TRANSIENT_FIELDS if that is intended");
+
+template <class T>
+auto add_retired(const T& prototype, field_collector& fields) {
+  if constexpr (requires { prototype.troupe_retired_fields(fields); }) {
+    return prototype.troupe_retired_fields(fields);
+  } else {
+    return member_types<>();
+  }
+}
+
 template <class T>
 type_info describe_struct() {
   const T prototype = T();
   field_collector fields(std::addressof(prototype), sizeof(T));
-  prototype.troupe_fields(fields);
-  if constexpr (requires { prototype.troupe_retired_fields(fields); }) {
-    prototype.troupe_retired_fields(fields);
+  const auto stored = prototype.troupe_fields(fields);
+  const auto retired = durable::add_retired(prototype, fields);
+  const auto transient = member_access::add_transient(prototype, fields);
+  const auto place = fields.find_unlisted({.object = std::addressof(prototype),
+                                           .size_bytes = std::is_empty_v<T> ? 0 : sizeof(T),
+                                           .alignment = alignof(T),
+                                           .has_vtable = has_vtable<T>(),
+                                           .padding_mask = padding_mask<T>()});
+  auto info = std::move(fields).finish(T::troupe_name(), &reset_value<T>);
+  if constexpr (durable::has_unlisted_member<T>(decltype(stored + retired + transient)())) {
+    T::troupe_warner()(unlisted_member<T>());
+    info.warning = unlisted_member<T>::text;
   }
-  return std::move(fields).finish(T::troupe_name(), &reset_value<T>);
+  if (place) info.warning = unlisted_member<T>::text + ("; look " + *place);
+  info.has_constant_defaults = [] {
+    const T another = T();
+    return has_defaults(type_of<T>(), std::addressof(another));
+  };
+  return info;
 }
 
 template <class T>
@@ -164,16 +194,21 @@ const type_info& type_of() {
 }
 
 template <class... Members>
-void field_collector::add([[maybe_unused]] std::string_view names, [[maybe_unused]] bool is_retired,
-                          const Members&... members) {
-  (add_one(take_item(names), &type_of<Members>, std::addressof(members), is_retired), ...);
+member_types<Members...> field_collector::add([[maybe_unused]] std::string_view names,
+                                              [[maybe_unused]] bool is_retired,
+                                              const Members&... members) {
+  (add_one(take_item(names), &type_of<Members>, std::addressof(members), sizeof(Members),
+           is_retired),
+   ...);
+  return {};
 }
 
 template <class Member, class... Rest>
-void field_collector::add_named(bool is_retired, std::string_view name, const Member& member,
-                                const Rest&... rest) {
-  add_one(name, &type_of<Member>, std::addressof(member), is_retired);
-  add_named(is_retired, rest...);
+auto field_collector::add_named(std::string_view name, const Member& member, const Rest&... rest) ->
+    typename named_types<void, Member, Rest...>::type {
+  add_one(name, &type_of<Member>, std::addressof(member), sizeof(Member), false);
+  add_named(rest...);
+  return {};
 }
 
 }  // namespace troupe::durable

@@ -1,5 +1,6 @@
 // How apps are added to a node and found there. The node's app_table is the only list of them.
 
+#include "durable/api/declaration_warnings.hpp"
 #include "durable/host/app_host.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/placement/app_table.hpp"
@@ -37,6 +38,7 @@ error node::add(const app& added) {
   const auto definition = added.definition();
   if (!definition) return definition.error();
   const auto& defined = **definition;
+  durable::log_warnings(defined);
   auto& parts = *internals_;
   const auto host =
       std::make_shared<durable::app_host>(*definition, durable::host_services::of(*this));

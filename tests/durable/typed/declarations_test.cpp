@@ -1,0 +1,83 @@
+// The warnings that an app gets at its start.
+#include <algorithm>
+
+#include "durable/api/declaration_warnings.hpp"
+#include "tests/durable/typed/samples.hpp"
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+#include "tests/durable/typed/declarations.hpp"
+#pragma GCC diagnostic pop
+
+namespace typed_tests::declarations {
+
+TEST_CASE("a struct whose members are all stored, retired or transient gets no warning") {
+  const auto warnings = complete_warnings();
+  CHECK(warnings == std::vector<string>(warnings.size()));
+}
+
+TEST_CASE("a struct with an unlisted member gets a warning that says where to look") {
+  for (const auto& warning : incomplete_warnings()) {
+    CHECK_THAT(warning, Catch::Contains("TROUPE_TRANSIENT_FIELDS"));
+  }
+  CHECK_THAT(type_of<incomplete::small>().warning, Catch::EndsWith("look after 'a'"));
+  CHECK_THAT(type_of<incomplete::only>().warning, Catch::EndsWith("look at the start"));
+#if __has_builtin(__builtin_clear_padding)
+  CHECK_THAT(type_of<tiny>().warning, Catch::EndsWith("look after 'b'"));
+#endif
+}
+
+TEST_CASE("without a padding mask, only a gap that alignment cannot explain is a member") {
+  const struct_layout layout{.size_bytes = 24, .alignment = 8};
+  CHECK_FALSE(find_unlisted_member(layout, {{0, 1}, {8, 9}, {20, 1}}));
+  CHECK_FALSE(find_unlisted_member(layout, {{8, 16, true}}));
+  CHECK(find_unlisted_member(layout, {{8, 16}}) == "at the start");
+  CHECK(find_unlisted_member(layout, {{0, 4, false, "a"}, {12, 12}}) == "after 'a'");
+  CHECK(find_unlisted_member(layout, {{0, 16, false, "a"}}) == "after 'a'");
+}
+
+TEST_CASE("a transient member is neither stored nor part of the schema") {
+  complete::caches value;
+  value.table[1][1] = 1;
+  CHECK(encode_value(value) == encoded_defaults);
+  CHECK(describe_type<complete::caches>().all.structs.at("caches").size() == 1);
+}
+
+TEST_CASE("an app whose hooks and handlers can all run gets no warning") {
+  CHECK(warnings_of(*sound_app().definition().value()) == std::vector<string>{});
+}
+
+TEST_CASE("an app gets one warning for each hook, handler and struct that would be ignored") {
+  const std::vector<string> expected = {
+      "actor both: a message has both",
+      "actor deaf: a handler for a response_of<T> never runs",
+      "actor inner: the handlers have no public list",
+      "actor narrow: the result of migrate",
+      "actor no_api: the handlers have no public list",
+      "actor rejects: the result of migrate",
+      "actor shy: migrate never runs",
+      "actor spare: the handler for base receives no messages",
+      "actor spare: the handler for pong receives no messages",
+      "actor twice: migrate never runs",
+      "actor typo: migrate never runs",
+      "actor waits: the handler for response_of<double> never runs",
+      "struct built: a member",
+      "struct counted: a default changes",
+      "struct last: a member",
+      "struct only: a member"};
+  auto warnings = warnings_of(*mistaken_app().definition().value());
+  std::ranges::sort(warnings);
+  CAPTURE(warnings);
+  REQUIRE(warnings.size() == expected.size());
+  for (std::size_t i = 0; i < expected.size(); ++i) {
+    CHECK_THAT(warnings[i], Catch::StartsWith("app odd: " + expected[i]));
+  }
+}
+
+TEST_CASE("the value type of a table is checked before any handler has used it") {
+  const auto warnings = warnings_of_row_types();
+  REQUIRE(warnings.size() == 1);
+  CHECK_THAT(warnings.front(), Catch::StartsWith("table rows: struct row: a member"));
+}
+
+}  // namespace typed_tests::declarations
