@@ -15,13 +15,15 @@ const T* find_definition(const by_name<T>& in, std::string_view name) {
 }
 
 struct handler_run {
+  const app_definition& app;
   const actor_definition& actor;
   const handler_definition& handler;
   const handler_input& input;
-  context& c;
+  context_backend& backend;
   raft::expected<handler_output, error> result = handler_output{};
 
   void on(void* instance) {
+    context c(app, actor, backend, instance);
     const auto& type = actor.state();
     if (!input.state.empty()) {
       decode_or_fail("the stored state", type, input.state, instance);
@@ -35,7 +37,9 @@ struct handler_run {
       return;
     }
     result->response = *std::move(response);
-    if (!handler.is_query) result->state = encode_or_fail("the actor's state", type, instance);
+    if (handler.is_query) return;
+    result->state = encode_or_fail("the actor's state", type, instance);
+    result->field_set_after_destroy = c.field_set_after_destroy();
   }
 
   /// A handler may pass on any error, but other codes would make the caller retry, or doubt the
@@ -77,8 +81,7 @@ raft::expected<handler_output, error> run_handler(const app_definition& app,
                                                   const handler_definition& handler,
                                                   context_backend& backend,
                                                   const handler_input& input) {
-  context c(app, actor, backend);
-  handler_run run{actor, handler, input, c};
+  handler_run run{app, actor, handler, input, backend};
   actor.with_instance(&run, [](void* argument, void* instance) {
     static_cast<handler_run*>(argument)->on(instance);
   });

@@ -62,6 +62,7 @@ struct handler_input {
 struct handler_output {
   std::string response;  ///< encoded_nothing for void
   std::string state;  ///< the new encoded state, never empty after a command; empty after a query
+  std::string field_set_after_destroy{};
 };
 
 struct handler_definition {
@@ -138,6 +139,7 @@ class context_backend {
   [[nodiscard]] virtual std::int64_t now_ms() const = 0;
   [[nodiscard]] virtual const std::string& caller() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;
+  [[nodiscard]] virtual bool has_level_3() const = 0;
   virtual std::uint64_t random() = 0;
 
   virtual void send(const actor_definition& to, std::string_view key,

@@ -30,8 +30,9 @@
 // discards everything that the handler did.
 //
 // Commands run on every replica, so they must be deterministic: take time and random numbers from
-// the context, and use an effect for any input or output. Handlers must not block. Only the listed
-// fields survive from one handler to the next; they may have 1 MiB together, and so may a message.
+// the context, use an effect for any input or output, and avoid exp, sin, pow and their like, whose
+// last bit depends on the CPU. Handlers must not block. Only the listed fields survive from one
+// handler to the next; they may have 1 MiB together, and so may a message.
 #pragma once
 
 #include "troupe/app.hpp"

@@ -11,7 +11,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "durable/api/any_duration.hpp"
 #include "durable/api/handler_traits.hpp"
 #include "durable/api/table_rows.hpp"
 #include "durable/app_definition.hpp"
@@ -58,8 +60,8 @@ class context {
  public:
   /// Internal.
   context(const durable::app_definition& app, const durable::actor_definition& actor,
-          durable::context_backend& backend)
-      : app_(app), actor_(actor), backend_(backend) {}
+          durable::context_backend& backend, const void* instance)
+      : app_(app), actor_(actor), backend_(backend), instance_(instance) {}
   context(const context&) = delete;
   context& operator=(const context&) = delete;
 
@@ -91,12 +93,19 @@ class context {
   }
 
   /// Sends a message to this actor at that time, exactly once. Replaces its timer of the same name.
+  /// A time after the year 9999, such as hours::max() from now, is the end of that year.
   template <class Message>
   void set_timer(std::string_view name, time_point due, const Message& message) {
     start_timer(name, due, durable::type_of<Message>(), &message);
   }
+  template <class Message, durable::whole_milliseconds Duration>
+  void set_timer(std::string_view name, std::chrono::sys_time<Duration> due,
+                 const Message& message) {
+    const time_point exact(in_milliseconds(due.time_since_epoch()));
+    start_timer(name, exact, durable::type_of<Message>(), &message);
+  }
   template <class Message>
-  void set_timer(std::string_view name, std::chrono::milliseconds delay, const Message& message) {
+  void set_timer(std::string_view name, durable::any_duration delay, const Message& message) {
     set_timer(name, after(delay), message);
   }
   /// Does nothing if there is no such timer.
@@ -129,8 +138,12 @@ class context {
     return table_view<V>({backend_, name, durable::type_of<V>()});
   }
 
-  /// Deletes the actor's fields, tables and timers when the handler returns.
-  void destroy() { backend_.destroy(); }
+  /// Deletes the actor's fields, tables and timers when the handler returns. That includes what it
+  /// writes after this call, which gets a warning in the log. Messages, effects and events stay.
+  void destroy();
+
+  /// Internal: a field that got a value other than its default after destroy(); otherwise empty.
+  [[nodiscard]] std::string field_set_after_destroy() const;
 
  private:
   template <class Actor, class Message>
@@ -140,7 +153,8 @@ class context {
     static_assert(!durable::is_instance<Message, response_of>,
                   "troupe: return the value from the handler instead of sending a response_of<T>");
   }
-  [[nodiscard]] time_point after(std::chrono::milliseconds delay) const;
+  [[nodiscard]] std::chrono::milliseconds in_milliseconds(durable::any_duration given) const;
+  [[nodiscard]] time_point after(durable::any_duration delay) const;
   request_id post(const durable::type_info& actor, std::string_view key,
                   const durable::type_info& type, const void* message, bool wants_response);
   void start_timer(std::string_view name, time_point due, const durable::type_info& type,
@@ -151,6 +165,8 @@ class context {
   const durable::app_definition& app_;
   const durable::actor_definition& actor_;
   durable::context_backend& backend_;
+  const void* instance_;
+  std::vector<std::string> fields_at_destroy_;  ///< encoded; empty before destroy()
 };
 
 }  // namespace troupe

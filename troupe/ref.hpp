@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "durable/api/any_duration.hpp"
 #include "durable/api/app_client.hpp"
 #include "durable/api/handler_traits.hpp"
 #include "durable/encoding/value_codec.hpp"
@@ -85,7 +86,7 @@ class ref {
   /// that result. It may miss a state that lasts only briefly. Errors: read_timed_out after
   /// `timeout`, refused if `is_done` throws, and those of call().
   template <class Query, class Predicate>
-  void wait_until(const Query& query, Predicate is_done, std::chrono::milliseconds timeout,
+  void wait_until(const Query& query, Predicate is_done, durable::any_duration timeout,
                   callback<result_of<Query>> done) const {
     check_query<Query>();
     app_->wait_until(
@@ -94,7 +95,7 @@ class ref {
           const auto value = durable::decode_value<result_of<Query>>(bytes);
           return !value || is_done(*value);
         },
-        timeout,
+        timeout.clamped,
         [done = std::move(done)](outcome<durable::encoded_reading> r) {
           if (!r) return done(raft::unexpected(std::move(r).error()));
           done(durable::decode_value<result_of<Query>>(r->value));
@@ -102,7 +103,7 @@ class ref {
   }
   template <class Query, class Predicate>
   [[nodiscard]] std::future<outcome<result_of<Query>>> wait_until(
-      const Query& query, Predicate is_done, std::chrono::milliseconds timeout) const {
+      const Query& query, Predicate is_done, durable::any_duration timeout) const {
     return future_of<result_of<Query>>(
         [&](const auto& done) { wait_until(query, std::move(is_done), timeout, done); });
   }

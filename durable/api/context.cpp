@@ -30,10 +30,40 @@ const durable::handler_definition& handler_for(const durable::actor_definition& 
   return *handler;
 }
 
+/// Empty if it is nested too deeply: a warning must not fail the handler.
+std::string encode_field(const durable::field_info& field, const void* instance) {
+  try {
+    return durable::encode_value(field.type(), static_cast<const char*>(instance) + field.offset);
+  } catch (const std::length_error&) {
+    return {};
+  }
+}
+
 }  // namespace
 
-time_point context::after(std::chrono::milliseconds delay) const {
-  return now() + std::clamp(delay, -timer_due_max, timer_due_max);
+void context::destroy() {
+  backend_.destroy();
+  if (!fields_at_destroy_.empty()) return;
+  for (const auto& field : actor_.state().fields) {
+    fields_at_destroy_.push_back(encode_field(field, instance_));
+  }
+}
+
+std::string context::field_set_after_destroy() const {
+  for (std::size_t i = 0; i < fields_at_destroy_.size(); ++i) {
+    const auto& field = actor_.state().fields[i];
+    const auto value = encode_field(field, instance_);
+    if (value != fields_at_destroy_[i] && value != field.default_value) return field.name;
+  }
+  return {};
+}
+
+std::chrono::milliseconds context::in_milliseconds(durable::any_duration given) const {
+  return backend_.has_level_3() ? given.clamped : given.wrapped;
+}
+
+time_point context::after(durable::any_duration delay) const {
+  return now() + std::clamp(in_milliseconds(delay), -timer_due_max, timer_due_max);
 }
 
 request_id context::post(const durable::type_info& actor, std::string_view key,

@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "codec/checksum.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/timer_table.hpp"
@@ -56,6 +57,8 @@ run_result handler_run::invoke(const actor_definition& type, const handler_defin
     auto output = run_handler(scope_.app, type, handler, *this, input);
     if (!output) return {handler_report::result::rejected, as_final(std::move(output).error())};
     charge(output->state.size());
+    const auto& field = output->field_set_after_destroy;
+    if (!field.empty()) warn_if_destroyed("field", field);
     state_ = std::move((*output).state);
     return {.response = std::move((*output).response)};
   } catch (const handler_failure& e) {
@@ -156,6 +159,12 @@ std::uint64_t handler_run::random() {
   return hash('r', random_numbers_++);
 }
 
+void handler_run::warn_if_destroyed(std::string_view what, std::string_view name) {
+  if (!is_destroyed_ || !warning_.empty()) return;
+  warning_ = "wrote " + std::string(what) + " '" + printable(name) +
+             "' after destroy(), which discards it; to start afresh, send the actor a message";
+}
+
 void handler_run::post(work_item message) {
   message.time_ms = scope_.shard.status.now_ms;
   message.sender = actor_;
@@ -202,6 +211,7 @@ void handler_run::change_timer(std::string_view name, std::optional<work_item> n
 
 void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
                             const handler_definition& handler, std::string message) {
+  warn_if_destroyed("timer", name);
   change_timer(name, work_item{.kind = work_kind::timer,
                                .id = new_id(),
                                .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
@@ -302,6 +312,7 @@ void handler_run::change_row(std::string_view table, std::string_view key,
 }
 
 void handler_run::put_row(std::string_view table, std::string_view key, std::string value) {
+  warn_if_destroyed("table", table);
   change_row(table, key, std::move(value));
 }
 

@@ -67,6 +67,7 @@ class handler_run final : public context_backend {
   [[nodiscard]] std::int64_t now_ms() const override;
   [[nodiscard]] const std::string& caller() const override { return caller_; }
   [[nodiscard]] std::uint32_t version() const override { return scope_.shard.status.version; }
+  [[nodiscard]] bool has_level_3() const override { return scope_.shard.status.has_level_3(); }
   std::uint64_t random() override;
   void send(const actor_definition& to, std::string_view key, const handler_definition& handler,
             std::string message) override;
@@ -96,6 +97,7 @@ class handler_run final : public context_backend {
   void charge(std::uint64_t added, std::uint64_t replaced = 0);
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
   std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
+  void warn_if_destroyed(std::string_view what, std::string_view name);
   void post(work_item message);
   void change_timer(std::string_view name, std::optional<work_item> next);
   void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);

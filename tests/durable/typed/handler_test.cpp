@@ -9,11 +9,13 @@ class recording_backend final : public context_backend {
  public:
   std::vector<std::string> actions;
   std::map<std::string, std::string> rows;
+  bool is_at_level_3 = true;
 
   const std::string& key() const override { return key_; }
   std::int64_t now_ms() const override { return 1000; }
   const std::string& caller() const override { return key_; }
   std::uint32_t version() const override { return 2; }
+  bool has_level_3() const override { return is_at_level_3; }
   std::uint64_t random() override { return 4; }
   void send(const actor_definition& to, std::string_view key, const handler_definition& handler,
             std::string) override {
@@ -143,6 +145,27 @@ TEST_CASE_METHOD(fixture, "a handler's actions reach the shard with wire names a
                                "send scripted/other run", "request response_of<int32>",
                                "timer soon 3000", "timer past 0", "timer never 253402300799999",
                                "cancel soon", "effect response_of<string>", "publish", "destroy"});
+}
+
+TEST_CASE_METHOD(fixture, "a timer too far away for milliseconds does not fire at once") {
+  using namespace std::chrono;
+  const auto due_times = [&] {
+    const auto output = execute([](scripted&, context& c) {
+      c.set_timer("a", hours::max(), run{});
+      c.set_timer("b", sys_seconds::max(), run{});
+      c.set_timer("c", duration<std::uint64_t, std::milli>::max(), run{});
+      c.set_timer("d", seconds::min() + 5s, run{});
+      c.set_timer("e", sys_days(days(1)), run{});
+    });
+    REQUIRE(output);
+    return std::exchange(backend.actions, {});
+  };
+  CHECK(due_times() ==
+        std::vector<std::string>{"timer a 253402300799999", "timer b 253402300799999",
+                                 "timer c 253402300799999", "timer d 0", "timer e 86400000"});
+  backend.is_at_level_3 = false;  // as on the older replicas
+  CHECK(due_times() == std::vector<std::string>{"timer a 0", "timer b 0", "timer c 999",
+                                                "timer d 6000", "timer e 86400000"});
 }
 
 TEST_CASE_METHOD(fixture, "a handler that misuses its context fails with an error that names why") {
