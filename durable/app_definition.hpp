@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "durable/effect_options.hpp"
+#include "durable/encoding/row_type.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "raft/expected.hpp"
@@ -157,6 +158,8 @@ class context_backend {
   virtual void publish(std::string event) = 0;
   virtual void destroy() = 0;
 
+  /// Before each access but an erase. Throws if the table has another row type.
+  virtual void check_table(std::string_view table, const row_type& type, bool is_write) = 0;
   // Reads see the handler's own writes. A row key is any bytes, and may be empty.
   [[nodiscard]] virtual std::optional<std::string> get_row(std::string_view table,
                                                            std::string_view key) const = 0;

@@ -41,6 +41,14 @@ void fields(auto& f, codec::is<effect_done_command> auto& m) {
   f.require(m.is_rejection, "is_rejection: must be left out if it is false");
 }
 
+void fields(auto& f, codec::is<row_type_command> auto& m) {
+  f("version", m.version);
+  f("actor type", m.actor_type, codec::as::text{256});
+  f("table", m.table, codec::as::text{256});
+  f("name", m.name);
+  f("structs", m.structs, codec::as::binary{});
+}
+
 void fields(auto& f, codec::is<control_command> auto& m) {
   f("action", m.action, codec::as::at_most{static_cast<std::uint64_t>(actor_action::cancel_timer)});
   f("actor", m.actor);
@@ -223,7 +231,7 @@ constexpr std::size_t command_header_bytes = 18;
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
 static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
-              static_cast<std::size_t>(operation::resolve_all));
+              static_cast<std::size_t>(operation::record_row_type));
 static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
               static_cast<std::size_t>(operation::list_paused));
 

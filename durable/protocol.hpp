@@ -9,6 +9,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,7 @@ enum class operation : std::uint8_t {
   effect_done = 5,
   receive = 9,
   acknowledge = 10,
+  record_row_type = 17,
   // Commands of administrators.
   resolve = 6,
   reset_time = 7,
@@ -296,11 +298,20 @@ struct resolve_all_command {
   std::uint64_t until = 0;  ///< 0: all that exist now, but not those that fail again
 };
 
+/// Records the fields of a table's row type; see shard/table_types.hpp. Reply: shard_status.
+struct row_type_command {
+  std::uint32_t version = 0;  ///< of the program that describes the type
+  std::string actor_type{};
+  std::string table{};
+  std::string name{};     ///< row_type::name
+  std::string structs{};  ///< row_type::structs
+};
+
 using shard_command =
     std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
                  resolve_command, reset_time_command, start_command, receive_command,
                  acknowledge_command, hold_command, release_command, resync_command,
-                 control_command, cancel_effect_command, resolve_all_command>;
+                 control_command, cancel_effect_command, resolve_all_command, row_type_command>;
 
 /// The lowest feature level at which a shard applies the command.
 codec::group_level level_of(const shard_command& command);
@@ -494,6 +505,9 @@ struct shard_status {
   // The rest keeps its defaults until an entry is applied at level 3.
   codec::group_level level = codec::group_level::third;  ///< of the last entry
   backlog_totals backlogs{};
+
+  /// For this replica's driver to propose. Only in a commit_summary: it is never encoded.
+  std::shared_ptr<const row_type_command> unrecorded{};
 
   [[nodiscard]] bool has_level_3() const { return level >= codec::group_level::level_3; }
   /// Whether a deliver_command would have work.

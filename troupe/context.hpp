@@ -128,14 +128,15 @@ class context {
     add_event(durable::type_of<Event>(), &event);
   }
 
-  /// Use the same V for a name in every handler and version: the schema does not cover tables.
+  /// The first put() fixes V for this actor's table. Like a field's type, V may then only gain or
+  /// retire fields; an access with any other type fails the handler.
   template <class V>
   [[nodiscard]] troupe::table<V> table(std::string_view name) {
-    return troupe::table<V>({backend_, name, durable::type_of<V>()});
+    return troupe::table<V>({backend_, name, durable::row_type_of<V>()});
   }
   template <class V>
   [[nodiscard]] table_view<V> table(std::string_view name) const {
-    return table_view<V>({backend_, name, durable::type_of<V>()});
+    return table_view<V>({backend_, name, durable::row_type_of<V>()});
   }
 
   /// Deletes the actor's fields, tables and timers when the handler returns. That includes what it

@@ -4,7 +4,7 @@
 
 namespace troupe::durable {
 
-table_rows::table_rows(context_backend& backend, std::string_view name, const type_info& type)
+table_rows::table_rows(context_backend& backend, std::string_view name, const row_type& type)
     : backend_(&backend), name_(name), type_(&type) {
   require_key("the table's name", name);
 }
@@ -18,22 +18,25 @@ void table_rows::check_row_key(std::string_view key) const {
 
 bool table_rows::get(std::string_view key, void* value) const {
   check_row_key(key);
+  backend_->check_table(name_, *type_, false);
   const auto bytes = backend_->get_row(name_, key);
-  if (bytes) decode_or_fail("the stored row", *type_, *bytes, value);
+  if (bytes) decode_or_fail("the stored row", type_->info, *bytes, value);
   return bytes.has_value();
 }
 
 void table_rows::scan(std::string_view from, void* value,
                       const std::function<bool(std::string_view key)>& visit) const {
+  backend_->check_table(name_, *type_, false);
   backend_->scan_rows(name_, from, [&](std::string_view key, std::string_view bytes) {
-    decode_or_fail("the stored row", *type_, bytes, value);
+    decode_or_fail("the stored row", type_->info, bytes, value);
     return visit(key);
   });
 }
 
 void table_rows::put(std::string_view key, const void* value) {
   check_row_key(key);
-  backend_->put_row(name_, key, encode_or_fail("the row", *type_, value));
+  backend_->check_table(name_, *type_, true);
+  backend_->put_row(name_, key, encode_or_fail("the row", type_->info, value));
 }
 
 void table_rows::erase(std::string_view key) {

@@ -13,7 +13,7 @@ namespace troupe::durable {
 /// Every `value` points to an object of `type`. Throws handler_failure.
 class table_rows {
  public:
-  table_rows(context_backend& backend, std::string_view name, const type_info& type);
+  table_rows(context_backend& backend, std::string_view name, const row_type& type);
 
   /// False if the row does not exist.
   [[nodiscard]] bool get(std::string_view key, void* value) const;
@@ -28,7 +28,7 @@ class table_rows {
 
   context_backend* backend_;
   std::string name_;
-  const type_info* type_;
+  const row_type* type_;
 };
 
 }  // namespace troupe::durable

@@ -8,6 +8,7 @@ namespace {
 bool is_cached(std::string_view key) {
   return key.starts_with(static_cast<char>(row_kind::actor)) ||
          key.starts_with(static_cast<char>(row_kind::lane)) ||
+         key.starts_with(static_cast<char>(row_kind::table_type)) ||
          key.starts_with(static_cast<char>(row_kind::backlog)) ||
          key.starts_with(static_cast<char>(row_kind::channel));
 }

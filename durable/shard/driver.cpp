@@ -20,6 +20,8 @@ driver::driver(std::shared_ptr<const app_definition> app, driver_options options
 
 void driver::observe(const shard_status& status) {
   if (!status_ || status.position >= status_->position) status_ = status;
+  // A reply's status never has one, so it must not hide that of a commit.
+  if (status.unrecorded) row_type_ = status.unrecorded;
 }
 
 void driver::set_active_version(std::uint32_t version) {
@@ -28,7 +30,9 @@ void driver::set_active_version(std::uint32_t version) {
 
 void driver::completed(std::uint64_t request_id, const result& outcome) {
   if (channels_.completed(request_id, outcome) || effects_.completed(request_id, outcome)) return;
-  if (requests_.erase(request_id) == 0) return;
+  const auto request = requests_.extract(request_id);
+  if (!request) return;
+  if (!outcome && request.mapped() == purpose::row_type) proposed_row_type_ = nullptr;
   if (!outcome) return pause_.completed(false);
   const auto status = decode_reply<shard_status>(outcome->data.view());
   pause_.completed(status.has_value());
@@ -73,6 +77,11 @@ void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
       count(purpose::declare) == 0) {
     send(out, purpose::declare,
          encode(declare_command{encode_schema(app_->schema), status_->place}));
+  }
+
+  if (row_type_ != proposed_row_type_ && count(purpose::row_type) == 0) {
+    proposed_row_type_ = row_type_;
+    send(out, purpose::row_type, encode(*row_type_));
   }
 
   const shard_limits limits;

@@ -46,7 +46,7 @@ class driver {
   [[nodiscard]] const effect_schedule& effects() const { return effects_; }
 
  private:
-  enum class purpose : std::uint8_t { status, declare, deliver, tick };
+  enum class purpose : std::uint8_t { status, declare, deliver, tick, row_type };
 
   void send(driver_output& out, purpose why, std::string bytes);
   [[nodiscard]] std::size_t count(purpose why) const;
@@ -61,6 +61,8 @@ class driver {
   request_pause pause_;
   channel_sender channels_;
   effect_schedule effects_;
+  std::shared_ptr<const row_type_command> row_type_;
+  std::shared_ptr<const row_type_command> proposed_row_type_;  ///< null after a failure
 };
 
 }  // namespace troupe::durable

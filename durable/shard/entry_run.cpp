@@ -34,7 +34,7 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       entry_(entry),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app, w.batch, w.record, w.limits, entry_id_},
+      scope_{app, w.batch, w.record, w.limits, entry_id_, w.unrecorded},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
@@ -133,6 +133,13 @@ reply entry_run::operator()(const declare_command& declare) {
     // The new version may have repaired the handler before which an actor is paused.
     if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
   }
+  return finish_with_status();
+}
+
+reply entry_run::operator()(const row_type_command& described) {
+  begin_writing();
+  record_row_type(w_, described);
+  w_.unrecorded->remove(described);
   return finish_with_status();
 }
 

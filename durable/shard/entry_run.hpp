@@ -29,6 +29,7 @@ class entry_run {
   reply operator()(const hold_command& hold);
   reply operator()(const release_command& release);
   reply operator()(const resync_command& resync);
+  reply operator()(const row_type_command& described);
   // In operator_commands.cpp.
   reply operator()(const resolve_command& resolve);
   reply operator()(const resolve_all_command& resolve);

@@ -51,6 +51,13 @@ handler_run::handler_run(const run_scope& scope, const actor_address& actor,
 
 run_result handler_run::invoke(const actor_definition& type, const handler_definition& handler,
                                handler_input input) {
+  auto result = run_or_fail(type, handler, std::move(input));
+  tables_.hold_back_on_conflict();
+  return result;
+}
+
+run_result handler_run::run_or_fail(const actor_definition& type, const handler_definition& handler,
+                                    handler_input input) {
   input.state = record_.state;
   input.migrate_from = record_.version < version() ? record_.version : 0;
   try {
@@ -119,6 +126,7 @@ void handler_run::commit_destruction(shard_write& w) {
 
 void handler_run::commit_rows_and_timers(shard_write& w) {
   if (!rows_.empty() && record_.tables_id == 0) record_.tables_id = w.take_id();
+  tables_.commit(w, record_.tables_id);
   for (const auto& [suffix, value] : rows_) {
     const auto row = row_key(row_kind::table, record_.tables_id) + suffix;
     if (value) {
@@ -329,7 +337,7 @@ void delete_garbage(shard_write& w, std::uint64_t rows_max) {
     w.record.first_garbage = number_in(garbage_key);
     std::string resume;
     std::uint64_t bytes = 0;
-    w.batch.scan(row_key(row_kind::table, number_in(from)), from, [&](auto key, auto value) {
+    const auto erase = [&](std::string_view key, std::string_view value) {
       if (rows_max == 0) {
         resume = key;
         return false;
@@ -339,7 +347,12 @@ void delete_garbage(shard_write& w, std::uint64_t rows_max) {
       bytes += value.size();
       rows_max = bytes < w.limits.entry_written_bytes_max ? rows_max - 1 : 0;
       return true;
-    });
+    };
+    // The rows, and then the types of the tables.
+    const auto types = row_key(row_kind::table_type, number_in(from));
+    const bool is_at_types = from.starts_with(types);
+    if (!is_at_types) w.batch.scan(row_key(row_kind::table, number_in(from)), from, erase);
+    if (resume.empty()) w.batch.scan(types, is_at_types ? from : std::string_view(types), erase);
     if (!resume.empty()) {
       w.batch.put(garbage_key, resume);
       return false;

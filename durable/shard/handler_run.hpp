@@ -11,6 +11,7 @@
 
 #include "durable/app_definition.hpp"
 #include "durable/shard/shard_write.hpp"
+#include "durable/shard/table_types.hpp"
 #include "durable/shard/work_queues.hpp"
 
 namespace troupe::durable {
@@ -23,6 +24,7 @@ struct run_scope {
   const shard_limits& limits;
   /// Unique to the entry, also across clusters and restores. Seeds random() and effect keys.
   std::string_view entry_id{};
+  unrecorded_row_types* unrecorded = nullptr;  ///< null in a query
 };
 
 struct run_result {
@@ -39,7 +41,8 @@ class handler_run final : public context_backend {
 
   /// Before invoke(): the trace link for its messages, timers and effects.
   void set_trace(std::string link) { trace_ = std::move(link); }
-  /// Call it once. Throws only if this machine is out of memory or file descriptors.
+  /// Call it once. Throws only if this machine is out of memory or file descriptors, or
+  /// schema_conflict if this replica's program misreads a table.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
                     handler_input input);
   /// Writes what the handler did. Returns whether the actor's revision changed.
@@ -80,6 +83,9 @@ class handler_run final : public context_backend {
   void cancel_effect(std::uint64_t id) override;
   void publish(std::string event) override;
   void destroy() override { is_destroyed_ = true; }
+  void check_table(std::string_view table, const row_type& type, bool is_write) override {
+    tables_.check(record_.tables_id, table, type, is_write);
+  }
   [[nodiscard]] std::optional<std::string> get_row(std::string_view table,
                                                    std::string_view key) const override;
   void scan_rows(std::string_view table, std::string_view from,
@@ -93,6 +99,8 @@ class handler_run final : public context_backend {
     std::optional<work_item> next{};
   };
 
+  run_result run_or_fail(const actor_definition& type, const handler_definition& handler,
+                         handler_input input);
   /// Counts `added` bytes in place of `replaced` against the handler's limit.
   void charge(std::uint64_t added, std::uint64_t replaced = 0);
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
@@ -108,6 +116,7 @@ class handler_run final : public context_backend {
   const std::string& caller_;
   const std::uint64_t ordinal_;
   actor_record record_;
+  table_checks tables_{scope_, actor_.type};
   std::string trace_;
   std::uint64_t next_id_;
   std::uint64_t timer_count_;

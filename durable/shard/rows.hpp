@@ -41,6 +41,7 @@ enum class row_kind : char {
   pause_index = 'v',
   timer = 'w',
   expiry_index = 'x',
+  table_type = 'y',
   undeclared_result = 'z',
 };
 

@@ -2,27 +2,16 @@
 
 #include <algorithm>
 #include <iterator>
-#include <new>
 #include <stdexcept>
 
 #include "codec/group_name.hpp"
 #include "durable/shard/cached_batch.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
+#include "durable/shard/schema_conflict.hpp"
 
 namespace troupe::durable {
 namespace {
-
-/// A replica with the wrong program must neither apply nor reject an entry, because the others may
-/// do the opposite. Only a lack of resources makes the node hold an entry back.
-class schema_conflict final : public std::bad_alloc {
- public:
-  explicit schema_conflict(const std::string& message) : message_(message) {}
-  [[nodiscard]] const char* what() const noexcept override { return message_.what(); }
-
- private:
-  std::runtime_error message_;  ///< can be copied without throwing
-};
 
 /// Whether the shard is in a state to apply this command.
 error check_running(const std::string& app, const shard_status& status,
@@ -86,6 +75,7 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       place_{index, app_->shard_count},
       group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
       cache_(std::make_unique<shard_cache>(limits.cache_bytes_max / app_->shard_count)),
+      unrecorded_(std::make_unique<unrecorded_row_types>()),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
@@ -104,6 +94,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   }
   cached_batch batch(rows, *cache_, entry.index);
   shard_write w{batch, limits_, batch.shard()};
+  w.unrecorded = unrecorded_.get();
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   auto problem = check_running(app_->name, w.record.status, *sent);
@@ -130,6 +121,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   has_written_ = true;
   uncommitted_.status = reported(w.record.status);
+  uncommitted_.status.unrecorded = unrecorded_->first();
   uncommitted_.is_reloaded = uncommitted_.is_reloaded || w.summary.is_reloaded;
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
@@ -166,6 +158,7 @@ bool shard::query_may_scan(std::string_view request) const {
 
 void shard::loaded(const state_view& view) {
   cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
+  unrecorded_->clear();
   const auto record = load_shard(view);
   uncommitted_ = {.status = reported(record.status), .is_reloaded = true};
   has_written_ = true;

@@ -20,6 +20,7 @@ namespace troupe::durable {
 
 struct shard_cache;
 struct shard_record;
+class unrecorded_row_types;
 
 /// A subclass may add the leadership hooks, which this class does not use.
 class shard : public processor {
@@ -76,6 +77,7 @@ class shard : public processor {
   const std::string group_;
   std::function<std::uint64_t()> query_clock_;
   const std::unique_ptr<shard_cache> cache_;
+  const std::unique_ptr<unrecorded_row_types> unrecorded_;
   commit_summary uncommitted_;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry

@@ -12,6 +12,8 @@
 
 namespace troupe::durable {
 
+class unrecorded_row_types;
+
 /// Returns `next_id` and advances it, so that no two shards issue the same ID; see shard_of_id().
 inline std::uint64_t take_id(std::uint64_t& next_id, const shard_place& place) {
   return std::exchange(next_id, next_id + place.count);
@@ -33,6 +35,7 @@ struct shard_write {
   std::map<actor_address, loaded_backlog> backlogs{};
   /// The bytes that other shards' actors have added to this shard's inboxes, less those that left.
   std::map<actor_address, std::int64_t> remote_charges{};
+  unrecorded_row_types* unrecorded = nullptr;  ///< this replica's; not part of the state
 
   [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }

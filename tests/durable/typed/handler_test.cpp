@@ -42,6 +42,7 @@ class recording_backend final : public context_backend {
   }
   void publish(std::string) override { actions.emplace_back("publish"); }
   void destroy() override { actions.emplace_back("destroy"); }
+  void check_table(std::string_view, const row_type&, bool) override {}
   std::optional<std::string> get_row(std::string_view, std::string_view key) const override {
     const auto found = rows.find(std::string(key));
     return found == rows.end() ? std::nullopt : std::optional(found->second);
