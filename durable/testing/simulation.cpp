@@ -1,5 +1,6 @@
 #include "troupe/simulation.hpp"
 
+#include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "durable/testing/simulated_cluster.hpp"
@@ -9,6 +10,7 @@ namespace {
 
 durable::simulated_program program_of(const std::shared_ptr<const durable::app_definition>& tested,
                                       const simulation_options& options) {
+  durable::log_warnings(*tested);
   return {tested, [tested, make = options.make_shard](durable::shard::listener on_commit,
                                                       std::uint32_t index) {
             return make ? make(tested, std::move(on_commit), index)
