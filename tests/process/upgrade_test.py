@@ -100,7 +100,7 @@ class UpgradeTest(unittest.TestCase):
         tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=60,
                                check=False)
         self.assertNotEqual(tried.returncode, 0)
-        self.assertIn("format version 4", tried.stdout + tried.stderr)
+        self.assertIn(f"format version {2 + NEWEST_LEVEL}", tried.stdout + tried.stderr)
         node.program = None
         node.start()
         wait_until(node.is_ready, "the node ready again with its own version")
