@@ -138,14 +138,16 @@ std::string backup_writer::begin(const backup_head& head) {
   for (const auto& group : head.groups) {
     add_text(body, group);
   }
-  if (!head.apps.empty()) add_number(body, static_cast<std::uint32_t>(head.apps.size()));
+  const std::uint32_t version = head.level != 0 ? 3 : (head.apps.empty() ? 1 : 2);
+  if (version >= 2) add_number(body, static_cast<std::uint32_t>(head.apps.size()));
   for (const auto& app : head.apps) {
     add_text(body, app.name);
     add_number(body, app.shard_count);
     add_number(body, app.version);
   }
+  if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
-  add_number(out, head.apps.empty() ? std::uint32_t{1} : backup_version);
+  add_number(out, version);
   return out.append(frame(kind_begin, body));
 }
 
@@ -253,10 +255,11 @@ backup_reader::understood<backup_head> backup_reader::begin() {
     head_.apps.push_back({std::string(fields.text()), fields.number<std::uint32_t>(),
                           fields.number<std::uint32_t>()});
   }
+  if (version >= 3) head_.level = fields.number<std::uint32_t>();
   const bool fits = first->kind == kind_begin && fields.ok() && fields.is_over() &&
                     groups <= backup_groups_max && head_.cluster.size() <= backup_text_bytes_max &&
-                    head_.apps.size() == apps && (version == 1 || apps > 0) &&
-                    has_valid_names(head_);
+                    head_.apps.size() == apps && (version != 2 || apps > 0) &&
+                    (version < 3 || head_.level >= backup_level_min) && has_valid_names(head_);
   if (!fits) {
     return fail("has an invalid header");
   }

@@ -15,8 +15,11 @@
 
 namespace troupe::codec {
 
-/// The newest version. Only backups with apps of several shards have it; all others have version 1.
-constexpr std::uint32_t backup_version = 2;
+/// The newest version, for backups with a `level`. Others have version 2 if they have apps of
+/// several shards, and otherwise version 1.
+constexpr std::uint32_t backup_version = 3;
+/// From this feature level on, a backup needs a cluster that has its level.
+constexpr std::uint32_t backup_level_min = 3;
 /// A record frame ends after this many bytes; only a larger record makes a larger frame.
 constexpr std::size_t backup_frame_bytes = 1U << 20U;
 
@@ -35,6 +38,7 @@ struct backup_head {
   std::vector<std::string> groups;          ///< in file order
   std::vector<std::string> unregistered{};  ///< those of `groups` that had no processor
   std::vector<backup_app> apps{};
+  std::uint32_t level = 0;  ///< the cluster's feature level; 0 if it was below backup_level_min
   friend bool operator==(const backup_head&, const backup_head&) = default;
 };
 

@@ -80,6 +80,13 @@ void fields(auto& f, codec::is<receive_command> auto& m) {
   f("received", m.received);
   f("queued_bytes", m.queued_bytes);
   f("messages", m.messages, codec::as::list{page_items_max, "message", codec::as::tuple{3}});
+  if (!final_part(f, m.restore != 0)) return;
+  f("restore", m.restore);
+  f.require(m.restore != 0, "restore: must be left out if it is 0");
+}
+
+void fields(auto& f, codec::is<restore_command> auto& m) {
+  f("mark", m.mark);
 }
 
 void fields(auto& f, codec::is<channel_position> auto& m) {
@@ -291,7 +298,8 @@ codec::group_level level_of(const shard_command& command) {
   const bool is_new =
       first_command + command.index() >= static_cast<std::size_t>(operation::control) ||
       (done != nullptr && done->is_rejection) ||
-      (batch != nullptr && std::ranges::any_of(batch->messages, is_new_kind));
+      (batch != nullptr &&
+       (batch->restore != 0 || std::ranges::any_of(batch->messages, is_new_kind)));
   return is_new ? codec::group_level::level_3 : codec::group_level::third;
 }
 

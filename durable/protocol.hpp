@@ -33,7 +33,7 @@ enum class operation : std::uint8_t {
   effect_done = 5,
   receive = 9,
   acknowledge = 10,
-  record_row_type = 17,
+  record_row_type = 18,
   // Commands of administrators.
   resolve = 6,
   reset_time = 7,
@@ -44,6 +44,8 @@ enum class operation : std::uint8_t {
   control = 14,
   cancel_effect = 15,
   resolve_all = 16,
+  // Of a node that restores a backup. Accept it only from nodes.
+  restore = 17,
   // Queries of clients.
   query = 64,
   poll = 65,
@@ -198,6 +200,7 @@ struct receive_command {
   std::uint64_t received = 0;
   std::uint64_t queued_bytes = 0;
   std::vector<channel_message> messages{};
+  std::uint64_t restore = 0;  ///< the sender's restore_mark::number; needs level 3 unless it is 0
 };
 
 /// How far another shard has received this one's messages.
@@ -298,6 +301,18 @@ struct resolve_all_command {
   std::uint64_t until = 0;  ///< 0: all that exist now, but not those that fail again
 };
 
+/// The last restore that has begun in a shard. It describes the cluster: a restore keeps it, and
+/// backups and content hashes leave it out.
+struct restore_mark {
+  std::uint64_t number = 0;  ///< rises with each restore; 0 if there was none
+  bool is_unfinished = false;
+};
+/// Begins or finishes a restore in one of several shards; see restore_mark.hpp. Needs level 3.
+/// Reply: shard_status.
+struct restore_command {
+  restore_mark mark{};
+};
+
 /// Records the fields of a table's row type; see shard/table_types.hpp. Reply: shard_status.
 struct row_type_command {
   std::uint32_t version = 0;  ///< of the program that describes the type
@@ -311,7 +326,8 @@ using shard_command =
     std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
                  resolve_command, reset_time_command, start_command, receive_command,
                  acknowledge_command, hold_command, release_command, resync_command,
-                 control_command, cancel_effect_command, resolve_all_command, row_type_command>;
+                 control_command, cancel_effect_command, resolve_all_command, restore_command,
+                 row_type_command>;
 
 /// The lowest feature level at which a shard applies the command.
 codec::group_level level_of(const shard_command& command);
@@ -506,6 +522,8 @@ struct shard_status {
   codec::group_level level = codec::group_level::third;  ///< of the last entry
   backlog_totals backlogs{};
 
+  restore_mark restore{};  ///< from a row of its own
+
   /// For this replica's driver to propose. Only in a commit_summary: it is never encoded.
   std::shared_ptr<const row_type_command> unrecorded{};
 
@@ -514,9 +532,9 @@ struct shard_status {
   [[nodiscard]] bool has_deliveries() const {
     return has_level_3() ? backlogs.has_deliveries : messages.count > 0;
   }
-  /// Whether the shard was restored from another cluster and has not been started.
+  /// Whether the shard is being restored, or was restored and has not been started.
   [[nodiscard]] bool is_stopped(std::uint64_t own_origin) const {
-    return position > 1 && origin != own_origin;
+    return restore.is_unfinished || (position > 1 && origin != own_origin);
   }
 };
 
@@ -556,7 +574,8 @@ struct work_reply {
 };
 
 struct receive_reply {
-  std::uint64_t received = 0;  ///< channel::received
+  /// channel::received, or 0 if the batch is from before the receiver's last restore.
+  std::uint64_t received = 0;
 };
 
 struct acknowledge_reply {

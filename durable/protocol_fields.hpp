@@ -153,14 +153,22 @@ void fields(auto& f, codec::is<backlog_totals> auto& m) {
   f("has_deliveries", m.has_deliveries);
 }
 
-void fields_of_level_3(auto& f, codec::is<shard_status> auto& m) {
-  f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
-  f.require(m.has_level_3(), "level: must be left out if it is below 3");
-  f("backlogs", m.backlogs);
+void fields(auto& f, codec::is<restore_mark> auto& m) {
+  f("restore", m.number);
+  f("is_unfinished", m.is_unfinished);
+  f.require(m.number != 0, "restore: must not be 0");
 }
 
-void fields_from_place(auto& f, codec::is<shard_status> auto& m) {
-  if (!final_part(f, m.place.count > 1 || m.has_level_3())) return;
+void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
+  f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
+  f("backlogs", m.backlogs);
+  f.require(m.has_level_3() || final_part(f, is_followed),
+            "level: must be left out if it is below 3");
+}
+
+/// `is_followed`: more is written after it, so no part is left out.
+void fields_from_place(auto& f, codec::is<shard_status> auto& m, bool is_followed = false) {
+  if (!final_part(f, m.place.count > 1 || m.has_level_3() || is_followed)) return;
   f("place", m.place);
   f("outgoing", m.outgoing);
   f("oldest_outgoing_ms", m.oldest_outgoing_ms);
@@ -170,13 +178,14 @@ void fields_from_place(auto& f, codec::is<shard_status> auto& m) {
   f("gaps", m.gaps);
   f("last_gap_ms", m.last_gap_ms);
   f("last_gap_from", m.last_gap_from, as_shard_index);
-  if (final_part(f, m.has_level_3())) return fields_of_level_3(f, m);
+  if (final_part(f, m.has_level_3() || is_followed)) return fields_of_level_3(f, m, is_followed);
   f.require(m.place.count > 1, "shard count: must be left out if it is 1");
 }
 
 void fields(auto& f, codec::is<shard_status> auto& m) {
   fields_before_place(f, m);
-  fields_from_place(f, m);
+  fields_from_place(f, m, m.restore.number != 0);
+  if (final_part(f, m.restore.number != 0)) f("restore", m.restore);
 }
 
 void fields_before_trace(auto& f, codec::is<work_item> auto& m) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -74,6 +75,10 @@ class simulation final : public test_cluster {
   /// Sets how far the node's wall clock is ahead of the true time; negative if it is behind.
   void set_clock_offset(int node, duration offset);
 
+  /// Stops a running node without losing its memory, as SIGSTOP does, until resume() or kill().
+  void pause(int node);
+  void resume(int node);
+
   /// The effects of this type in the order of their first attempts, one for each attempt::key.
   template <class Request>
   [[nodiscard]] std::vector<recorded_effect<Request>> effects() const {
@@ -109,6 +114,10 @@ class simulation final : public test_cluster {
   [[nodiscard]] backup_ptr backup();
   /// Replaces all nodes by a new cluster with this state. An app is then stopped until start_app().
   void restore(const backup_ptr& from);
+  /// Restores into this cluster, as `troupectl restore --replace` does. A node that is paused or
+  /// down keeps its old state until it catches up. An app with several shards is then stopped.
+  /// With `shards_done`, the restore stays unfinished after that many shards.
+  void restore_in_place(const backup_ptr& from, std::optional<int> shards_done = {});
   void start_app();
   /// Restarts the shard from the state of one running replica, as `troupectl rescue` does. Whatever
   /// that replica has not applied is lost.
@@ -132,6 +141,9 @@ class simulation final : public test_cluster {
   void create_cluster(const std::string& name, const durable::simulated_program& program);
   void start_all();
   void command_shard(int shard, const durable::shard_command& command);
+  void check_backup(const backup_ptr& from) const;
+  /// Waits for a leader that has applied every acknowledged command.
+  [[nodiscard]] int ready_leader(int shard);
   /// Null if the shards' states do not belong together.
   [[nodiscard]] backup_ptr try_backup();
 

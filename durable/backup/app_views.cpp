@@ -168,7 +168,9 @@ class app_views::attempt {
     for (std::uint32_t i = 0; i < count(); ++i) {
       const auto reply = replies[i].wait(raft::unexpected(groups::no_response()));
       if (reply) shards_[i].held_at = reply->index;
-      if (!reply && first.code == error_code::ok) first = missing(i, reply.error().message);
+      if (reply || first.code != error_code::ok) continue;
+      first = missing(i, reply.error().message);
+      if (reply.error().code == error_code::refused) first.code = error_code::refused;
     }
     return first;
   }

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "durable/shard/channel_check.hpp"
-#include "durable/shard/rows.hpp"
+#include "durable/shard/restore_mark.hpp"
 #include "groups/backup/backup_exports.hpp"
 #include "persistence/database/cluster_records.hpp"
 
@@ -56,7 +56,12 @@ std::string stopped_shard_row(std::string_view value) {
 }  // namespace
 
 channels_reply pinned_shard::channels() const {
-  return read_channels(pinned_rows(*state_.records));
+  const pinned_rows rows(*state_.records);
+  // The hold has checked this, unless no node runs the app or the restore began after it.
+  if (load_restore_mark(rows).is_unfinished) {
+    throw std::runtime_error("the restore of the app is unfinished");
+  }
+  return read_channels(rows);
 }
 
 std::uint32_t pinned_shard::version() const {
@@ -83,13 +88,15 @@ std::string pinned_shard::next_part() {
     return part_of_numbers(part_kind::group, state_.point.index.value(), state_.point.term.value());
   }
   const auto shard_key = data_space + row_key(row_kind::shard);
+  // A node that does not run the shard has not declared it as a cluster record.
+  const auto mark_key = data_space + row_key(row_kind::restore);
   std::string part(1, static_cast<char>(part_kind::records));
   const auto from = from_;
   state_.records->scan({}, from, [&](std::string_view key, std::string_view value) {
     from_.assign(key).push_back('\0');
     const auto stopped = key == shard_key ? stopped_shard_row(value) : std::string();
     const codec::backup_record r{key.front(), key.substr(1), stopped.empty() ? value : stopped};
-    if ((r.space == data_space || r.space == own_space) &&
+    if ((r.space == data_space || r.space == own_space) && key != mark_key &&
         !persistence::tells_of_cluster(group_, r)) {
       sum_.add(r);
       codec::append_record(part, r);

@@ -28,7 +28,8 @@ class pinned_shard {
   pinned_shard(raft::group_id group, persistence::pinned_state state)
       : group_(group), state_(std::move(state)) {}
 
-  // These two throw std::runtime_error if a row is corrupt or cannot be read.
+  // These two throw std::runtime_error if a row is corrupt or cannot be read, and channels() also
+  // during a restore.
   [[nodiscard]] channels_reply channels() const;
   [[nodiscard]] std::uint32_t version() const;
   /// Parts are numbered from 0 and read in order; the latest one can be read again. Errors:

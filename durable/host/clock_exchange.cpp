@@ -1,7 +1,7 @@
 #include "durable/host/clock_exchange.hpp"
 
-#include <charconv>
 #include <chrono>
+#include <utility>
 
 #include "actors/system_clock.hpp"
 #include "groups/requests/clock_service.hpp"
@@ -13,17 +13,20 @@ local_time read_local_time() {
   return {system_now_ms(), static_cast<std::uint64_t>(steady / std::chrono::milliseconds{1})};
 }
 
+void share_cluster_time(groups::neighbours& nodes, std::shared_ptr<clock_samples> samples) {
+  groups::serve_clock(nodes, [samples = std::move(samples)] {
+    return samples->cluster_time_ms(read_local_time().monotonic_ms);
+  });
+}
+
 void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks) {
   const std::chrono::milliseconds timeout{voter_clocks::round_trip_ms_max};
   const auto sent_ms = read_local_time().monotonic_ms;
   for (const auto peer : clocks->peers()) {
     nodes.ask(peer, groups::clock_part, {}, timeout, [clocks, peer, sent_ms](const result& reply) {
-      if (!reply) return;
-      const auto text = reply->data.view();
-      std::uint64_t wall_ms = 0;
-      const auto parsed = std::from_chars(text.data(), text.data() + text.size(), wall_ms);
-      if (parsed.ec != std::errc{}) return;
-      clocks->add_sample(peer, wall_ms, sent_ms, read_local_time().monotonic_ms);
+      const auto [wall_ms, cluster_ms] = groups::clocks_in(reply);
+      if (wall_ms == 0) return;
+      clocks->add_sample(peer, wall_ms, sent_ms, read_local_time().monotonic_ms, cluster_ms);
     });
   }
 }

@@ -11,6 +11,9 @@ namespace troupe::durable {
 
 local_time read_local_time();
 
+/// From now on, the node's responses also give its cluster time, if it has one.
+void share_cluster_time(groups::neighbours& nodes, std::shared_ptr<clock_samples> samples);
+
 /// Asks each of the other voters once. The responses are added to `clocks`.
 void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
 

@@ -23,7 +23,9 @@ std::shared_ptr<node_clock> node_clock::of(const host_services& node) {
 node_clock::node_clock(const host_services& node)
     : facts_(node.facts),
       nodes_(node.nodes),
-      all_nodes_(std::make_shared<voter_clocks>(facts_->self, samples_)) {}
+      all_nodes_(std::make_shared<voter_clocks>(facts_->self, samples_)) {
+  share_cluster_time(*node.nodes, samples_);
+}
 
 void node_clock::subscribe(const void* who, caf::actor_system& system, std::function<void()> tick) {
   const std::lock_guard lock(mutex_);

@@ -9,6 +9,7 @@
 #include "codec/group_name.hpp"
 #include "durable/host/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
+#include "durable/shard/rows.hpp"
 #include "groups/requests/level_check.hpp"
 
 namespace troupe::durable {
@@ -113,6 +114,10 @@ error shard_host::stamp(std::vector<raft::bytes>& commands) {
   return {};
 }
 
+std::string shard_host::cluster_key_prefix() const {
+  return app_->shard_count > 1 ? row_key(row_kind::restore) : std::string();
+}
+
 error shard_host::check_level(const codec::agreement& agreement) const {
   return agreement.level >= app_level ? error{} : groups::below_level_2(*node_.facts, feature_);
 }
@@ -152,8 +157,9 @@ void shard_host::agreed(const codec::agreement& on) {
   actor_->wake();
 }
 
-void shard_host::configured(const std::vector<raft::node_id>& voters) {
-  clocks_->set_voters(voters);
+void shard_host::configured(const raft::configuration& members) {
+  const auto next = members.is_joint() ? raft::leave_joint(members) : members;
+  clocks_->set_voters(next.voters, next.learners);
   actor_->wake();
 }
 

@@ -49,8 +49,9 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   bool hold_query(const raft::bytes& request, const query_options& options,
                   completion& done) override;
   [[nodiscard]] error stamp(std::vector<raft::bytes>& commands) override;
+  [[nodiscard]] std::string cluster_key_prefix() const override;
   void agreed(const codec::agreement& on) override;
-  void configured(const std::vector<raft::node_id>& voters) override;
+  void configured(const raft::configuration& members) override;
   void drain() override { polls_->release(); }
   void stop() override;
 

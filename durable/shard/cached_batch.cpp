@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "durable/shard/restore_mark.hpp"
+
 namespace troupe::durable {
 namespace {
 
@@ -20,10 +22,12 @@ cached_batch::cached_batch(state_batch& stored, shard_cache& cache, raft::log_in
   const bool follows = std::exchange(cache.last_index, index.value()) + 1 == index.value();
   if (cache.is_valid && follows) return;
   const auto row = stored.get(row_key(row_kind::shard));
-  if (cache.is_valid && row == encode_fields(cache.record)) return;
-  cache.is_valid = false;
-  cache.rows.clear();
-  cache.record = row ? decode_row<shard_record>(*row) : shard_record{};
+  if (!std::exchange(cache.is_valid, false) || row != encode_fields(cache.record)) {
+    cache.rows.clear();
+    cache.record = row ? decode_row<shard_record>(*row) : shard_record{};
+  }
+  // It changes without the shard row.
+  if (cache.has_restore_mark) cache.record.status.restore = load_restore_mark(stored);
   cache.is_valid = row.has_value();
 }
 

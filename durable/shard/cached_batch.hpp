@@ -1,9 +1,10 @@
 // cached_batch: an entry's batch, which reads the shard's record and recently used actors and lanes
 // from memory. Writes go through, so it never changes what an entry writes or returns.
 //
-// Every entry that writes ends by writing a new shard row. An entry that does not directly follow
-// the last one, as after a snapshot or a batch that was not committed, compares that row with the
-// cache and empties the cache if they differ. A failed entry that wrote to it empties it too.
+// Every entry that writes a cached row ends by writing a new shard row. An entry that does not
+// directly follow the last one, as after a snapshot or a batch that was not committed, compares
+// that row with the cache and empties the cache if they differ. A failed entry that wrote to it
+// empties it too.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +20,10 @@ namespace troupe::durable {
 
 /// What a shard keeps between entries. Not thread-safe, so queries do not use it.
 struct shard_cache {
-  explicit shard_cache(std::size_t bytes_max) : rows(bytes_max) {}
+  explicit shard_cache(std::size_t bytes_max, bool is_one_of_several = false)
+      : has_restore_mark(is_one_of_several), rows(bytes_max) {}
 
+  const bool has_restore_mark;
   /// False if the rest belongs to no state, such as in the middle of an entry.
   bool is_valid = false;
   std::uint64_t last_index = 0;  ///< of the last entry, whether or not it wrote

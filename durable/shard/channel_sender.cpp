@@ -71,7 +71,7 @@ void channel_sender::batches_read(const result& outcome) {
 void channel_sender::batch_sent(destination& to, const result& outcome) {
   const auto batch = std::exchange(to.batch, std::nullopt);
   const auto reply = reply_in<receive_reply>(outcome);
-  if (!batch || !reply) {
+  if (!batch || !reply || reply->received == 0) {
     to.retry.has_failed = true;
     return;
   }

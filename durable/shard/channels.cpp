@@ -99,6 +99,7 @@ outgoing_batch read_batch(const state_view& view, const shard_status& status,
                           const shard_limits& limits, channel_position after) {
   const auto row = load_channel(view, after.peer);
   receive_command batch{status.place, after.peer, status.version, row.received, row.queued.bytes};
+  batch.restore = status.restore.number;
   outgoing_batch out{.to = after.peer, .sent = row.sent};
   while (out.size.count < limits.entry_handlers_max &&
          out.size.bytes < limits.entry_message_bytes_max) {

@@ -9,6 +9,7 @@
 #include "durable/shard/call_record.hpp"
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
+#include "durable/shard/restore_mark.hpp"
 #include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
@@ -159,12 +160,20 @@ reply entry_run::operator()(const receive_command& batch) {
   auto problem = check_batch(w_, batch, stamp_.time_ms);
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
   const auto from = batch.from.index;
+  if (is_from_discarded_history(w_.record.status, batch)) {
+    // Usually a deposed leader sent it. If the sender itself is behind, it needs a batch from here.
+    begin_writing();
+    resync_channel(w_, from);
+    finish_writing();
+    return reply::ok(encode_reply(receive_reply{}));
+  }
   const auto received = load_channel(w_.batch, from).received;
   const auto first =
       std::ranges::upper_bound(batch.messages, received, {}, &channel_message::sequence);
   if (first == batch.messages.end()) return reply::ok(encode_reply(receive_reply{received}));
 
   begin_writing();
+  adopt_restore(w_, batch);
   delete_received(w_, std::array{channel_position{from, batch.received}});
   auto next = first;
   for (; next != batch.messages.end() && work_.has_budget(); ++next) {

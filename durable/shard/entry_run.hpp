@@ -29,6 +29,10 @@ class entry_run {
   reply operator()(const hold_command& hold);
   reply operator()(const release_command& release);
   reply operator()(const resync_command& resync);
+  /// Only for an app with one shard. The caller marks the others, without an entry_run.
+  reply operator()(const restore_command& /*restore*/) const {
+    return reply::refused("an app with one shard is restored in one step");
+  }
   reply operator()(const row_type_command& described);
   // In operator_commands.cpp.
   reply operator()(const resolve_command& resolve);

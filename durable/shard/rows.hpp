@@ -17,6 +17,7 @@ namespace troupe::durable {
 
 /// The first byte of a key.
 enum class row_kind : char {
+  table_type = 'T',
   actor = 'a',
   backlog = 'b',
   lane = 'c',
@@ -41,7 +42,7 @@ enum class row_kind : char {
   pause_index = 'v',
   timer = 'w',
   expiry_index = 'x',
-  table_type = 'y',
+  restore = 'y',
   undeclared_result = 'z',
 };
 

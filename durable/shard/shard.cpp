@@ -8,6 +8,7 @@
 #include "durable/shard/cached_batch.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/query_run.hpp"
+#include "durable/shard/restore_mark.hpp"
 #include "durable/shard/schema_conflict.hpp"
 
 namespace troupe::durable {
@@ -19,6 +20,7 @@ error check_running(const std::string& app, const shard_status& status,
   if (sent.stamp.time_ms == 0) {
     return {error_code::no_leader, "the leader of app " + app + " has no cluster time yet", {}};
   }
+  if (status.restore.is_unfinished) return unfinished_restore(app);
   if (std::holds_alternative<start_command>(sent.command)) return {};
   if (status.is_stopped(sent.stamp.origin)) {
     return {error_code::refused,
@@ -35,10 +37,16 @@ error check_running(const std::string& app, const shard_status& status,
   return {};
 }
 
-/// A shard that is not running receives nothing, so a backup need not hold it.
-bool is_for_backup(const shard_command& sent) {
-  return std::holds_alternative<hold_command>(sent) ||
+/// A shard that is not running receives nothing, so a backup need not hold it. An unfinished
+/// restore must not be saved at all.
+bool is_for_backup(const shard_status& status, const shard_command& sent) {
+  return (std::holds_alternative<hold_command>(sent) && !status.restore.is_unfinished) ||
          std::holds_alternative<release_command>(sent);
+}
+
+/// Whether the reply would pass on the actors' data. The other queries are for diagnosis.
+bool acts_on_state(const shard_query& sent) {
+  return std::holds_alternative<actor_query>(sent) || std::holds_alternative<batches_query>(sent);
 }
 
 bool runs_handlers(const shard_command& sent) {
@@ -74,7 +82,8 @@ shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shar
       limits_(limits),
       place_{index, app_->shard_count},
       group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
-      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max / app_->shard_count)),
+      cache_(std::make_unique<shard_cache>(limits.cache_bytes_max / app_->shard_count,
+                                           app_->shard_count > 1)),
       unrecorded_(std::make_unique<unrecorded_row_types>()),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
@@ -96,10 +105,20 @@ reply shard::apply(const command& entry, state_batch& rows) {
   shard_write w{batch, limits_, batch.shard()};
   w.unrecorded = unrecorded_.get();
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
+  // Before the conflict, which a restore may be meant to end.
+  const auto* const restore = std::get_if<restore_command>(&sent->command);
+  if (restore != nullptr && place_.count > 1) {
+    mark_restore(w, restore->mark);
+    has_written_ = true;
+    uncommitted_.status = reported(w.record.status);
+    uncommitted_.is_reloaded = true;
+    batch.keep(w.record);
+    return reply::ok(encode_reply(uncommitted_.status));
+  }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   auto problem = check_running(app_->name, w.record.status, *sent);
   if (problem.code != error_code::ok) {
-    const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(sent->command);
+    const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(w.record.status, sent->command);
     return is_done ? reply::ok(encode_reply(w.record.status)) : failed_reply(std::move(problem));
   }
 
@@ -137,7 +156,10 @@ reply shard::apply(const command& entry, state_batch& rows) {
 reply shard::query(std::string_view request, const state_view& view) const {
   auto sent = decode_query(request);
   if (!sent) return failed_reply(std::move(sent).error());
-  auto record = load_shard(view);
+  auto record = load_record(view);
+  if (record.status.restore.is_unfinished && acts_on_state(*sent)) {
+    return failed_reply(unfinished_restore(app_->name));
+  }
   if (query_clock_ && std::holds_alternative<actor_query>(*sent)) {
     record.status.now_ms = std::max(record.status.now_ms, query_clock_());
   }
@@ -159,7 +181,7 @@ bool shard::query_may_scan(std::string_view request) const {
 void shard::loaded(const state_view& view) {
   cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
   unrecorded_->clear();
-  const auto record = load_shard(view);
+  const auto record = load_record(view);
   uncommitted_ = {.status = reported(record.status), .is_reloaded = true};
   has_written_ = true;
   applied_ = schema_of(record, view);
@@ -203,6 +225,12 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
   return std::make_shared<checked_schema>(
       checked_schema{record.schema_hash, std::make_shared<schema>(*std::move(stored)),
                      std::move(conflict), record.status.place});
+}
+
+shard_record shard::load_record(const state_view& view) const {
+  auto record = load_shard(view);
+  if (place_.count > 1) record.status.restore = load_restore_mark(view);
+  return record;
 }
 
 bool shard::checked_schema::is_of(const shard_record& record) const {

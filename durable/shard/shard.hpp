@@ -66,6 +66,7 @@ class shard : public processor {
 
   [[nodiscard]] std::shared_ptr<const checked_schema> schema_of(const shard_record& record,
                                                                 const state_view& view) const;
+  [[nodiscard]] shard_record load_record(const state_view& view) const;
   [[nodiscard]] error conflict_with(const schema& declared, const shard_place& place) const;
   [[nodiscard]] shard_status reported(shard_status status) const;
   void publish(std::shared_ptr<const checked_schema> current);

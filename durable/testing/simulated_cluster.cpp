@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
+#include "durable/shard/rows.hpp"
 #include "durable/testing/simulated_client.hpp"
+#include "groups/backup/index_margin.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::durable {
@@ -104,10 +106,21 @@ void simulated_cluster::start(int id) {
 
 void simulated_cluster::kill(int id) {
   node(id).is_running = false;
+  node(id).is_paused = false;
+  node(id).known_offset_ms.reset();
   for (auto* member : members_on(id)) member->kill();
   for (int peer = 1; peer <= size(); ++peer) {
     if (peer != id) reset_link(id, peer, 10);
   }
+}
+
+void simulated_cluster::set_paused(int id, bool is_paused) {
+  if (std::exchange(node(id).is_paused, is_paused) == is_paused) return;
+  for (int peer = 1; peer <= size(); ++peer) {
+    if (peer != id) reset_link(id, peer, is_paused ? 1000 : 100);
+  }
+  if (is_paused) return;
+  for (auto* member : members_on(id)) member->resume();
 }
 
 void simulated_cluster::replace_state(shard_group& shard, checkpoint state) {
@@ -121,8 +134,34 @@ void simulated_cluster::restore(const simulated_backup& backup) {
   origin_ = events_->random();
   active_version_ = 1;
   for (std::size_t index = 0; index < shards_.size(); ++index) {
-    replace_state(shards_[index], *backup.shards[index]);
+    auto state = *backup.shards[index];
+    if (shards_.size() > 1) state.keys.erase(row_key(row_kind::restore));
+    replace_state(shards_[index], std::move(state));
     active_version_ = std::max(active_version_, backup.shards[index]->version);
+  }
+}
+
+void simulated_cluster::restore_in_place(std::uint32_t shard, int leader, checkpoint state) {
+  const auto old = members(shard).at(leader).save();
+  if (shards_.size() > 1) {
+    // As in a real backup, the shard is stopped and the mark is that of the cluster.
+    auto& row = state.keys.at(row_key(row_kind::shard));
+    auto record = decode_row<shard_record>(row);
+    record.status.origin = origin_ + 1;
+    row = encode_fields(record);
+    const auto mark = row_key(row_kind::restore);
+    state.keys.erase(mark);
+    if (old->keys.contains(mark)) state.keys[mark] = old->keys.at(mark);
+  }
+  state.point = {std::max(state.point.index, old->point.index) + groups::index_margin,
+                 raft::term{old->point.term.value() + raft::rescue_term_leap},
+                 shards_[shard].voters};
+  const auto initial = std::make_shared<const checkpoint>(std::move(state));
+  for (auto& [id, member] : members(shard)) {
+    if (!member.is_running() || node(id).is_paused) continue;
+    member.kill();
+    member.replace_disk(initial);
+    member.start();
   }
 }
 
@@ -160,7 +199,8 @@ void simulated_cluster::reset_link(int id, int peer, std::uint32_t delay_ms_max)
 }
 
 bool simulated_cluster::is_connected(int id, int peer) {
-  return !link_between(id, peer).is_cut && node(id).is_running && node(peer).is_running;
+  const auto responds = [](const simulated_node& one) { return one.is_running && !one.is_paused; };
+  return !link_between(id, peer).is_cut && responds(node(id)) && responds(node(peer));
 }
 
 simulated_cluster::duration simulated_cluster::latency() {

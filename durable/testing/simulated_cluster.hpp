@@ -26,6 +26,9 @@ struct simulated_node {
   simulated_program program;  ///< change it only while the node is down
   std::chrono::milliseconds clock_offset{};
   bool is_running = false;
+  bool is_paused = false;
+  /// Its cluster time less the monotonic time, as in clock_samples::known.
+  std::optional<std::uint64_t> known_offset_ms{};
 };
 
 /// A plain processor's group counts as the only shard.
@@ -45,11 +48,14 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   bool run_until(const std::function<bool()>& is_done, duration timeout);
   void start(int id);
   void kill(int id);
+  void set_paused(int id, bool is_paused);
   void set_link(int id, int peer, bool is_cut);
   /// Whether responses to the client are sometimes lost, and messages sometimes slow.
   void set_unreliable(bool is_unreliable) { is_unreliable_ = is_unreliable; }
   /// Needs all nodes to be down.
   void restore(const simulated_backup& backup);
+  /// Gives the state to the replicas that run and are not paused, which must be a majority.
+  void restore_in_place(std::uint32_t shard, int leader, checkpoint state);
   /// Restarts all replicas of the shard from the state of this one, which is running.
   void rescue(std::uint32_t shard, int survivor);
   /// Is named like the app, and its backend reaches every shard.

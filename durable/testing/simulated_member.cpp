@@ -67,6 +67,11 @@ void simulated_member::kill() {
   core_.reset();
 }
 
+void simulated_member::resume() {
+  ticked_ = cluster_.events().now();
+  wake();
+}
+
 raft::term simulated_member::led_term() const {
   return core_ && core_->soft().role == raft::role::leader ? core_->soft().term : raft::term{};
 }
@@ -122,7 +127,7 @@ void simulated_member::link_changed(int peer) {
 }
 
 bool simulated_member::advance() {
-  if (!core_) return false;
+  if (!core_ || cluster_.node(id_).is_paused) return false;
   const auto ticks = (cluster_.events().now() - ticked_) / tick_length;
   if (ticks > 0) core_->tick(static_cast<std::uint32_t>(ticks));
   ticked_ += ticks * tick_length;
@@ -239,8 +244,15 @@ std::uint64_t simulated_member::cluster_time_ms() {
     if (peer != id_ && !cluster_.is_connected(id_, peer)) continue;
     const auto wall = cluster_.now() + cluster_.node(peer).clock_offset;
     inputs.wall_ms.push_back(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+    if (const auto known = cluster_.node(peer).known_offset_ms) {
+      inputs.known_ms = inputs.monotonic_ms + *known;
+    }
   }
-  return clock_.read(std::move(inputs)).time_ms;
+  const auto time_ms = clock_.read(inputs).time_ms;
+  if (time_ms != 0 && voters.size() >= clock_voters_min) {
+    cluster_.node(id_).known_offset_ms = time_ms - inputs.monotonic_ms;
+  }
+  return time_ms;
 }
 
 }  // namespace troupe::durable

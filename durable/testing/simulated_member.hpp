@@ -26,6 +26,8 @@ class simulated_member {
 
   void start();
   void kill();
+  /// After a pause of its node, during which it took no input and counted no ticks.
+  void resume();
   /// Needs a member that is down.
   void replace_disk(checkpoint_ptr initial) { disk_ = simulated_disk(std::move(initial)); }
 
@@ -58,7 +60,7 @@ class simulated_member {
   };
 
   [[nodiscard]] const simulated_program& program() const;
-  /// Gives the core the ticks that have passed. False if the node is down.
+  /// Gives the core the ticks that have passed. False if the node is down or paused.
   bool advance();
   void handle(raft::output out);
   void apply(const raft::entries& committed);

@@ -1,5 +1,7 @@
 #include "troupe/simulation.hpp"
 
+#include <algorithm>
+
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
 #include "durable/shard/channel_check.hpp"
@@ -94,6 +96,17 @@ void simulation::set_clock_offset(int node, duration offset) {
   cluster_->node(node).clock_offset = offset;
 }
 
+void simulation::pause(int node) {
+  check_node(node);
+  if (!is_running(node)) fail("node " + std::to_string(node) + " is down");
+  cluster_->set_paused(node, true);
+}
+
+void simulation::resume(int node) {
+  check_node(node);
+  cluster_->set_paused(node, false);
+}
+
 void simulation::upgrade(int node, const app& next) {
   check_node(node);
   if (!client_ || next.name() != cluster_->name()) {
@@ -132,6 +145,15 @@ void simulation::command_shard(int shard, const durable::shard_command& command)
   }
 }
 
+int simulation::ready_leader(int shard) {
+  const auto is_ready = [&] {
+    const int node = current_leader(shard);
+    return node != 0 && cluster_->members(shard).at(node).is_ready_leader();
+  };
+  if (!run_until(is_ready, grace)) fail("a backup or restore needs a leader that can commit");
+  return current_leader(shard);
+}
+
 simulation::backup_ptr simulation::try_backup() {
   const bool has_channels = shards() > 1;
   auto saved = std::make_shared<durable::simulated_backup>();
@@ -142,13 +164,7 @@ simulation::backup_ptr simulation::try_backup() {
   for (int shard = 0; shard < shards(); ++shard) {
     // As on a real node, a read comes first, so the shards are saved at different times.
     if (has_channels) static_cast<void>(status_of(shard));
-    // A new leader may not have applied every acknowledged command yet.
-    const auto is_ready = [&] {
-      const int node = current_leader(shard);
-      return node != 0 && cluster_->members(shard).at(node).is_ready_leader();
-    };
-    if (!run_until(is_ready, grace)) fail("a backup needs a leader that can commit");
-    auto& source = cluster_->members(shard).at(current_leader(shard));
+    auto& source = cluster_->members(shard).at(ready_leader(shard));
     saved->shards.push_back(source.save());
     if (!has_channels) return saved;
     source.query(
@@ -174,12 +190,34 @@ simulation::backup_ptr simulation::backup() {
   fail("in ten backups, the shards disagreed on which messages were received");
 }
 
-void simulation::restore(const backup_ptr& from) {
+void simulation::check_backup(const backup_ptr& from) const {
   if (!from) fail("the backup is null");
   if (std::ssize(from->shards) != shards()) fail("the backup has another number of shards");
+}
+
+void simulation::restore(const backup_ptr& from) {
+  check_backup(from);
   for (int node = 1; node <= nodes(); ++node) kill(node);
   cluster_->restore(*from);
   start_all();
+}
+
+void simulation::restore_in_place(const backup_ptr& from, std::optional<int> shards_done) {
+  check_backup(from);
+  const int marked = shards() > 1 ? shards() : 0;
+  std::uint64_t number = 1;
+  for (int shard = 0; shard < marked; ++shard) {
+    number = std::max(number, status_of(shard).restore.number + 1);
+  }
+  for (int shard = 0; shard < marked; ++shard) {
+    command_shard(shard, durable::restore_command{{number, true}});
+  }
+  for (int shard = 0; shard < std::min(shards(), shards_done.value_or(shards())); ++shard) {
+    cluster_->restore_in_place(shard, ready_leader(shard), *from->shards[shard]);
+  }
+  for (int shard = 0; !shards_done && shard < marked; ++shard) {
+    command_shard(shard, durable::restore_command{{number, false}});
+  }
 }
 
 void simulation::start_app() {
@@ -206,6 +244,7 @@ int simulation::current_leader(int shard) {
   int found = 0;
   raft::term highest;
   for (const auto& [node, member] : cluster_->members(shard)) {
+    if (cluster_->node(node).is_paused) continue;
     if (const auto term = member.led_term(); term > highest) {
       found = node;
       highest = term;

@@ -115,6 +115,7 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
     if (state->groups.at(state->group_ids.at(name)).is_converged) continue;
     return raft::unexpected(error{error_code::change_pending, name + " is being moved", {}});
   }
+  std::string obstacle;
   for (const auto& [id, groups] : *shares) {
     // An operator's move changes the shares, and then each of the changed ones is restored again.
     const auto name = codec::checksum64(plan.attempt, nlohmann::json(groups).dump());
@@ -131,7 +132,12 @@ raft::expected<std::vector<restored_group>, error> placed_restore::advance(
       }
       if (reply->fields.at("failure").empty()) continue;
       return raft::unexpected(unreadable_backup(reply->fields.at("failure")[0].get<std::string>()));
+    } else if (obstacle.empty()) {
+      obstacle = reply->fields.value("obstacle", "");
     }
+  }
+  if (!obstacle.empty()) {
+    return raft::unexpected(error{error_code::change_pending, std::move(obstacle), {}});
   }
   if (done.size() == plan.groups.size() && plan.resumes_placement) {
     if (auto why = set_paused(false); why.code != error_code::ok) return raft::unexpected(why);
@@ -216,7 +222,9 @@ call_result placed_restore::answer(const call_message& request) {
   const auto last = own_share_.last_plan();
   auto failure = nlohmann::json::array();
   if (now.state == restore_state::failed && now.backup == backup) failure.push_back(now.why);
-  return call_message{{{"busy", now.is_busy()}, {"failure", std::move(failure)}},
+  return call_message{{{"busy", now.is_busy()},
+                       {"failure", std::move(failure)},
+                       {"obstacle", now.is_busy() ? now.why : std::string()}},
                       last && last->backup == backup ? encode_plan(*last) : std::string()};
 }
 

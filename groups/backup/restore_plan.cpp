@@ -6,6 +6,7 @@
 
 #include "codec/bounded_json.hpp"
 #include "codec/unnamed_group.hpp"
+#include "groups/backup/index_margin.hpp"
 
 namespace troupe::groups {
 
@@ -74,6 +75,32 @@ raft::expected<restore_shares, error> share_out(const placement::directory& clus
   return shares;
 }
 
+std::vector<std::string> shards_in(const restore_plan& plan) {
+  std::vector<std::string> shards;
+  for (const auto& group : plan.groups) {
+    if (codec::app_of_shard(group.name) != group.name) shards.push_back(group.name);
+  }
+  return shards;
+}
+
+raft::log_index restored_index(raft::log_index last, std::uint64_t now_ms) {
+  // Whatever the clock says, versions must stay exact as numbers in JavaScript.
+  constexpr std::uint64_t now_ms_max = (std::uint64_t{1} << 52U) / 1000;
+  return raft::log_index{
+      std::max(last.value() + index_margin, std::min(now_ms, now_ms_max) * 1000)};
+}
+
+std::string missing_voter(const std::vector<restored_group>& groups,
+                          const std::vector<raft::node_id>& reached) {
+  for (const auto& group : groups) {
+    for (const auto id : group.voters) {
+      if (std::ranges::binary_search(reached, id)) continue;
+      return "node " + to_string(id) + " votes in group " + group.name + " and is down: start it";
+    }
+  }
+  return {};
+}
+
 bool is_saved_as(const std::string& group, const std::string& saved) {
   return group == saved || (saved.starts_with(codec::unnamed_prefix) &&
                             codec::unnamed_group(codec::group_id_of(group)) == saved);
@@ -117,6 +144,7 @@ std::string encode_plan(const restore_plan& plan) {
   if (!plan.attempt.empty()) {
     all.update({{"attempt", plan.attempt}, {"resumes_placement", plan.resumes_placement}});
   }
+  if (plan.number != 0) all["number"] = plan.number;
   return all.dump();
 }
 
@@ -126,6 +154,7 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
   try {
     plan.backup = read.at("backup").get<std::string>();
     plan.attempt = read.value("attempt", "");
+    plan.number = read.value("number", std::uint64_t{0});
     plan.resumes_placement = !plan.attempt.empty() && read.at("resumes_placement").get<bool>();
     for (const auto& each : read.at("groups")) {
       restored_group g{each.at("name").get<std::string>(),

@@ -38,8 +38,21 @@ struct restore_plan {
   /// The groups then have only names until they are restored.
   std::string attempt{};
   bool resumes_placement = false;  ///< it was running before the restore
+  /// With which the shards are marked (restore_marks.hpp); 0 if they are not.
+  std::uint64_t number = 0;
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
 };
+
+/// The plan's groups that are one of several shards of an app.
+std::vector<std::string> shards_in(const restore_plan& plan);
+
+/// The index of a restored state: beyond `last`, and at least the time in microseconds. A log grows
+/// more slowly, so no index repeats one of the saved cluster or of an earlier restore.
+raft::log_index restored_index(raft::log_index last, std::uint64_t now_ms);
+
+/// Names a voter that is not among the sorted nodes `reached`; empty if there is none.
+std::string missing_voter(const std::vector<restored_group>& groups,
+                          const std::vector<raft::node_id>& reached);
 
 /// Whether a backup's group `saved` is `group`; a backup may know a group only by its id.
 bool is_saved_as(const std::string& group, const std::string& saved);

@@ -10,8 +10,10 @@
 
 #include "actors/logging.hpp"
 #include "groups/backup/awaited.hpp"
-#include "groups/backup/index_margin.hpp"
+#include "groups/backup/cluster_survey.hpp"
 #include "groups/backup/placed_restore.hpp"
+#include "groups/backup/restore_marks.hpp"
+#include "groups/node.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -29,6 +31,9 @@ using std::chrono::milliseconds;
 constexpr milliseconds poll_interval{100};
 /// A change that restores voters is in the log, so it is repeated only if it may have been lost.
 constexpr milliseconds between_changes{1'000};
+/// Of poll_interval each: for what a cluster that has just started still has to do.
+constexpr int connection_polls_max = 20;
+constexpr int level_polls_max = 100;
 
 // On disk: do not change.
 constexpr std::string_view plan_key = "restore plan 1";
@@ -191,12 +196,14 @@ std::string_view name_of(restore_state s) {
   return names[static_cast<std::size_t>(s)];
 }
 
-restorer::restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
-                   std::string path, std::shared_ptr<placed_restore> placed)
-    : view_(std::move(view)),
+restorer::restorer(std::shared_ptr<node> running, std::shared_ptr<state_copies> states,
+                   std::string path, std::shared_ptr<placed_restore> placed,
+                   std::shared_ptr<restore_marks> marks)
+    : node_(std::move(running)),
       states_(std::move(states)),
       directory_(path.empty() ? states_->lasting_directory() : std::move(path)),
-      placed_(std::move(placed)) {
+      placed_(std::move(placed)),
+      marks_(std::move(marks)) {
   std::error_code ignored;
   std::filesystem::remove_all(incoming(), ignored);
   if (std::filesystem::exists(accepted(), ignored)) {
@@ -258,7 +265,7 @@ bool restorer::pause(milliseconds length) {
 
 node_status restorer::status_now() {
   awaited<node_status> answer;
-  view_->status(answer.taker());
+  node_->status(answer.taker());
   return answer.wait({});
 }
 
@@ -307,6 +314,16 @@ raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wante
   }
   auto placed = place_groups(wanted.groups, wanted.optional, known);
   if (!placed) return placed;
+  if (!is_placed) {
+    std::vector<restored_group> groups;
+    for (const auto& g : known.groups) {
+      if (std::ranges::find(placed->groups, g.name) == placed->groups.end()) continue;
+      groups.push_back({g.name, {}, g.core.peers.voters});
+    }
+    if (auto down = check_voters(groups); !down.empty()) {
+      return raft::unexpected(error{error_code::refused, std::move(down), {}});
+    }
+  }
   auto why = is_placed ? placed_->objection_to(placed->groups, wanted.replace)
                        : objection_to(placed->groups, wanted.replace);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
@@ -388,12 +405,45 @@ error restorer::commit() {
   return {};
 }
 
+std::string restorer::check_voters(const std::vector<restored_group>& groups) {
+  for (int polls = 0;; ++polls) {
+    const auto down = missing_voter(groups, reached_nodes(*node_));
+    if (down.empty()) return {};
+    if (polls == connection_polls_max || !pause(poll_interval)) {
+      return down + ", or remove it with troupectl member remove";
+    }
+  }
+}
+
+std::string restorer::check_level(std::uint32_t needed) {
+  int polls = 0;
+  while (is_level_rising(*node_) && polls < level_polls_max && pause(poll_interval)) ++polls;
+  const auto level = static_cast<std::uint32_t>(agreed_level(*node_));
+  if (level >= needed) return {};
+  return "the backup needs feature level " + std::to_string(needed) +
+         ", but this cluster is at level " + std::to_string(level) +
+         ". Upgrade every node, and start it without --level-max";
+}
+
+raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,
+                                                                std::uint64_t now_ms) {
+  const auto shards = shards_in(plan);
+  if (!marks_ || shards.empty() || agreed_level(*node_) < codec::group_level::level_3) return plan;
+  const auto highest = marks_->highest(shards);
+  if (!highest) return raft::unexpected(highest.error().message);
+  // The time also passes a restore whose node failed before it had marked any shard.
+  plan.number = std::max(*highest + 1, now_ms);
+  return plan;
+}
+
 raft::expected<restore_plan, std::string> restorer::make_plan() {
   auto reader = read_backup_file(file_in(incoming()));
   const auto head = reader.begin();
   if (!head) {
     return raft::unexpected(head.error());
   }
+  if (auto why = check_level(head->level); !why.empty()) return raft::unexpected(std::move(why));
+  const auto now_ms = median_time_ms(*node_);
   const auto now = status_now();
   restore_plan plan{progress().backup, {}};
   if (const auto placing = mode(); placing != placement::placement_mode::disabled) {
@@ -411,7 +461,10 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
       return raft::unexpected(saved.error());
     }
     if (!*saved) {
-      return plan;
+      if (auto why = check_voters(plan.groups); !why.empty()) {
+        return raft::unexpected(std::move(why));
+      }
+      return with_number(std::move(plan), now_ms);
     }
     const auto target = std::find_if(wanted_.begin(), wanted_.end(),
                                      [&](const auto& g) { return is_saved_as(g, (*saved)->name); });
@@ -431,8 +484,8 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
                               "node " + to_string(now.id) +
                               " is not a voter of it, as during a restore on another node");
     }
-    const auto beyond = std::max((*saved)->index, found->core.last).value() + index_margin;
-    plan.groups.push_back({name, raft::log_index{beyond}, found->core.peers.voters});
+    const auto at = restored_index(std::max((*saved)->index, found->core.last), now_ms);
+    plan.groups.push_back({name, at, found->core.peers.voters});
   }
 }
 
@@ -469,12 +522,14 @@ void restorer::carry_out() {
     progress_.groups = plan->groups.size();
   }
   actors::log_info("restoring a backup of {} groups", plan->groups.size());
+  if (!mark_shards(*plan, false)) return;
   if (!plan->attempt.empty() && placed_) return carry_out_placed(*plan);
   do {
     const auto now = status_now();
     if (is_carried_out(*plan, now)) {
       return finish(*plan);
     }
+    wait_for(missing_voter(plan->groups, reached_nodes(*node_)));
     carry_out(*plan, next_steps(*plan, now), now);
   } while (pause(poll_interval));
 }
@@ -482,11 +537,7 @@ void restorer::carry_out() {
 void restorer::carry_out_placed(restore_plan plan) {
   for (milliseconds wait{}; pause(wait);) {
     auto restored = placed_->advance(plan, file_in(accepted()));
-    auto why = restored ? std::string() : restored.error().message;
-    if (!restored && why != progress().why) {
-      actors::log_warning("restoring a backup: {}; retrying", why);
-    }
-    report(restore_state::restoring, std::move(why));
+    wait_for(restored ? std::string() : restored.error().message);
     wait = restored ? poll_interval : between_changes;
     if (!restored) continue;
     if (restored->size() == plan.groups.size()) {
@@ -498,7 +549,42 @@ void restorer::carry_out_placed(restore_plan plan) {
   }
 }
 
+void restorer::wait_for(std::string obstacle) {
+  if (!obstacle.empty() && obstacle != progress().why) {
+    actors::log_warning("restoring a backup: {}; retrying", obstacle);
+  }
+  report(restore_state::restoring, std::move(obstacle));
+}
+
+bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
+  if (plan.number == 0 || !marks_) return true;
+  const auto shards = shards_in(plan);
+  for (milliseconds wait{}; pause(wait); wait = between_changes) {
+    const auto highest = marks_->highest(shards);
+    if (highest && *highest > plan.number) {
+      const std::string why = "a later restore has taken over";
+      actors::log_warning("restoring a backup: {}", why);
+      discard_accepted();
+      report(restore_state::failed, why);
+      return false;
+    }
+    const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
+    if (why.code == error_code::ok) return true;
+    const auto down = missing_voter(plan.groups, reached_nodes(*node_));
+    wait_for(down.empty() ? why.message : down);
+  }
+  return false;
+}
+
+void restorer::discard_accepted() {
+  std::error_code ignored;
+  // Atomic: a node that found only part of it at startup could neither continue nor start over.
+  std::filesystem::rename(accepted(), incoming(), ignored);
+  std::filesystem::remove_all(incoming(), ignored);
+}
+
 void restorer::finish(const restore_plan& plan) {
+  if (!mark_shards(plan, true)) return;
   auto noted = persistence::replace_file(directory_ + "/last-plan",
                                          persistence::seal(plan_key, encode_plan(plan)));
   if (noted.ok()) {
@@ -508,14 +594,12 @@ void restorer::finish(const restore_plan& plan) {
   if (!noted.ok()) {
     actors::log_warning("{}", noted.message());
   }
-  std::error_code ignored;
-  // Atomic: a node that found only part of it at startup could neither continue nor start over.
-  std::filesystem::rename(accepted(), incoming(), ignored);
-  std::filesystem::remove_all(incoming(), ignored);
+  discard_accepted();
   actors::log_info("the backup is restored");
   const std::lock_guard lock(guard_);
   progress_.restored = progress_.groups;
   progress_.state = restore_state::done;
+  progress_.why.clear();
 }
 
 void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& due,
@@ -537,14 +621,14 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
   for (const auto& [step, group] : due) {
     awaited<error> answer;
     if (step == restore_step::lead) {
-      view_->transfer(group.name, to_string(now.id), answer.taker());
+      node_->transfer(group.name, to_string(now.id), answer.taker());
     } else {
       auto change = step == restore_step::stand_alone ? standing_alone(group)
                                                       : bringing_back(plan, group, now);
       if (change.changes.empty()) {
         continue;  // the current configuration is not committed yet
       }
-      view_->change_members(group.name, std::move(change), answer.taker());
+      node_->change_members(group.name, std::move(change), answer.taker());
     }
     const auto why = answer.wait(no_response());
     if (why.code != error_code::ok) {
@@ -558,7 +642,8 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
 
 std::string restorer::take_states(const restore_plan& plan, const std::vector<due_step>& due) {
   auto reader = read_backup_file(file_in(accepted()));
-  if (const auto head = reader.begin(); !head) {
+  const auto head = reader.begin();
+  if (!head) {
     return head.error();
   }
   while (!stopping_) {
@@ -577,7 +662,7 @@ std::string restorer::take_states(const restore_plan& plan, const std::vector<du
     if (step == due.end() || wanted == plan.groups.end()) {
       continue;
     }
-    if (auto why = take_state(*wanted, step->group, **saved, reader); !why.empty()) {
+    if (auto why = take_state(*wanted, step->group, **saved, head->level, reader); !why.empty()) {
       return why;
     }
   }
@@ -585,7 +670,8 @@ std::string restorer::take_states(const restore_plan& plan, const std::vector<du
 }
 
 std::string restorer::take_state(const restored_group& wanted, const group_status& now,
-                                 const codec::backup_group& saved, codec::backup_reader& from) {
+                                 const codec::backup_group& saved, std::uint32_t level_min,
+                                 codec::backup_reader& from) {
   const auto copy = states_->copy(wanted.name);
   if (!copy || *copy == nullptr) {
     return copy ? wanted.name + ": has applied nothing yet" : copy.error().message;
@@ -593,6 +679,10 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   auto kept = cluster_records_in(**copy);
   if (!kept) {
     return kept.error().message();
+  }
+  const auto level = level_in(*kept);
+  if (static_cast<std::uint32_t>(level) < level_min) {
+    return wanted.name + ": is not at feature level " + std::to_string(level_min) + " yet";
   }
   const auto& exported = (*copy)->manifest;
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, saved.term),
@@ -602,7 +692,6 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
   if (!made) {
     return made.error().message();
   }
-  const auto level = level_in(*kept);
   mixed_snapshot all(**made, *std::move(kept));
   for (;;) {
     const auto more = from.next_records([&](const auto& r) { all.put(r); });

@@ -26,6 +26,7 @@
 namespace troupe::groups {
 
 class placed_restore;
+class restore_marks;
 
 enum class restore_state : std::uint8_t {
   none,       ///< none since this node started
@@ -33,7 +34,7 @@ enum class restore_state : std::uint8_t {
   checking,   ///< it is uploaded and being verified
   restoring,  ///< it is verified; the restore will run to completion
   done,
-  failed  ///< before anything was changed
+  failed  ///< before anything was changed, or because a later restore has taken over
 };
 std::string_view name_of(restore_state s);
 
@@ -42,7 +43,7 @@ struct restore_progress {
   std::string backup;                   ///< identifies the backup
   std::size_t groups = 0;               ///< in the backup
   std::size_t restored = 0;             ///< of those, restored on all nodes
-  std::string why;                      ///< of a failure
+  std::string why;                      ///< of a failure, or what it waits for
   std::vector<std::string> left_out{};  ///< optional groups that the cluster does not have
 
   [[nodiscard]] bool is_busy() const {
@@ -66,15 +67,18 @@ class restorer {
  public:
   /// Resumes a restore that an earlier run left unfinished in `path`, by default the lasting
   /// directory of `states`. Without `placed`, it restores only groups in which this node votes.
-  restorer(std::shared_ptr<cluster_view> view, std::shared_ptr<state_copies> states,
-           std::string path = {}, std::shared_ptr<placed_restore> placed = nullptr);
+  /// Without `marks`, its groups are a share of a restore that another restorer marks.
+  restorer(std::shared_ptr<node> running, std::shared_ptr<state_copies> states,
+           std::string path = {}, std::shared_ptr<placed_restore> placed = nullptr,
+           std::shared_ptr<restore_marks> marks = nullptr);
   ~restorer();
   restorer(const restorer&) = delete;
   restorer& operator=(const restorer&) = delete;
 
   /// Prepares for an upload, unless this same backup is being restored or was the last one; the
   /// returned state shows which. Discards a partial upload. Errors: unknown_group, refused (a group
-  /// has data), change_pending (another backup is being restored), storage_failed.
+  /// has data, or a voter is down), change_pending (another backup is being restored),
+  /// storage_failed.
   raft::expected<restore_progress, error> begin(const wanted_restore& wanted);
   /// The next bytes of the file. Errors: invalid_argument, storage_failed.
   error take(std::uint64_t offset, std::string_view bytes);
@@ -100,23 +104,35 @@ class restorer {
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string accept();
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
+  /// Empty, or why the backup is rejected.
+  [[nodiscard]] std::string check_level(std::uint32_t needed);
+  /// Likewise. Waits a moment for connections that are being made.
+  [[nodiscard]] std::string check_voters(const std::vector<restored_group>& groups);
+  [[nodiscard]] raft::expected<restore_plan, std::string> with_number(restore_plan plan,
+                                                                      std::uint64_t now_ms);
   void carry_out();
   void carry_out_placed(restore_plan plan);
+  /// Retries until all shards have the mark. False if the restore does not continue.
+  [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
+  /// Shows and logs why the restore does not advance; empty if it does.
+  void wait_for(std::string obstacle);
   void finish(const restore_plan& plan);
+  void discard_accepted();
   void carry_out(const restore_plan& plan, const std::vector<due_step>& due,
                  const node_status& now);
   [[nodiscard]] std::string take_states(const restore_plan& plan, const std::vector<due_step>& due);
   [[nodiscard]] std::string take_state(const restored_group& wanted, const group_status& now,
-                                       const codec::backup_group& saved,
+                                       const codec::backup_group& saved, std::uint32_t level_min,
                                        codec::backup_reader& from);
   [[nodiscard]] node_status status_now();
   /// False if the node is stopping.
   bool pause(std::chrono::milliseconds length);
 
-  std::shared_ptr<cluster_view> view_;
+  std::shared_ptr<node> node_;
   std::shared_ptr<state_copies> states_;
   std::string directory_;
   std::shared_ptr<placed_restore> placed_;
+  std::shared_ptr<restore_marks> marks_;
 
   std::mutex receiving_;      ///< guards the uploaded file; taken before guard_
   mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()

@@ -17,7 +17,7 @@ class directory_gate final : public request_gate {
   }
   error stamp(std::vector<raft::bytes>& /*commands*/) override { return {}; }
   void agreed(const codec::agreement& /*on*/) override {}
-  void configured(const std::vector<raft::node_id>& /*voters*/) override {}
+  void configured(const raft::configuration& /*members*/) override {}
   [[nodiscard]] bool is_unused() const override { return true; }
   [[nodiscard]] std::string not_ready() const override { return {}; }
   void drain() override {}

@@ -12,6 +12,7 @@
 #include "codec/session_codec.hpp"
 #include "groups/backup/prepared_state.hpp"
 #include "groups/replicas/problems.hpp"
+#include "persistence/database/cluster_records.hpp"
 #include "persistence/group_agreement.hpp"
 #include "raft/term_runs.hpp"
 
@@ -93,7 +94,12 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   last_term_ = raft::term_runs(*loaded.state).last_term();
   core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
   report_replica();
-  if (spec_.gate) spec_.gate->configured(core_->peers().voters);
+  if (spec_.gate) {
+    spec_.gate->configured(core_->peers());
+    if (auto prefix = spec_.gate->cluster_key_prefix(); !prefix.empty()) {
+      persistence::declare_cluster_keys(spec_.id, std::move(prefix));
+    }
+  }
   origin_ = node_.facts->nodes->origin_of(spec_.id);
   ticks_.emplace(now, node_.facts->tick);
   candidacy_.emplace(*node_.facts, spec_.id);

@@ -218,7 +218,7 @@ void member::reconfigured(const actors::reconfigured& now) {
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
   node_.facts->nodes->follow(spec_.id, now.peers);
   report_replica();
-  if (spec_.gate) spec_.gate->configured(now.peers.voters);
+  if (spec_.gate) spec_.gate->configured(now.peers);
 }
 
 // ---- what the log tells -------------------------------------------------------------------------

@@ -2,7 +2,11 @@
 // cluster time (docs/internals/actor-host.md). Independent of what they derive from it.
 #pragma once
 
+#include <charconv>
+#include <cstdint>
+#include <functional>
 #include <string>
+#include <utility>
 
 #include "actors/system_clock.hpp"
 #include "groups/requests/neighbours.hpp"
@@ -11,10 +15,30 @@ namespace troupe::groups {
 
 inline constexpr const char* clock_part = "#clock";
 
-inline void serve_clock(neighbours& nodes) {
-  nodes.serve(clock_part, [](const raft::bytes&, const completion& done) {
-    done(response{raft::bytes(std::to_string(system_now_ms())), {}, {}});
+/// `cluster_ms` returns the node's cluster time, or 0 if it has none.
+inline void serve_clock(neighbours& nodes, std::function<std::uint64_t()> cluster_ms = {}) {
+  nodes.serve(clock_part, [known = std::move(cluster_ms)](const auto&, const completion& done) {
+    auto text = std::to_string(system_now_ms());
+    // Earlier releases read only the first number.
+    if (const auto ms = known ? known() : 0; ms != 0) text += ' ' + std::to_string(ms);
+    done(response{raft::bytes(std::move(text)), {}, {}});
   });
+}
+
+/// Each is 0 if the node did not give it.
+struct node_clocks {
+  std::uint64_t wall_ms = 0;
+  std::uint64_t cluster_ms = 0;
+};
+
+inline node_clocks clocks_in(const result& reply) {
+  node_clocks read;
+  if (!reply) return read;
+  const auto text = reply->data.view();
+  const auto* const end = text.data() + text.size();
+  const auto* const next = std::from_chars(text.data(), end, read.wall_ms).ptr;
+  if (next != end) std::from_chars(next + 1, end, read.cluster_ms);
+  return read;
 }
 
 }  // namespace troupe::groups

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "codec/group_level.hpp"
+#include "raft/configuration.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::groups {
@@ -39,11 +40,13 @@ class request_gate {
 
   /// See actors::fsm_caller_options::skipped_prefix.
   [[nodiscard]] virtual std::string skipped_prefix() const { return {}; }
+  /// See persistence::declare_cluster_keys(). Empty if the group has no such keys.
+  [[nodiscard]] virtual std::string cluster_key_prefix() const { return {}; }
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;
-  /// The replica has started, or its voters have changed.
-  virtual void configured(const std::vector<raft::node_id>& voters) = 0;
+  /// The replica has started, or its members have changed.
+  virtual void configured(const raft::configuration& members) = 0;
   /// True if the state has only what the group writes by itself, which a restore may discard.
   [[nodiscard]] virtual bool is_unused() const = 0;
   /// Why a replica that is otherwise ready is not; empty if it is.

@@ -3,6 +3,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "durable/backup/shard_marks.hpp"
 #include "groups/backup/backup_exports.hpp"
 #include "groups/backup/cluster_rescue.hpp"
 #include "groups/backup/lazy_work.hpp"
@@ -146,7 +147,8 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   const auto states = copies_of(running);
   const auto copies = std::make_shared<backup_exports>(states);
   const auto placed = std::make_shared<groups::placed_restore>(running, states);
-  const auto restorer = std::make_shared<groups::restorer>(view, states, "", placed);
+  const auto restorer = std::make_shared<groups::restorer>(
+      running, states, "", placed, std::make_shared<durable::shard_marks>(running));
   routes.add("DELETE", "/admin/v1/groups/{group}",
              [running](const exchange_ptr& call, const std::string& group) {
                running->remove_group(group, [call](const error& e) {

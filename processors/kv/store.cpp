@@ -45,10 +45,10 @@ reply poll_events(const state_view& view, durable::poll_query poll) {
 
 reply store::apply(const troupe::command& entry, state_batch& batch) {
   if (durable::operation_of(entry.data.view())) {
-    // Without a stamp it passed no gate, as under an older leader, and must be rejected in the
-    // words of an older node.
+    // Without a stamp or below its level it passed no gate, as under an older leader, and must be
+    // rejected in the words of an older node.
     const auto sent = durable::decode_command(entry.data.view());
-    if (sent && sent->stamp.time_ms != 0) {
+    if (sent && sent->stamp.time_ms != 0 && entry.level >= durable::level_of(sent->command)) {
       store_write current(entry, batch, limits_);
       auto replied = current.run(*sent);
       remember(current);

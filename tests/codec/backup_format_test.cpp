@@ -171,6 +171,18 @@ TEST_CASE("backup: an app with shards makes it format 2, which lists the app aft
   CHECK(*backup_reader(bytes_of(file)).begin() == sharded);
 }
 
+TEST_CASE("backup: feature level 3 makes it format 3, which ends the head with the level") {
+  backup_head leveled{0, "c", "1", {"k"}, {}, {}, 3};
+  const auto file = backup_writer().begin(leveled);
+  CHECK(hex(file.substr(0, file.size() - 8)) ==
+        "54524f555045424b00000003"
+        "6200000023000000000000000000000001630000000131"
+        "00000001000000016b0000000000000003");
+  CHECK(*backup_reader(bytes_of(file)).begin() == leveled);
+  leveled.level = 2;
+  CHECK(read(backup_writer().begin(leveled)).find("invalid header") != std::string::npos);
+}
+
 TEST_CASE("backup: a shard that belongs to no listed app is rejected") {
   for (const auto& invalid :
        {backup_head{0, "c", "1", {"b:0"}}, backup_head{0, "c", "1", {"b:2"}, {}, {{"b", 2, 1}}},

@@ -82,7 +82,7 @@ class breaking_gate : public groups::request_gate {
  public:
   breaking_gate(node_id node, std::shared_ptr<breakpoint> at) : node_(node), at_(std::move(at)) {}
 
-  void configured(const std::vector<node_id>&) override { at_->reach(node_); }
+  void configured(const raft::configuration&) override { at_->reach(node_); }
 
   screened screen_command(raft::bytes command, const std::string&) override { return command; }
   screened screen_query(raft::bytes request, const std::string&) override { return request; }

@@ -47,6 +47,23 @@ std::vector<std::string> due(const groups::restore_plan& plan, const node_status
 
 }  // namespace
 
+TEST_CASE("restore plan: the index passes the log, and any that an earlier restore has reached") {
+  constexpr std::uint64_t now_ms = 1'700'000'000'000;
+  const auto first = groups::restored_index(at, now_ms);
+  CHECK(groups::restored_index(at, now_ms + 1000) >= first + 1'000'000);
+  CHECK(groups::restored_index(first, 0) >= first + 1'000'000);
+  CHECK(groups::restored_index(at, UINT64_MAX).value() < std::uint64_t{1} << 53U);
+}
+
+TEST_CASE("restore plan: it keeps its number, and names its shards and a voter that is down") {
+  const groups::restore_plan plan{
+      .backup = "b", .groups = {wanted("kv"), wanted("bank:0")}, .number = 7};
+  CHECK(groups::decode_plan(groups::encode_plan(plan)).value() == plan);
+  CHECK(groups::shards_in(plan) == std::vector<std::string>{"bank:0"});
+  CHECK(groups::missing_voter(plan.groups, {node(1), node(2), node(3)}).empty());
+  CHECK_THAT(groups::missing_voter(plan.groups, {node(1), node(3)}), Catch::Contains("node 2"));
+}
+
 TEST_CASE("restore plan: an app needs all its shards, their count and a supported version") {
   placement::directory cluster;
   cluster.apps["bank"] = {"bank", 2, 3};

@@ -41,7 +41,8 @@ struct rig : durable::store_listener {
 
   reply apply(std::string data) {
     durable::set_stamp(data, {now_ms, 7});
-    const command entry{raft::log_index{++index}, raft::term{1}, raft::bytes(std::move(data))};
+    command entry{raft::log_index{++index}, raft::term{1}, raft::bytes(std::move(data))};
+    entry.level = level;
     const auto write = state->begin();
     write->set_savepoint();
     counting_batch batch(*write, reads);
@@ -118,6 +119,7 @@ struct rig : durable::store_listener {
   durable::store_commit last_commit;
   std::uint64_t now_ms = 1'000;
   std::uint64_t index = 0;
+  codec::group_level level = codec::newest_group_level;
   int reads = 0;
 };
 
@@ -290,6 +292,16 @@ TEST_CASE("a command without a stamp is rejected exactly as by the plain process
   CHECK(replied.error == test::applied_group<processors::key_value>().apply(bytes).error);
   CHECK(kv::explained({replied.code, replied.error, {}}).message.find("level 2") !=
         std::string::npos);
+  CHECK(r.state->keys().empty());
+}
+
+TEST_CASE("a stamped command below its level is rejected exactly as by the plain processor") {
+  rig r;
+  const bool is_of_level_3 = GENERATE(false, true);
+  r.level = is_of_level_3 ? codec::group_level::third : codec::group_level::second;
+  const auto bytes = is_of_level_3 ? durable::encode(durable::restore_command{{1, true}})
+                                   : durable::encode(durable::call_command{.name = "record"});
+  CHECK(r.apply(bytes).error == test::applied_group<processors::key_value>().apply(bytes).error);
   CHECK(r.state->keys().empty());
 }
 

@@ -8,6 +8,7 @@
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
 #include "codec/big_endian.hpp"
+#include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
@@ -29,6 +30,17 @@ constexpr int copy_timeouts = 180;
 /// Elections add entries without changing data. Beyond this many, comparing is not worthwhile.
 constexpr std::uint64_t idle_entries_max = 100;
 
+/// The highest feature level of any group, as backup_head::level.
+std::uint32_t level_to_record(const std::vector<group_listing>& listings) {
+  std::uint32_t level = 0;
+  for (const auto& listing : listings) {
+    for (const auto& group : listing.body.at("groups")) {
+      level = std::max(level, group.value("level", std::uint32_t{0}));
+    }
+  }
+  return level < codec::backup_level_min ? 0 : level;
+}
+
 class backup_run {
  public:
   backup_run(session& s, const wanted_backup& wanted)
@@ -46,6 +58,7 @@ class backup_run {
     for (const auto& group : wanted_.plan.head.groups) {
       if (done && wanted_.plan.groups.contains(group)) done = save(group);
     }
+    if (done) done = check_level();
     if (done) done = file_.write(writer_.end());
     if (done) done = file_.keep();
     if (!done) return raft::unexpected(done.error());
@@ -55,6 +68,17 @@ class backup_run {
   }
 
  private:
+  /// The head is already written, and must cover every state that follows it.
+  outcome check_level() {
+    const auto written = wanted_.plan.head.level;
+    if (written >= static_cast<std::uint32_t>(codec::newest_group_level) ||
+        level_to_record(list_groups_at(session_, session_.client.endpoints())) <= written) {
+      return {};
+    }
+    return backup_fails(exit_unreachable,
+                        "the feature level rose during the backup; run the command again");
+  }
+
   void check_earlier() {
     auto found = groups_in(wanted_.earlier);
     if (!found) return print_warning(wanted_.earlier + ": " + found.error());
@@ -406,6 +430,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
                                             milliseconds{1});
   head.cluster = node->at("cluster").get<std::string>();
   head.program = TROUPE_VERSION;
+  head.level = level_to_record(listings);
   for (const auto& [name, planned] : plan.groups) {
     if (planned.is_empty) continue;
     head.groups.push_back(name);

@@ -48,4 +48,22 @@ TEST_CASE("a node samples a voter with an empty #clock request, and reads decima
                        durable::voter_clocks::sample_age_ms_max);
 }
 
+TEST_CASE("a node that has cluster time gives it to a node that has none") {
+  testing::cluster c(2, {});
+  constexpr std::uint64_t known_ms = 1'700'000'000'000;
+  const auto samples = std::make_shared<durable::clock_samples>();
+  samples->known = {known_ms, durable::read_local_time().monotonic_ms};
+  durable::share_cluster_time(*c.at(2).inside().others, samples);
+  // One clock of three gives no time by itself.
+  const auto clocks = std::make_shared<durable::voter_clocks>(node_id{1});
+  clocks->set_voters({node_id{2}, node_id{3}, node_id{4}});
+  std::uint64_t time_ms = 0;
+  REQUIRE(testing::eventually([&] {
+    durable::sample_clocks(*c.at(1).inside().others, clocks);
+    time_ms = clocks->read(durable::read_local_time(), 0).time_ms;
+    return time_ms != 0;
+  }));
+  CHECK(time_ms / 3'600'000 == known_ms / 3'600'000);
+}
+
 }  // namespace clock_exchange_test

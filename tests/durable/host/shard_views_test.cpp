@@ -11,7 +11,10 @@ namespace troupe::durable::shard_views_test {
 namespace {
 
 struct fixed_records final : state_view {
-  [[nodiscard]] std::optional<std::string> get(std::string_view) const override { return {}; }
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    const auto found = all.find(std::string(key));
+    return found == all.end() ? std::nullopt : std::optional(found->second);
+  }
   void scan(std::string_view, std::string_view from,
             const persistence::key_visitor& visit) const override {
     auto at = all.lower_bound(std::string(from));
@@ -30,6 +33,7 @@ TEST_CASE("a pinned shard is exported stopped, in parts, without the records of 
   records->all = {{"c", "configuration"},
                   {"da", std::string(codec::backup_frame_bytes, 'x')},
                   {"dm", encode_fields(running)},
+                  {"dy", encode_fields(restore_mark{5})},
                   {"m", "applied"},
                   {"o" + std::string(persistence::agreement_key), "level"}};
   pinned_shard shard(raft::group_id{5}, {{raft::log_index{9}, raft::term{2}}, records});
@@ -57,6 +61,13 @@ TEST_CASE("a pinned shard is exported stopped, in parts, without the records of 
            reader.next_records(keep)));
   CHECK(saved.size() == 2);
   CHECK(decode_row<shard_record>(saved.at("m")).status.is_stopped(7));
+}
+
+TEST_CASE("a pinned shard with an unfinished restore cannot be saved") {
+  const auto records = std::make_shared<fixed_records>();
+  records->all = {{"dy", encode_fields(restore_mark{5, true})}};
+  CHECK_THROWS_WITH(pinned_shard(raft::group_id{5}, {{}, records}).channels(),
+                    Catch::Contains("unfinished"));
 }
 
 TEST_CASE("a view that is not used releases its shards") {

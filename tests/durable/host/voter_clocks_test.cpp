@@ -33,4 +33,27 @@ TEST_CASE("samples that are slow, old or not from a voter do not count") {
   CHECK(clocks.read({noon_ms + 3'001, 5'001}, 0).state == clock_state::alone);
 }
 
+TEST_CASE("the only voter of a restore takes the time from its learners, also if they then fail") {
+  voter_clocks clocks(node_id{1});
+  clocks.set_voters({node_id{1}}, {node_id{2}, node_id{3}});
+  clocks.add_sample(node_id{2}, noon_ms, 100, 100);
+  clocks.add_sample(node_id{3}, noon_ms, 100, 100);
+  CHECK(clocks.read({noon_ms + hour_ms, 100}, 0).time_ms == noon_ms);
+  CHECK(clocks.read({noon_ms + 2 * hour_ms, 100 + hour_ms}, 0).time_ms == noon_ms + hour_ms);
+}
+
+TEST_CASE("a restarted node takes cluster time from its peer, and passes it to its other groups") {
+  const auto samples = std::make_shared<clock_samples>();
+  voter_clocks clocks(node_id{1}, samples);
+  clocks.set_voters(three);
+  clocks.add_sample(node_id{2}, noon_ms + hour_ms, 100, 100);
+  CHECK(clocks.read({noon_ms, 100}, 0).time_ms == 0);
+  CHECK(samples->cluster_time_ms(100) == 0);
+  clocks.add_sample(node_id{2}, noon_ms + hour_ms, 100, 100, noon_ms);
+  CHECK(clocks.read({noon_ms + 5, 105}, 0).time_ms == noon_ms + 5);
+  voter_clocks later(node_id{1}, samples);
+  later.set_voters(three);
+  CHECK(later.read({noon_ms, 60'100}, 0).time_ms == noon_ms + 60'000);
+}
+
 }  // namespace voter_clocks_test

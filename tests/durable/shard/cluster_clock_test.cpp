@@ -35,11 +35,37 @@ TEST_CASE("after a restart one clock of three gives no time") {
   CHECK(reading.state == clock_state::unknown);
 }
 
-TEST_CASE("after a restart two clocks that disagree give a time that is not ahead") {
-  CHECK(cluster_clock().read({{true_ms, true_ms + hour_ms}, 3, 0, 5}).time_ms == true_ms);
+TEST_CASE("after a restart two clocks that disagree give no time until the third is known") {
+  const auto wrong_ms = GENERATE(true_ms + hour_ms, true_ms - hour_ms);
   cluster_clock clock;
-  clock.read({{true_ms, true_ms - hour_ms}, 3, 0, true_ms - 9});
-  CHECK(clock.read({{true_ms + 5, true_ms - hour_ms + 5}, 3, 5}).time_ms == true_ms - 4);
+  const auto two = clock.read({{true_ms, wrong_ms}, 3, 0, 5});
+  CHECK(two.time_ms == 0);
+  CHECK(two.state == clock_state::disagreeing);
+  CHECK(clock.read({{true_ms, wrong_ms}, 3, hour_ms, 5}).time_ms == 0);
+  CHECK(clock.read({{true_ms, wrong_ms, true_ms}, 3, hour_ms, 5}).time_ms == true_ms);
+}
+
+TEST_CASE("after a restart a clock that is behind the shard's time is the wrong one") {
+  const auto reading = cluster_clock().read({{true_ms, true_ms - hour_ms}, 3, 0, true_ms - 60'000});
+  CHECK(reading.time_ms == true_ms);
+}
+
+TEST_CASE("after a restart a replica continues from the time that another has") {
+  const auto wrong_ms = GENERATE(true_ms + hour_ms, true_ms - hour_ms);
+  const clock_inputs inputs{.wall_ms = {true_ms, wrong_ms}, .voters = 3, .known_ms = true_ms};
+  CHECK(cluster_clock().read(inputs).time_ms == true_ms);
+}
+
+TEST_CASE("two voters whose clocks disagree have no third to wait for") {
+  CHECK(cluster_clock().read({{true_ms, true_ms + hour_ms}, 2, 0, 5}).time_ms == true_ms);
+}
+
+TEST_CASE("after a restart the only voter waits a while for the clocks of its learners") {
+  cluster_clock clock;
+  clock_inputs inputs{.wall_ms = {true_ms}, .monotonic_ms = 7, .learners = 2};
+  CHECK(clock.read(inputs).time_ms == 0);
+  inputs.monotonic_ms += learner_clock_wait_ms;
+  CHECK(clock.read(inputs).time_ms == true_ms);
 }
 
 TEST_CASE("a single voter follows its clock and reports a jump of over an hour") {

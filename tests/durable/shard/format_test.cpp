@@ -87,6 +87,18 @@ TEST_CASE("only known operations are recognised and only commands are stamped") 
   CHECK(stamped == query);
 }
 
+TEST_CASE("a restore's number ends its command, a batch and a status, and needs level 3") {
+  const auto header = std::string(32, '0');
+  const receive_command batch{.from = {1, 2}, .restore = 9};
+  CHECK(hex_of(encode(restore_command{{9, true}})) == "0111" + header + "09c3");
+  CHECK(hex_of(encode(batch)) == "0109" + header + "0102000100009009");
+  CHECK(level_of(batch) == codec::group_level::level_3);
+  // A state from an earlier release is below level 3 until its next entry.
+  const auto status = encode_reply(shard_status{.place = {1, 2}, .restore = {9, true}});
+  CHECK(status.ends_with("\x09\xc3"));
+  CHECK(recode("status", status).value() == status);
+}
+
 TEST_CASE("a cursor has exactly one text") {
   CHECK(to_string(event_cursor{1, UINT64_MAX, 26}) == "1-ffffffffffffffff-1a");
   CHECK(parse_cursor("1-ffffffffffffffff-1a").value() == event_cursor{1, UINT64_MAX, 26});

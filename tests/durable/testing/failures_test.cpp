@@ -132,6 +132,35 @@ TEST_CASE("a timer is not early and at most 2 s late after a failover with one w
   CHECK(late_ms <= 2000);
 }
 
+TEST_CASE("a timer keeps its duration if one clock is wrong and the nodes restart one by one") {
+  const int offset_s = GENERATE(-3600, -22, 3600);
+  const bool is_one_kept = GENERATE(false, true);
+  CAPTURE(offset_s, is_one_kept);
+  simulation sim(shop());
+  sim.set_clock_offset(1, 1s * offset_s);
+  const auto unpaid = sim.ref<order>("o-1");
+  REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}));
+  sim.run_for(1s);
+  for (int node = is_one_kept ? 2 : 1; node <= 3; ++node) sim.kill(node);
+  sim.run_for(1min);
+  if (!is_one_kept) sim.restart(1);
+  sim.restart(2);
+  sim.run_for(5s);
+  std::optional<time_point> placed;
+  unpaid.call(place{"nut", 1}, {}, [&](const auto& r) {
+    if (r) placed = sim.now();
+  });
+  sim.run_for(2s);
+  // Without a node that knows the time, only a clock behind the shard's is known to be wrong.
+  CHECK(placed.has_value() == (is_one_kept || offset_s == -3600));
+  sim.restart(3);
+  REQUIRE(sim.run_until([&] { return placed.has_value(); }, 10s));
+  const auto has_expired = [](const status& s) { return s.phase == "expired"; };
+  sim.run_for(15min - 5s);
+  CHECK_FALSE(has_expired(sim.call(unpaid, show{}).value()));
+  CHECK(sim.wait_until(unpaid, show{}, has_expired, 10s));
+}
+
 TEST_CASE("a timer that came due while all nodes were down fires when they are back") {
   simulation sim(shop());
   REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}));

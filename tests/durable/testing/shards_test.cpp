@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <set>
 
+#include "durable/shard/restore_mark.hpp"
 #include "examples/bank/bank.hpp"
 #include "tests/durable/testing/ring_app.hpp"
 #include "tests/durable/testing/small_shard.hpp"
@@ -95,6 +96,43 @@ struct ignores_holds_and_hides_channels : ignores_holds {
   [[nodiscard]] reply query(std::string_view request, const state_view& view) const override {
     if (operation_of(request) != operation::list_channels) return shard::query(request, view);
     return reply::ok(encode_reply(channels_reply{}));
+  }
+};
+
+/// In how many of ten runs a node that slept through a restore changes the total afterwards.
+template <class Shard>
+int totals_changed_by_stale_nodes() {
+  int changed = 0;
+  for (int seed = 1; seed <= 10; ++seed) {
+    sharded_bank b(2, with_limits<Shard>(seed, {}));
+    const auto saved = b.sim.backup();
+    REQUIRE(b.sim.await(b.sim.shard_group(1).propose(encode(hold_command{}))));
+    REQUIRE(b.transfer(0, 1, 7));
+    const int stale = b.sim.leader(0);
+    b.sim.pause(stale);
+    b.sim.restore_in_place(saved);
+    b.sim.start_app();
+    b.sim.resume(stale);
+    b.sim.run_for(5s);
+    REQUIRE(b.transfer(0, 1, 100));
+    REQUIRE(b.sim.drain());
+    changed += b.balance(0) != 900 || b.balance(1) != 1100 ? 1 : 0;
+  }
+  return changed;
+}
+
+struct accepts_any_history : shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    auto sent = decode_command(entry.data.view());
+    auto* const received = sent ? std::get_if<receive_command>(&sent->command) : nullptr;
+    if (received == nullptr) return shard::apply(entry, batch);
+    received->restore = load_restore_mark(batch).number;
+    auto bytes = encode(sent->command);
+    set_stamp(bytes, sent->stamp);
+    auto changed = entry;
+    changed.data = raft::bytes(std::move(bytes));
+    return shard::apply(changed, batch);
   }
 };
 
@@ -247,6 +285,92 @@ TEST_CASE("a backup of shards that ignore the hold either fails or is exact") {
 
 TEST_CASE("the backup check finds a backup that violates the channel condition") {
   CHECK(inexact_backups<ignores_holds_and_hides_channels>(1, false) > 0);
+}
+
+TEST_CASE("a node that slept through a restore delivers nothing from the discarded history") {
+  CHECK(totals_changed_by_stale_nodes<shard>() == 0);
+}
+
+TEST_CASE("the restore check finds a shard that accepts messages of any history") {
+  CHECK(totals_changed_by_stale_nodes<accepts_any_history>() > 0);
+}
+
+TEST_CASE("no shard acts on an unfinished restore, and a second restore completes it") {
+  using Catch::Contains;
+  const int shards_done = GENERATE(0, 2, 4);
+  CAPTURE(shards_done);
+  sharded_bank b(4, with_limits(shards_done, {}));
+  const auto saved = b.sim.backup();
+  for (int i = 0; i < 4; ++i) REQUIRE(b.transfer(i, (i + 1) % 4, 1 + i));
+  b.sim.restore_in_place(saved, shards_done);
+  b.sim.random_faults(2s);
+  b.sim.heal();
+  for (int i = 0; i < 4; ++i) {
+    const auto shard = b.sim.shard_group(i);
+    static_cast<void>(b.sim.leader(i));
+    const auto started = b.sim.await(shard.propose(encode(start_command{})));
+    REQUIRE_FALSE(started);
+    CHECK_THAT(started.error().message, Contains("troupectl restore --replace"));
+    CHECK_FALSE(b.sim.call(b.accounts[i], bank::deposit{1}));
+    CHECK_FALSE(b.sim.call(b.accounts[i], bank::show{}));
+  }
+  CHECK_THROWS_WITH(b.sim.backup(), Contains("unfinished"));
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  REQUIRE(b.transfer(0, 3));
+  REQUIRE(b.sim.drain());
+  CHECK(b.balance(3) == 1001);
+  CHECK(b.total() == 4000);
+}
+
+TEST_CASE("an unfinished restore runs no effect") {
+  simulation sim(ring::ring_app().shards(2), {.repeats = false});
+  bool fails = true;
+  sim.stub<ring::job>([&fails](const ring::job& job, const attempt& current) {
+    if (fails) throw std::runtime_error("not yet");
+    return ring::run_job(job, current);
+  });
+  const auto saved = sim.backup();
+  const auto owner = actor_in<ring::member>(sim, 1);
+  REQUIRE(sim.call(owner, ring::step{owner.key()}));
+  sim.restore_in_place(saved, 1);
+  sim.run_for(1s);
+  const auto attempts = sim.effects<ring::job>().at(0).attempts;
+  fails = false;
+  sim.restart(sim.leader(1));
+  sim.run_for(1min);
+  CHECK(sim.effects<ring::job>().at(0).attempts == attempts);
+}
+
+TEST_CASE("delayed commands of a restore neither begin it again nor finish a later one") {
+  sharded_bank b(2, {});
+  const auto saved = b.sim.backup();
+  const auto repeat = [&b](bool is_unfinished) {
+    static_cast<void>(b.sim.leader(0));
+    REQUIRE(b.sim.await(b.sim.shard_group(0).propose(encode(restore_command{{1, is_unfinished}}))));
+    return b.sim.status_of(0).restore.is_unfinished;
+  };
+  b.sim.restore_in_place(saved);
+  CHECK_FALSE(repeat(true));
+  b.sim.restore_in_place(saved, 1);
+  CHECK(repeat(false));
+}
+
+TEST_CASE("a shard that a rescue takes back before a restore exchanges messages again") {
+  const bool sends_first = GENERATE(false, true);
+  sharded_bank b(2, {.repeats = false});
+  const auto saved = b.sim.backup();
+  b.sim.run_for(1s);
+  b.sim.pause(3);
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  b.sim.rescue(0, 3);
+  b.sim.resume(3);
+  REQUIRE(b.sim.status_of(0).restore.number == 0);
+  REQUIRE(sends_first ? b.transfer(0, 1) : b.transfer(1, 0));
+  REQUIRE(b.sim.drain());
+  CHECK(b.balance(1) == (sends_first ? 1001 : 999));
+  CHECK(b.total() == 2000);
 }
 
 TEST_CASE("deliveries resume if a backup never releases its hold") {

@@ -1,0 +1,30 @@
+// restore_marks: how a restore tells the shards of an app that it has begun and that it is
+// finished. Independent of how shards record that. See docs/internals/backup.md.
+//
+// All functions block.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "codec/error.hpp"
+#include "raft/expected.hpp"
+
+namespace troupe::groups {
+
+class restore_marks {
+ public:
+  restore_marks() = default;
+  restore_marks(const restore_marks&) = delete;
+  restore_marks& operator=(const restore_marks&) = delete;
+  virtual ~restore_marks() = default;
+
+  /// The highest number of a restore that has begun in any of these shards; 0 if none has.
+  virtual raft::expected<std::uint64_t, error> highest(const std::vector<std::string>& shards) = 0;
+  /// May be repeated. After an error, only some of the shards may have the mark.
+  virtual error mark(const std::vector<std::string>& shards, std::uint64_t number,
+                     bool is_finished) = 0;
+};
+
+}  // namespace troupe::groups
