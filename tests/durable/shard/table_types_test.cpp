@@ -145,7 +145,7 @@ TEST_CASE("each actor has its own row type for a name, until it is destroyed") {
   CHECK_THAT(s.add("go"), Catch::Contains("its rows are guest, not member"));
   s.call({{"club", "go"}, "dissolve", std::string(encoded_defaults)});
   s.drain();
-  CHECK(s.rows('y') == 3);
+  CHECK(s.rows('T') == 3);
   CHECK(s.add("go") == "1");
 }
 
@@ -178,7 +178,7 @@ TEST_CASE("below level 3 a table has no type, and it gets one at its next write"
   CHECK(s.add() == "2");
   CHECK(s.record() == 0);
   CHECK_FALSE(s.apply(row_type_command{1, "club", "members", "member", ""}).success);
-  CHECK(s.rows('y') == 0);
+  CHECK(s.rows('T') == 0);
   s.level = codec::group_level::level_3;
   CHECK(s.add() == "3");
   CHECK_THAT(s.add("chess", {.as_guest = true}), Catch::Contains("its rows are member"));
