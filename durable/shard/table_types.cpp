@@ -155,7 +155,10 @@ void table_checks::check_fields(std::string_view table, const row_type& type,
 
 void table_checks::fail(const std::string& message, bool is_same_on_all_replicas) {
   const bool is_query = scope_.unrecorded == nullptr;
-  if (!is_same_on_all_replicas && !is_query) conflict_ = "app " + scope_.app.name + ": " + message;
+  if (!is_same_on_all_replicas && !is_query) {
+    conflict_ = "app " + scope_.app.name + ": " + message +
+                ". To continue, run the previous program on this node";
+  }
   throw handler_failure(error_code::invalid_argument, message);
 }
 

@@ -536,6 +536,16 @@ void restorer::carry_out() {
 
 void restorer::carry_out_placed(restore_plan plan) {
   for (milliseconds wait{}; pause(wait);) {
+    if (plan.number != 0 && marks_) {
+      // This node may have been paused for so long that another restore has finished meanwhile.
+      const auto highest = marks_->highest(shards_in(plan));
+      if (highest && *highest > plan.number) return give_way(plan);
+      if (!highest) {
+        wait_for(highest.error().message);
+        wait = between_changes;
+        continue;
+      }
+    }
     auto restored = placed_->advance(plan, file_in(accepted()));
     wait_for(restored ? std::string() : restored.error().message);
     wait = restored ? poll_interval : between_changes;
@@ -562,10 +572,7 @@ bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
   for (milliseconds wait{}; pause(wait); wait = between_changes) {
     const auto highest = marks_->highest(shards);
     if (highest && *highest > plan.number) {
-      const std::string why = "a later restore has taken over";
-      actors::log_warning("restoring a backup: {}", why);
-      discard_accepted();
-      report(restore_state::failed, why);
+      give_way(plan);
       return false;
     }
     const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
@@ -574,6 +581,14 @@ bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
     wait_for(down.empty() ? why.message : down);
   }
   return false;
+}
+
+void restorer::give_way(const restore_plan& plan) {
+  const std::string why = "a later restore has taken over";
+  actors::log_warning("restoring a backup: {}{}", why,
+                      plan.resumes_placement ? "; afterwards run: troupectl placement resume" : "");
+  discard_accepted();
+  report(restore_state::failed, why);
 }
 
 void restorer::discard_accepted() {

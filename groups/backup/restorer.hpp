@@ -117,6 +117,7 @@ class restorer {
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);
   void finish(const restore_plan& plan);
+  void give_way(const restore_plan& plan);
   void discard_accepted();
   void carry_out(const restore_plan& plan, const std::vector<due_step>& due,
                  const node_status& now);
