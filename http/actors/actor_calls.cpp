@@ -4,6 +4,8 @@
 #include "durable/trace_link.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "http/wire/on_strand.hpp"
+#include "http/wire/request_trace.hpp"
+
 
 namespace troupe::http {
 
@@ -83,9 +85,10 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   propose_options options;
   options.timeout = query->timeout;
   options = with_trace(call, options);
-  if (options.trace != nullptr) {
-    command.trace = durable::first_trace_link(codec::encode_traceparent(options.trace->context()));
-  }
+  // A call that this node does not log still passes its trace on.
+  command.trace = durable::first_trace_link(
+      options.trace == nullptr ? traceparent_of(call->request())
+                               : codec::encode_traceparent(options.trace->context()));
   app.propose(app.shard_of(path.actor), std::move(command), options, respond_to_call(call, called));
 }
 

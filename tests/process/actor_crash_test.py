@@ -108,6 +108,20 @@ class OneNodeTest(unittest.TestCase):
         self.assertEqual(self.node.terminate()[0], 0)
         self.assertIn("an effect of app first does not return", self.node.log.read_text())
 
+    def test_an_effect_gets_a_trace_that_the_node_does_not_log(self):
+        self.start()
+        trace = "00-0af7651916cd43dd8448eb211c80319c-"
+        client = self.node.client()
+        # The node logs 10 traces a second.
+        for flags in ["00"] + ["01"] * 15:
+            called = client.request("POST", "/actors/v1/first/counter/c/hang", "{}",
+                                    {"traceparent": f"{trace}b7ad6b7169203331-{flags}"})
+            self.assertEqual(called.status, 200)
+        client.close()
+        wait_until(lambda: self.node.log.read_text().count(f"with traceparent {trace}") == 16,
+                   "all effects")
+        self.assertIn(f"with traceparent {trace}b7ad6b7169203331-00", self.node.log.read_text())
+
     def test_a_native_user_calls_only_permitted_actors_under_their_own_name(self):
         self.start(*AUTH, "--auth-clients")
 
