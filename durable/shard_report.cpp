@@ -48,6 +48,7 @@ void add_status(shard_status& total, const shard_status& one) {
     paused.count += one.backlogs.paused(reason).count;
     paused.since_ms = earlier_of(paused.since_ms, one.backlogs.paused(reason).since_ms);
   }
+  total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
   total.now_ms = std::max(total.now_ms, one.now_ms);
   total.next_tick_ms = std::min(total.next_tick_ms, one.next_tick_ms);
   total.oldest_message_ms = earlier_of(total.oldest_message_ms, one.oldest_message_ms);

@@ -8,6 +8,7 @@
 #include "durable/host/app_counting.hpp"
 #include "durable/host/screening.hpp"
 #include "durable/host/trace_log.hpp"
+#include "durable/shard/restore_mark.hpp"
 
 namespace troupe::durable {
 
@@ -148,9 +149,10 @@ shard_report app_shard::report() {
   shard_report r{.shard = index_, .node = self(), .is_leading = replica.is_leading};
   r.clock = read_clock(replica);
   r.status = replica.status.value_or(shard_status{});
-  r.is_stopped = r.status.is_stopped(replica.agreement.lineage);
+  r.is_stopped = !r.status.restore.is_unfinished && r.status.is_stopped(replica.agreement.lineage);
   r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
   r.problem = check_level(replica.agreement).message;
+  if (r.status.restore.is_unfinished) r.problem = unfinished_restore(app()->name).message;
   if (r.problem.empty()) r.problem = not_ready();
   if (r.problem.empty() && r.clock.time_ms == 0) {
     r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";

@@ -96,7 +96,11 @@ std::vector<app_fault> faults_of_app(const nlohmann::json& app) {
     out.push_back({"clock", "the two known clocks of its voters differ by over 2 s",
                    "start any node that is down, and on each machine: timedatectl set-ntp true"});
   }
-  if (app.at("stopped") == true) {
+  if (app.value("restore_unfinished", false)) {
+    out.push_back({"app", "its restore is unfinished, so it rejects all calls",
+                   "wait for the restore. If its node is lost, run troupectl rescue if a group has "
+                   "no leader, and then: troupectl restore --replace FILE"});
+  } else if (app.at("stopped") == true) {
     out.push_back(
         {"app", "it was restored and is stopped",
          "if this cluster should run its timers and effects: troupectl app start " + name});
