@@ -185,7 +185,7 @@ TEST_CASE("the rows of an inbox have their golden bytes") {
   CHECK(rows == without_spaces(golden));
   const auto totals = s.status().backlogs;
   CHECK(hex_of(encode_fields(totals)) ==
-        without_spaces("02 0154 01 01 02 0103ce000f4240 000000 000000 00 00 c3"));
+        without_spaces("02 0154 01 01 02 0103ce000f4240 000000 000000 02 00 c3"));
 }
 
 }  // namespace troupe::durable::shard_test

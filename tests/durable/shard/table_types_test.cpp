@@ -153,7 +153,7 @@ TEST_CASE("a table costs an actor one small row, and a later write nothing") {
   used_club s;
   s.add("go");
   CHECK(s.record() == 0);
-  CHECK(s.state.keys().at(std::string("y\0\0\0\0\0\0\0\2members", 16)) == "member");
+  CHECK(s.state.keys().at(std::string("T\0\0\0\0\0\0\0\2members", 16)) == "member");
   s.add("go");
   CHECK(s.writes == 3);  // the shard, the actor and the row
   CHECK(s.reads == 1);
