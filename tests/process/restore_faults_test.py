@@ -19,8 +19,8 @@ def levels(cluster):
 
 
 class RestoreFaultsTest(unittest.TestCase):
-    def make(self, size, shards=2, flags=()):
-        cluster = self.enterContext(ShardedCluster(size, shards, flags=flags))
+    def make(self, size, shards=2, level=3):
+        cluster = self.enterContext(ShardedCluster(size, shards, flags=["--level-max", str(level)]))
         return cluster, pathlib.Path(cluster.directory) / "backup"
 
     def assert_rejected(self, cluster, *arguments, why):
@@ -90,7 +90,7 @@ class RestoreFaultsTest(unittest.TestCase):
         self.assertGreater(second.ctl_json("kv", "put", "lock", "second")["version"], earlier)
 
     def test_a_backup_restores_only_at_its_level_or_above_and_lowers_no_level(self):
-        old, old_file = self.make(1, flags=["--level-max", "2"])
+        old, old_file = self.make(1, level=2)
         new, new_file = self.make(1)
         old.start()
         new.start()

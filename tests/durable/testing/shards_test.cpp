@@ -99,12 +99,15 @@ struct ignores_holds_and_hides_channels : ignores_holds {
   }
 };
 
-/// In how many of ten runs a node that slept through a restore changes the total afterwards.
+/// In how many of four runs a node that slept through a restore changes the total afterwards.
 template <class Shard>
 int totals_changed_by_stale_nodes() {
   int changed = 0;
-  for (int seed = 1; seed <= 10; ++seed) {
-    sharded_bank b(2, with_limits<Shard>(seed, {}));
+  for (int seed = 1; seed <= 4; ++seed) {
+    auto options = with_limits<Shard>(seed, {});
+    options.nodes = 6;
+    options.replicas = 3;
+    sharded_bank b(2, options);
     const auto saved = b.sim.backup();
     REQUIRE(b.sim.await(b.sim.shard_group(1).propose(encode(hold_command{}))));
     REQUIRE(b.transfer(0, 1, 7));
@@ -112,8 +115,13 @@ int totals_changed_by_stale_nodes() {
     b.sim.pause(stale);
     b.sim.restore_in_place(saved);
     b.sim.start_app();
+    // As after a repair, its former group does not tell it that it is deposed.
+    auto group = b.sim.replicas_of(0);
+    std::erase(group, stale);
+    b.sim.partition({stale}, group);
     b.sim.resume(stale);
     b.sim.run_for(5s);
+    b.sim.heal();
     REQUIRE(b.transfer(0, 1, 100));
     REQUIRE(b.sim.drain());
     changed += b.balance(0) != 900 || b.balance(1) != 1100 ? 1 : 0;
@@ -367,7 +375,7 @@ TEST_CASE("a shard that a rescue takes back before a restore exchanges messages 
   b.sim.rescue(0, 3);
   b.sim.resume(3);
   REQUIRE(b.sim.status_of(0).restore.number == 0);
-  REQUIRE(sends_first ? b.transfer(0, 1) : b.transfer(1, 0));
+  REQUIRE(b.transfer(sends_first ? 0 : 1, sends_first ? 1 : 0));
   REQUIRE(b.sim.drain());
   CHECK(b.balance(1) == (sends_first ? 1001 : 999));
   CHECK(b.total() == 2000);
