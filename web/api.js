@@ -478,6 +478,33 @@ export const apps = {
    * @param {string} id of a dead letter
    */
   resolve: (app, how, id) => json("POST", `${appPath(app)}/${how}`, { id }, { body: "" }),
+  /**
+   * @param {string} app
+   * @param {"retry" | "drop"} how
+   * @param {Record<string, string>} selection a filter, or `all`
+   * @returns {Promise<{count: number, skipped: number}>}
+   */
+  resolveAll: (app, how, selection) =>
+    json("POST", `${appPath(app)}/${how}`, selection, { body: "" }),
+  /**
+   * @param {string} app
+   * @param {string} from an ID
+   * @param {number} limit
+   */
+  effects: (app, from, limit) => exactJson("GET", `${appPath(app)}/effects`, { from, limit }),
+  /**
+   * @param {string} app
+   * @param {string} id
+   */
+  cancelEffect: (app, id) => json("POST", `${appPath(app)}/cancel-effect`, { id }, { body: "" }),
+  /**
+   * @param {string} app
+   * @param {number} limit for each reason
+   * @returns {Promise<any[]>}
+   */
+  paused: async (app, limit) => (await json("GET", `${appPath(app)}/paused`, { limit })).items,
+  /** @param {string} app */
+  resume: (app) => json("POST", `${appPath(app)}/resume`, {}, { body: "" }),
   /** @param {string} app */
   start: (app) => json("POST", `${appPath(app)}/start`, {}, { body: "" }),
 };
@@ -491,6 +518,18 @@ export const actors = {
    * @returns {Promise<{keys: string[], next: string | null}>}
    */
   list: (app, type, from, limit) => json("GET", actorsPath(app, type), { from, limit }),
+  /**
+   * @param {Actor} actor
+   * @param {"pause" | "resume" | "purge" | "delete"} how
+   */
+  control: ({ app, type, key }, how) =>
+    json("POST", `${appPath(app)}/${how}-actor`, { type, key }, { body: "" }),
+  /**
+   * @param {Actor} actor
+   * @param {string} timer
+   */
+  cancelTimer: ({ app, type, key }, timer) =>
+    json("POST", `${appPath(app)}/cancel-timer`, { type, key, timer }, { body: "" }),
   /**
    * Null if the actor has neither state nor pending work.
    * @param {Actor} actor

@@ -158,3 +158,34 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "placement is paused, so lost replicas are not replaced: run troupectl placement resume"
+      # Every replica of a shard reports the same; `max` gives one alert for each app.
+      - alert: TroupeActorBlocked
+        expr: max by (app, reason) (troupe_app_longest_pause_seconds{reason!="operator"}) > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "an actor of {{ $labels.app }} is blocked ({{ $labels.reason }}): see troupectl doctor"
+      - alert: TroupeActorLeftPaused
+        expr: max by (app) (troupe_app_longest_pause_seconds{reason="operator"}) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "an operator paused an actor over an hour ago: see troupectl app paused {{ $labels.app }}"
+      # A shard that moves to a node brings its count along, which is no new loss.
+      - alert: TroupeDeadLettersLost
+        expr: >
+          max by (app) (delta(troupe_app_dead_letters_dropped_total[15m]) > 0
+            and changes(troupe_app_local_shards[15m]) == 0)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.app }} loses dead letters for lack of space: see troupectl app dead-letters"
+      - alert: TroupeResultsWaitForSchema
+        expr: max by (app) (troupe_app_undeclared_results) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "results of effects of {{ $labels.app }} wait for its schema: finish the upgrade"
+      - alert: TroupeEffectOverdue
+        expr: troupe_app_overdue_attempts > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "attempts of {{ $labels.effect }} in {{ $labels.app }} run past their deadline: see troupectl doctor"

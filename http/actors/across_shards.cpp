@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 namespace troupe::http {
@@ -100,6 +101,26 @@ void merge_work(durable::work_reply& total, durable::work_reply more, std::uint3
   }
 }
 
+/// Keeps the `limit` longest pauses for each reason.
+void merge_paused(durable::paused_reply& total, durable::paused_reply more, std::uint32_t limit) {
+  append_items(more.actors, std::exchange(total.actors, {}));
+  std::ranges::sort(more.actors, {}, [](const durable::backlog& b) {
+    return std::tie(b.pause, b.paused_ms, b.actor);
+  });
+  auto& kept = total.actors;
+  for (auto& one : more.actors) {
+    if (kept.size() < limit || kept[kept.size() - limit].pause != one.pause) {
+      kept.push_back(std::move(one));
+    }
+  }
+}
+
+bool has_paused_actors(const troupe::response& received) {
+  const auto status = durable::decode_reply<durable::shard_status>(received.data.view());
+  return !status || std::ranges::any_of(status->backlogs.pauses,
+                                        [](const auto& paused) { return paused.count != 0; });
+}
+
 }  // namespace
 
 void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
@@ -114,6 +135,32 @@ void query_all_shards(durable::hosted_app& app, const durable::shard_query& quer
                       std::uint32_t limit, const query_options& options, completion done) {
   const auto merge = [limit](auto& total, auto more) { merge_work(total, std::move(more), limit); };
   gather_queries<durable::work_reply>(app, query, options, merge, std::move(done));
+}
+
+void query_all_shards(const std::shared_ptr<durable::hosted_app>& app,
+                      const durable::paused_query& query, const query_options& options,
+                      completion done) {
+  const auto send = [&](std::uint32_t shard, const completion& then) {
+    const auto list = [app, shard, query, options, then](const result& status) {
+      if (!status) return then(status);
+      if (has_paused_actors(*status)) return app->query(shard, query, options, then);
+      then(troupe::response{raft::bytes(durable::encode_reply(durable::paused_reply{})), {}, {}});
+    };
+    app->query(shard, durable::status_query{}, options, list);
+  };
+  const auto merge = [limit = query.limit](auto& total, auto more) {
+    merge_paused(total, std::move(more), limit);
+  };
+  gather_replies<durable::paused_reply>(app->shard_count(), send, merge, std::move(done));
+}
+
+void control_all_shards(durable::hosted_app& app, const durable::control_command& command,
+                        const propose_options& options, completion done) {
+  const auto send = [&](std::uint32_t shard, completion then) {
+    app.propose(shard, command, options, std::move(then));
+  };
+  const auto merge = [](auto& total, const auto& more) { total.count += more.count; };
+  gather_replies<durable::control_reply>(app.shard_count(), send, merge, std::move(done));
 }
 
 void propose_to_all_shards(durable::hosted_app& app, const durable::shard_command& command,

@@ -5,8 +5,8 @@
 #include "durable/encoding/json.hpp"
 #include "durable/trace_link.hpp"
 #include "http/actors/across_shards.hpp"
+#include "http/actors/app_operations.hpp"
 #include "http/actors/app_status.hpp"
-#include "http/wire/on_strand.hpp"
 
 namespace troupe::http {
 
@@ -39,14 +39,29 @@ const durable::schema_type* payload_type(const durable::schema& active,
   return found == type->second.handlers.end() ? nullptr : &found->second.message;
 }
 
+using progress_by_id = std::map<std::uint64_t, durable::effect_progress>;
+
+/// Nulls if the effect's leader has not responded.
+json describe_progress(const progress_by_id& known, std::uint64_t id) {
+  json out{{"attempts", nullptr}, {"overdue", nullptr}, {"last_error", nullptr}};
+  const auto found = known.find(id);
+  if (found == known.end()) return out;
+  out["attempts"] = found->second.attempts;
+  out["overdue"] = found->second.is_overdue;
+  if (!found->second.last_error.empty()) out["last_error"] = found->second.last_error;
+  return out;
+}
+
 /// A payload that cannot be decoded is shown as null: it may be why the item is a dead letter.
 std::string describe_work(const durable::schema& active, const durable::work_item& item,
-                          std::size_t& json_bytes_left) {
+                          const progress_by_id* progress, std::size_t& json_bytes_left) {
   json out{{"kind", name_of(item.kind)},
            {"name", item.name},
            {"actor", describe_address(item.actor)},
            {"sender", describe_address(item.sender)},
            {"time_ms", item.time_ms}};
+  if (item.kind == durable::work_kind::effect) out["id"] = item.id;
+  if (progress != nullptr) out.update(describe_progress(*progress, item.id));
   if (!item.timer_name.empty()) out["timer"] = item.timer_name;
   if (!item.effect_key.empty()) out["effect_key"] = item.effect_key;
   if (const auto parent = durable::parent_in(item.trace)) out["trace_id"] = parent->trace_id;
@@ -69,19 +84,35 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
 }
 
 std::string describe_work(const durable::schema& active,
-                          const std::vector<durable::work_item>& items) {
+                          const std::vector<durable::work_item>& items,
+                          const progress_by_id* progress = nullptr) {
   std::vector<std::string> described;
   described.reserve(items.size());
   auto json_bytes_left = durable::json_output_bytes_max;
   for (const auto& item : items) {
-    described.push_back(describe_work(active, item, json_bytes_left));
+    described.push_back(describe_work(active, item, progress, json_bytes_left));
   }
   return json_array_of(described);
 }
 
+json describe_backlog(const durable::backlog& backlog) {
+  json pause;
+  if (backlog.pause != durable::pause_reason::none) {
+    pause = {{"reason", name_of(backlog.pause)}, {"since_ms", backlog.paused_ms}};
+  }
+  return {{"pause", pause},
+          {"inbox_items", backlog.inbox.count},
+          {"inbox_bytes", backlog.inbox.bytes},
+          {"message_bytes", backlog.message_bytes},
+          {"effect_bytes", backlog.effect_bytes}};
+}
+
 response describe_actor(const durable::schema& active, const durable::actor_address& actor,
                         const durable::inspect_reply& reply) {
-  if (!reply.exists && reply.pending.empty()) {
+  const auto backlog = reply.backlog.value_or(durable::backlog{});
+  const bool has_backlog = backlog.pause != durable::pause_reason::none ||
+                           backlog.inbox.count != 0 || backlog.message_bytes != 0;
+  if (!reply.exists && reply.pending.empty() && !has_backlog) {
     return answer_of(404, "not_found", "actor " + actor.type + '/' + actor.key + " does not exist");
   }
   std::string state = "null";
@@ -90,70 +121,76 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
     if (!converted) return answer_of(converted.error());
     state = *std::move(converted);
   }
-  auto text = with_json_member({{"version", reply.version}, {"truncated", reply.is_truncated}},
-                               "state", state);
+  json head{{"version", reply.version}, {"truncated", reply.is_truncated}};
+  head.update(describe_backlog(backlog));
+  auto text = with_json_member(head, "state", state);
   append_json_member(text, "pending", describe_work(active, reply.pending));
   return json_text_response(std::move(text));
 }
 
+response describe_page(const app_ptr& app, const durable::work_reply& page,
+                       const progress_by_id* progress) {
+  // The shards may be at different versions.
+  const auto& newest = app->definition().schema;
+  return json_text_response(with_json_member({{"next", page.has_more ? json(page.next) : json()}},
+                                             "items", describe_work(newest, page.items, progress)));
+}
+
 template <class Query>
-void list_work(const exchange_ptr& call, const app_ptr& app) {
+void list_work(const exchange_ptr& call, const app_ptr& app, completion done) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   const auto from = read_number(given->query, "from", 0, work_id_max, 0);
   if (!from) return call->respond(from.error());
   const auto limit = read_page_limit(given->query);
   if (!limit) return call->respond(limit.error());
-  query_all_shards(*app, Query{*from, *limit}, *limit, given->options,
-                   respond_to_read<durable::work_reply>(
-                       call,
-                       [app](const auto& page) {
-                         // The shards may be at different versions.
-                         const auto& newest = app->definition().schema;
-                         return json_text_response(
-                             with_json_member({{"next", page.has_more ? json(page.next) : json()}},
-                                              "items", describe_work(newest, page.items)));
-                       },
-                       values_inline_bytes_max));
+  query_all_shards(*app, Query{*from, *limit}, *limit, given->options, std::move(done));
 }
 
-using command_reader = or_refusal<durable::shard_command> (*)(const query_string&);
-
-template <class Command>
-or_refusal<durable::shard_command> read_plain_command(const query_string& /*query*/) {
-  return durable::shard_command(Command{});
+void list_dead_letters(const exchange_ptr& call, const app_ptr& app) {
+  const auto render = [app](const auto& page) { return describe_page(app, page, nullptr); };
+  list_work<durable::dead_letters_query>(
+      call, app, respond_to_read<durable::work_reply>(call, render, values_inline_bytes_max));
 }
 
-template <bool Retry>
-or_refusal<durable::shard_command> read_resolve_command(const query_string& query) {
-  if (!query.values.find("id")) return malformed_part("id: is missing");
-  const auto id = read_number(query, "id", 0, work_id_max, 0);
-  if (!id) return raft::unexpected(id.error());
-  return durable::shard_command(durable::resolve_command{*id, Retry});
+void respond_with_progress(const exchange_ptr& call, const app_ptr& app, durable::work_reply read) {
+  const auto page = std::make_shared<const durable::work_reply>(std::move(read));
+  std::vector<std::uint64_t> ids;
+  ids.reserve(page->items.size());
+  for (const auto& item : page->items) ids.push_back(item.id);
+  app->progress_of_effects(ids, [call, app, page](progress_by_id known) {
+    post_aside(call, [call, app, page, progress = std::move(known)] {
+      call->respond(describe_page(app, *page, &progress));
+    });
+  });
 }
 
-template <command_reader Read>
-void operate_app(const exchange_ptr& call, const app_ptr& app) {
-  propose_options options;
-  const auto query = read_query(call->request(), options.timeout);
-  if (!query) return call->respond(query.error());
-  const auto command = Read(*query);
-  if (!command) return call->respond(command.error());
-  options.timeout = query->timeout;
-  auto respond = on_strand(
-      call,
-      [call](const troupe::response& r) {
-        const auto status = reply_in<durable::shard_status>(r);
-        call->respond(
-            json_answer({{"time_ms", status.now_ms}, {"dead_letters", status.dead_letters.count}}));
-      },
-      [](const error& why) { return answer_of(why); });
-  options = with_trace(call, options);
-  if (const auto* const resolve = std::get_if<durable::resolve_command>(&*command)) {
-    const auto shard = durable::shard_of_id(resolve->id, app->shard_count());
-    return app->propose(shard, *command, options, std::move(respond));
+void list_effects(const exchange_ptr& call, const app_ptr& app) {
+  list_work<durable::effects_query>(call, app, [call, app](const result& r) {
+    if (!r) return call->respond(answer_of(r.error()));
+    post_aside(call, [call, app, r] {
+      respond_with_progress(call, app, reply_in<durable::work_reply>(*r));
+    });
+  });
+}
+
+response describe_paused(const durable::paused_reply& paused) {
+  auto items = json::array();
+  for (const auto& backlog : paused.actors) {
+    json item{{"actor", describe_address(backlog.actor)}};
+    item.update(describe_backlog(backlog));
+    items.push_back(std::move(item));
   }
-  propose_to_all_shards(*app, *command, options, std::move(respond));
+  return json_answer({{"items", std::move(items)}});
+}
+
+void list_paused(const exchange_ptr& call, const app_ptr& app) {
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
+  const auto limit = read_page_limit(given->query);
+  if (!limit) return call->respond(limit.error());
+  query_all_shards(app, durable::paused_query{*limit}, given->options,
+                   respond_to_read<durable::paused_reply>(call, &describe_paused));
 }
 
 }  // namespace
@@ -188,19 +225,32 @@ void add_app_routes(router& routes, const app_source& apps) {
   routes.add("GET", "/admin/v1/apps",
              [apps](const exchange_ptr& call, const std::string&) { list_apps(call, apps.all()); });
   const auto add = [&](const char* method, const std::string& path,
-                       void (*handle)(const exchange_ptr&, const app_ptr&)) {
+                       const std::function<void(const exchange_ptr&, const app_ptr&)>& handle) {
     routes.add(method, "/admin/v1/apps/{app}/" + path,
                [apps, handle](const exchange_ptr& call, const std::string& name) {
                  const auto app = apps.find(name);
                  app ? handle(call, app) : call->respond(unknown_app(name));
                });
   };
-  add("GET", "effects", list_work<durable::effects_query>);
-  add("GET", "dead-letters", list_work<durable::dead_letters_query>);
-  add("POST", "retry", operate_app<read_resolve_command<true>>);
-  add("POST", "drop", operate_app<read_resolve_command<false>>);
-  add("POST", "start", operate_app<read_plain_command<durable::start_command>>);
-  add("POST", "reset-time", operate_app<read_plain_command<durable::reset_time_command>>);
+  add("GET", "effects", list_effects);
+  add("GET", "dead-letters", list_dead_letters);
+  add("GET", "paused", list_paused);
+  add("POST", "resume", resume_app);
+  add("POST", "cancel-effect", cancel_effect);
+
+  const auto post = [&](const char* path, auto operate, auto how) {
+    add("POST", path,
+        [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); });
+  };
+  post("pause-actor", control_actor, durable::actor_action::pause);
+  post("resume-actor", control_actor, durable::actor_action::resume);
+  post("purge-actor", control_actor, durable::actor_action::purge);
+  post("delete-actor", control_actor, durable::actor_action::erase);
+  post("cancel-timer", control_actor, durable::actor_action::cancel_timer);
+  post("retry", resolve_dead_letters, true);
+  post("drop", resolve_dead_letters, false);
+  post("start", command_all_shards, durable::start_command{});
+  post("reset-time", command_all_shards, durable::reset_time_command{});
 }
 
 }  // namespace troupe::http

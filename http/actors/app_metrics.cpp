@@ -1,5 +1,6 @@
 #include "http/actors/app_metrics.hpp"
 
+#include <map>
 #include <string>
 #include <utility>
 
@@ -43,6 +44,8 @@ constexpr metrics::metric_of<local_app> app_table[] = {
      [](const local_app& r) { return age_of(r.status.oldest_message_ms, r); }},
     {"troupe_app_oldest_outgoing_seconds", "Age of the oldest message for another shard.", gauge,
      [](const local_app& r) { return age_of(r.status.oldest_outgoing_ms, r); }},
+    {"troupe_app_undeclared_results", "Results of effects that wait for the app's schema.", gauge,
+     [](const local_app& r) { return number(r.status.backlogs.undeclared_results); }},
     {"troupe_app_channel_gaps_total", "Times that messages between shards were lost or repeated.",
      counter, [](const local_app& r) { return number(r.status.gaps); }},
     {"troupe_app_local_shards", "Shards with a replica on this node.", gauge,
@@ -82,6 +85,41 @@ metrics::MetricFamily queue_family(const named_reports& reports, const char* nam
   return family;
 }
 
+void add_pauses(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
+  auto counts = metrics::gauges("troupe_app_paused_actors", "Actors that are paused.");
+  auto ages = metrics::gauges("troupe_app_longest_pause_seconds", "Age of the oldest pause.");
+  for (const auto& [app, report] : reports) {
+    for (const auto reason : durable::pause_reasons) {
+      const auto& paused = report.status.backlogs.paused(reason);
+      const metrics::labels with{{"app", app}, {"reason", std::string(name_of(reason))}};
+      metrics::add(counts, with, number(paused.count));
+      metrics::add(ages, with, age_of(paused.since_ms, report));
+    }
+  }
+  all.push_back(std::move(counts));
+  all.push_back(std::move(ages));
+}
+
+void add_overdue_attempts(const named_reports& reports, std::vector<metrics::MetricFamily>& all) {
+  auto running = metrics::gauges("troupe_app_overdue_attempts",
+                                 "Attempts of effects that still run after their deadline.");
+  metrics::MetricFamily ever{
+      "troupe_app_overdue_attempts_total", "Attempts that passed their deadline.", counter, {}};
+  for (const auto& [app, report] : reports) {
+    std::map<std::string, std::uint64_t> now;
+    for (const auto& [name, count] : report.counters.overdue_attempts) {
+      metrics::add(ever, {{"app", app}, {"effect", name}}, number(count));
+      now[name] = 0;
+    }
+    for (const auto& one : report.app_report::overdue_effects) now[one.name] += one.count;
+    for (const auto& [name, count] : now) {
+      metrics::add(running, {{"app", app}, {"effect", name}}, number(count));
+    }
+  }
+  all.push_back(std::move(running));
+  all.push_back(std::move(ever));
+}
+
 void add_outcomes(metrics::MetricFamily& family, metrics::labels with,
                   const durable::run_counts& runs) {
   with.push_back({"outcome", {}});
@@ -114,6 +152,8 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
                              &durable::queue_size::count));
   all.push_back(queue_family(reports, "troupe_app_queue_bytes", "Bytes in an app's queue.",
                              &durable::queue_size::bytes));
+  add_pauses(reports, all);
+  add_overdue_attempts(reports, all);
 
   metrics::MetricFamily handlers{
       "troupe_app_handler_runs_total", "Runs of command handlers on this replica.", counter, {}};

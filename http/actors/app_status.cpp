@@ -33,6 +33,21 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
   out["messages"] = status.messages.count;
   out["effects"] = status.effects.count;
   out["dead_letters"] = status.dead_letters.count;
+  out["dead_letters_dropped"] = status.dead_letters_dropped;
+  out["inbox_items"] = status.backlogs.inboxes.count;
+  out["undeclared_results"] = status.backlogs.undeclared_results;
+  for (const auto reason : durable::pause_reasons) {
+    const auto& paused = status.backlogs.paused(reason);
+    out["paused"][std::string(name_of(reason))] = {{"count", paused.count},
+                                                   {"since_ms", time_or_null(paused.since_ms)}};
+  }
+  out["overdue_effects"] = nlohmann::ordered_json::array();
+  for (const auto& overdue : report.overdue_effects) {
+    out["overdue_effects"].push_back({{"name", overdue.name},
+                                      {"node", overdue.node.value()},
+                                      {"count", overdue.count},
+                                      {"longest_ms", overdue.longest_ms}});
+  }
   out["outgoing"] = status.outgoing.count;
   out["oldest_outgoing_ms"] = time_or_null(status.oldest_outgoing_ms);
   out["channel_gaps"] = status.gaps;

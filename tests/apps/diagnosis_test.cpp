@@ -224,6 +224,12 @@ TEST_CASE("doctor reports each fault of an app once, with its remedy") {
     return seen;
   };
   CHECK(diagnose(with_app("{}")).empty());
+  CHECK(diagnose(with_app(R"({"dead_letters_dropped": 5, "paused": {
+      "operator": {"count": 0, "since_ms": null},
+      "own_sends": {"count": 1, "since_ms": 8940000}}})"))
+            .empty());
+  CHECK_THAT(diagnose(with_app(R"({"dead_letters": 3, "dead_letters_dropped": 5})")).at(0).fault,
+             Contains("lost for lack of space (5 "));
   CHECK(diagnose(with_app(R"({"clocks": "alone", "cluster_time_ms": null})")).empty());
   for (const auto& [changes, expected] : std::vector<std::pair<const char*, const char*>>{
            {R"({"stopped": true, "next_tick_ms": 5})", "troupectl app start a"},
@@ -234,6 +240,14 @@ TEST_CASE("doctor reports each fault of an app once, with its remedy") {
             "(by 60 s); once the clocks are correct: troupectl app reset"},
            {R"({"dead_letters": 3})", "(3); troupectl app dead-letters a"},
            {R"({"oldest_message_ms": 8900000})", "messages are late (the oldest by 100 s)"},
+           {R"({"paused": {"operator": {"count": 1, "since_ms": 9000000}}})", "actor resume a"},
+           {R"({"paused": {"own_sends": {"count": 2, "since_ms": 8939000,
+                                         "actor": {"type": "t", "key": "k"}}}})",
+            "sends wait (2 in all; t/k for 61 s)"},
+           {R"({"paused": {"shard_full": {"count": 1, "since_ms": 5}}})", "actor purge|delete a"},
+           {R"({"undeclared_results": 4})", "wait for the active version's schema (4)"},
+           {R"({"overdue_effects": [{"name": "pay", "node": 2, "count": 1, "longest_ms": 40000}]})",
+            "attempts of pay are overdue on node 2"},
            {R"({"next_tick_ms": 8900000})", "timers are late"},
            {R"({"oldest_effect_ms": 1000000})", "troupectl app effects a"}}) {
     CHECK_THAT(only_finding(with_app(changes)), Contains(expected));

@@ -177,3 +177,41 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "the directory has no leader: no group can be created, moved or repaired"}
+  - interval: 1m
+    input_series:
+      - {series: 'troupe_app_longest_pause_seconds{app="a",reason="own_sends",instance="a"}', values: "0+60x70"}
+      - {series: 'troupe_app_longest_pause_seconds{app="b",reason="own_sends",instance="a"}', values: "5x70"}
+      - {series: 'troupe_app_longest_pause_seconds{app="b",reason="operator",instance="a"}', values: "0+60x70"}
+      - {series: 'troupe_app_dead_letters_dropped_total{app="a",instance="a"}', values: "7x30 9x40"}
+      - {series: 'troupe_app_local_shards{app="a",instance="a"}', values: "4x70"}
+      - {series: 'troupe_app_dead_letters_dropped_total{app="b",instance="a"}', values: "0x30 9x40"}
+      - {series: 'troupe_app_local_shards{app="b",instance="a"}', values: "4x30 5x40"}
+      - {series: 'troupe_app_undeclared_results{app="a",instance="a"}', values: "2x70"}
+      - {series: 'troupe_app_overdue_attempts{app="a",effect="pay"}', values: "1x70"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TroupeEffectOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, app: a, effect: pay}
+            exp_annotations: {summary: "attempts of pay in a run past their deadline: see troupectl doctor"}
+      - eval_time: 10m
+        alertname: TroupeActorBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, app: a, reason: own_sends}
+            exp_annotations: {summary: "an actor of a is blocked (own_sends): see troupectl doctor"}
+      - eval_time: 65m
+        alertname: TroupeActorLeftPaused
+        exp_alerts:
+          - exp_labels: {severity: warning, app: b}
+            exp_annotations: {summary: "an operator paused an actor over an hour ago: see troupectl app paused b"}
+      - {eval_time: 20m, alertname: TroupeDeadLettersLost, exp_alerts: []}
+      - eval_time: 35m
+        alertname: TroupeDeadLettersLost
+        exp_alerts:
+          - exp_labels: {severity: critical, app: a}
+            exp_annotations: {summary: "a loses dead letters for lack of space: see troupectl app dead-letters"}
+      - eval_time: 10m
+        alertname: TroupeResultsWaitForSchema
+        exp_alerts:
+          - exp_labels: {severity: warning, app: a}
+            exp_annotations: {summary: "results of effects of a wait for its schema: finish the upgrade"}

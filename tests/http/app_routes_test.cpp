@@ -58,6 +58,7 @@ class scripted_app final : public durable::hosted_app {
                completion done) override {
     commands.push_back(command);
     commanded_shards.push_back(shard);
+    if (answer_command) return done(answer_command(shard, command));
     if (std::holds_alternative<durable::call_command>(command)) {
       return done(troupe::response{raft::bytes(encode_reply(called)), {}, {}});
     }
@@ -78,6 +79,7 @@ class scripted_app final : public durable::hosted_app {
   void release_polls() override {}
 
   std::function<result(std::uint32_t shard, const durable::shard_query&)> answer_query;
+  std::function<result(std::uint32_t shard, const durable::shard_command&)> answer_command;
   std::vector<std::uint32_t> commanded_shards;
   durable::work_reply dead_letters;
   durable::poll_reply polled;
@@ -198,6 +200,80 @@ TEST_CASE("a dead letter is resolved in its own shard, and an app is started in 
   CHECK(send_to(app, "POST", "/admin/v1/apps/tower/retry", "id=7").status == 200);
   CHECK(send_to(app, "POST", "/admin/v1/apps/tower/start", "").status == 200);
   CHECK(app->commanded_shards == std::vector<std::uint32_t>{3, 0, 1, 2, 3});
+}
+
+TEST_CASE("an operation with an empty, unknown, repeated or missing parameter changes nothing") {
+  const auto app = std::make_shared<scripted_app>();
+  const std::vector<std::pair<std::string, std::string>> requests{
+      {"drop", "name="},
+      {"drop", "type=bell&key="},
+      {"drop", "type=bell&kye=north"},
+      {"drop", "name=ring&name=sing"},
+      {"drop", "all=false"},
+      {"drop", "all=true&name=ring"},
+      {"retry", "id=7&name=ring"},
+      {"resume", "type=bell&key=north"},
+      {"resume-actor", ""},
+      {"purge-actor", "type=bell&key=north&timer=t"},
+      {"cancel-timer", "type=bell&key=north"},
+      {"cancel-effect", "id=x"},
+  };
+  for (const auto& [route, query] : requests) {
+    INFO(route << '?' << query);
+    CHECK(send_to(app, "POST", "/admin/v1/apps/tower/" + route, query).status == 400);
+  }
+  CHECK(app->commands.empty());
+}
+
+TEST_CASE("a bulk retry pages through every shard, and reports its count if one fails") {
+  const auto app = std::make_shared<scripted_app>(4);
+  error failure;
+  app->answer_command = [&](std::uint32_t shard, const durable::shard_command& command) -> result {
+    const auto& page = std::get<durable::resolve_all_command>(command);
+    CHECK((page.retry && page.filter.reason == "a b"));
+    const bool is_first = page.from == 0;
+    CHECK(page.until == (is_first ? 0 : 100 + shard));
+    if (shard == 1 && !is_first && failure.code != error_code::ok) return raft::unexpected(failure);
+    const durable::control_reply done{10, 1, 50, 100 + shard, is_first};
+    return troupe::response{raft::bytes(encode_reply(done)), {}, {}};
+  };
+  const auto retry = [&] {
+    return send_to(app, "POST", "/admin/v1/apps/tower/retry", "reason=a+b");
+  };
+  CHECK(retry().body == R"({"count":80,"skipped":8})");
+
+  failure.code = error_code::no_leader;
+  const auto stopped = retry();
+  CHECK(stopped.status == 503);
+  const auto summary = nlohmann::json::parse(stopped.body);
+  CHECK(summary.at("count") == 70);
+  CHECK(summary.at("unfinished_shards") == nlohmann::json::array({1}));
+  CHECK(summary.at("retriable") == false);
+  failure.code = error_code::outcome_unknown;
+  CHECK_THAT(retry().body, Catch::Contains("at least 70 dead letters"));
+}
+
+TEST_CASE("paused actors are listed by reason and age, from the shards that have any") {
+  using durable::pause_reason;
+  const auto app = std::make_shared<scripted_app>(4);
+  app->answer_query = [](std::uint32_t shard, const durable::shard_query& query) -> result {
+    if (std::holds_alternative<durable::status_query>(query)) {
+      durable::shard_status status{.level = codec::group_level::level_3};
+      status.backlogs.paused(pause_reason::own_sends).count = shard;
+      return troupe::response{raft::bytes(encode_reply(status)), {}, {}};
+    }
+    CHECK(shard != 0);
+    const durable::backlog one{
+        .actor = {"bell", std::to_string(shard)},
+        .pause = shard == 1 ? pause_reason::by_operator : pause_reason::own_sends,
+        .paused_ms = 100 - shard};
+    return troupe::response{raft::bytes(encode_reply(durable::paused_reply{{one}})), {}, {}};
+  };
+  const auto listed = send_to(app, "GET", "/admin/v1/apps/tower/paused", "limit=1");
+  const auto items = nlohmann::json::parse(listed.body).at("items");
+  REQUIRE(items.size() == 2);
+  CHECK(items.at(0).at("pause").at("reason") == "operator");
+  CHECK(items.at(1).at("actor").at("key") == "3");
 }
 
 TEST_CASE("pages of dead letters from several shards have every item once, in the order of IDs") {

@@ -11,6 +11,8 @@ import tempfile
 import unittest
 
 from cluster import GRPC_OFFSET, Cluster
+from ctl import ctl
+from programs import program
 from tls_files import secure
 from waiting import wait_until
 
@@ -56,6 +58,16 @@ class MetricsTest(unittest.TestCase):
             secure(cluster)
             cluster.start()
             names = served_by(cluster.nodes[0])
+        with Cluster(1) as cluster:
+            cluster.nodes[0].program = program("unruly_app")
+            cluster.start()
+            node = cluster.nodes[0]
+            called = ctl(cluster.endpoints(), "actor", "call", "unruly", "worker", "a", "order",
+                         '{"hangs": true}')
+            self.assertEqual(called.returncode, 0, called.stderr)
+            wait_until(lambda: "troupe_app_overdue_attempts" in served_by(node), "a late attempt")
+            names |= served_by(node)
+            node.kill()
         expressions = [line for line in ALERTS.read_text().splitlines()
                        if not line.lstrip().startswith("summary:")] + dashboard_expressions()
         asked = {name for each in expressions for name in NAME.findall(each)}

@@ -1,4 +1,4 @@
-// One durable actor: a form to call it, its state and pending work, and its events.
+// One durable actor: a form to call it, its state and pending work, its controls, and its events.
 import { linkTo } from "../address.js";
 import { actors, apps, Rejection } from "../api.js";
 import { formatExact } from "../exact_json.js";
@@ -8,16 +8,19 @@ import { date, h, notice, table } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
 import { callForm } from "./actor_call.js";
+import { actorControls, cancelButton } from "./app_operations.js";
 import { actorLink, shortJson, workName } from "./apps.js";
 
 const START_OF_HISTORY = "0-0-0";
 
 /**
- * @param {string} app
+ * @param {{app: string, type: string, key: string}} actor
  * @param {any} inspected null if the actor has neither state nor pending work
+ * @param {() => void} refresh
  */
-const inspectionOf = (app, inspected) => [
+const inspectionOf = (actor, inspected, refresh) => [
   h("h2", {}, t("state")),
+  actorControls(actor, inspected, refresh),
   inspected?.state
     ? h(
         "pre",
@@ -31,8 +34,8 @@ const inspectionOf = (app, inspected) => [
     [t("kind"), t("actor"), t("value"), t("work.time")],
     (inspected?.pending ?? []).map((/** @type {any} */ item) => ({
       cells: [
-        workName(item),
-        actorLink(app, item.actor),
+        [workName(item), cancelButton(actor, item, refresh)],
+        actorLink(actor.app, item.actor),
         shortJson(item.error ?? item.value),
         h("span", { class: "dim" }, date(item.time_ms)),
       ],
@@ -101,7 +104,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     },
     show: (data) =>
       data
-        ? inspectionOf(app, data.inspected)
+        ? inspectionOf(actor, data.inspected, refresh)
         : [h("h2", {}, t("state")), h("p", { class: "dim" }, t("actor.notAdministrator"))],
     close: () => {
       isClosed = true;

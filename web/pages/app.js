@@ -1,11 +1,12 @@
-// One app: finding its actors, resolving its dead letters, and starting it after a restore.
+// One app: finding its actors, resolving what is stuck, and starting it after a restore.
 import { linkTo } from "../address.js";
 import { actors, apps } from "../api.js";
 import { confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, card, date, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
-import { actorLink, shortJson, workName } from "./apps.js";
+import { bulkButtons, effectsTable, pausedSection, warningsOf } from "./app_operations.js";
+import { actorLink, pausedCount, shortJson, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
 
 const PAGE_SIZE = 20;
@@ -15,8 +16,12 @@ const PAGE_SIZE = 20;
  * @param {() => void} refresh
  */
 const statusOf = (app, refresh) => [
-  app.problem && notice(app.problem, true),
+  app.restore_unfinished
+    ? notice(t("app.restoringWhy"), true)
+    : app.problem && notice(app.problem, true),
+  warningsOf(app),
   app.stopped &&
+    !app.restore_unfinished &&
     notice([
       `${t("app.stoppedWhy")} `,
       button(
@@ -36,6 +41,7 @@ const statusOf = (app, refresh) => [
     card(t("messages"), number(app.messages)),
     card(t("effects"), number(app.effects)),
     card(t("deadLetters"), number(app.dead_letters), app.dead_letters > 0),
+    card(t("paused"), number(pausedCount(app)), pausedCount(app) > 0),
     card(t("version"), number(app.version)),
     app.shard_count > 1 &&
       card(
@@ -150,15 +156,18 @@ export function appPage([name = ""], context) {
     showTypes(app.types);
     // An app with a problem may not respond to queries.
     if (app.problem) return { app };
-    const [found, letters] = await Promise.all([
+    const [found, letters, effects, paused] = await Promise.all([
       findKeys(),
       apps.deadLetters(name, query.get("letters") || "0", PAGE_SIZE),
+      app.effects > 0 && apps.effects(name, query.get("effects") || "0", PAGE_SIZE),
+      pausedCount(app) > 0 && apps.paused(name, PAGE_SIZE),
     ]);
-    return { app, found, letters };
+    return { app, found, letters, effects, paused };
   };
 
   /** @param {any} data */
-  const lists = ({ found: { type, prefix, keys, next }, letters }) => [
+  const lists = ({ found: { type, prefix, keys, next }, letters, effects, paused }) => [
+    paused && pausedSection(name, paused, refresh),
     h("h2", {}, t("apps")),
     table(
       t("apps"),
@@ -167,7 +176,13 @@ export function appPage([name = ""], context) {
       t(prefix ? "actors.notFound" : "actors.none", { type }),
     ),
     pages("from", next),
+    effects && [
+      h("h2", {}, t("effects")),
+      effectsTable(name, effects.items, refresh),
+      pages("effects", effects.next === null ? null : String(effects.next)),
+    ],
     h("h2", {}, t("deadLetters")),
+    letters.items.length > 0 && bulkButtons(name, refresh),
     table(
       t("deadLetters"),
       ["#ID", t("kind"), t("actor"), t("value"), t("letter.reason"), t("actions")],

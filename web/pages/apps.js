@@ -41,8 +41,25 @@ export const workName = (item) => [
   item.timer && h("div", { class: "dim" }, long(item.timer)),
 ];
 
+/**
+ * @param {any} app
+ * @returns {number}
+ */
+export const pausedCount = (app) =>
+  Object.values(app.paused ?? {}).reduce((sum, { count }) => sum + count, 0);
+
+/** @param {any} app */
+const warningTags = (app) =>
+  [
+    pausedCount(app) > 0 && t("app.pausedCount", { count: number(pausedCount(app)) }),
+    app.overdue_effects?.length > 0 && t("app.overdue"),
+    app.undeclared_results > 0 && t("app.undeclared"),
+    app.dead_letters_dropped > 0 && t("app.lostCount", { count: number(app.dead_letters_dropped) }),
+  ].map((text) => text && [" ", tag("warn", text)]);
+
 /** @param {any} app */
 function stateTag(app) {
+  if (app.restore_unfinished) return tag("bad", t("app.restoring"));
   if (app.problem) return tag("bad", t("problem"));
   return app.stopped ? tag("warn", t("app.stopped")) : tag("good", t("app.running"));
 }
@@ -74,7 +91,7 @@ const appsTable = (all) =>
       class: Boolean(app.problem) && "bad",
       cells: [
         appLink(app.name),
-        stateTag(app),
+        [stateTag(app), warningTags(app)],
         ...[app.version, app.actors, app.timers, app.messages, app.effects].map(number),
         app.dead_letters > 0 ? tag("bad", number(app.dead_letters)) : "0",
       ],

@@ -1,4 +1,4 @@
-// troupectl actor: calls, watches, lists and inspects durable actors.
+// troupectl actor: calls, watches, lists, inspects and controls durable actors.
 #include <algorithm>
 #include <iostream>
 #include <limits>
@@ -23,6 +23,7 @@ struct actor_arguments {
   std::string message;
   std::string idempotency_key;
   std::string cursor;
+  std::string timer;
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();
 
   [[nodiscard]] std::string type_target() const {
@@ -98,11 +99,29 @@ outcome list_actors(session& s, const actor_arguments& given) {
   return {};
 }
 
+/// Older nodes report none of it.
+void print_backlog(const json& actor) {
+  if (const auto pause = actor.value("pause", json()); !pause.is_null()) {
+    std::cout << "paused: " << printable(cell(pause.at("reason"))) << ", since "
+              << utc_cell(pause.at("since_ms")) << '\n';
+  }
+  const auto count = [&actor](const char* name) { return actor.value(name, std::uint64_t{0}); };
+  if (count("inbox_items") != 0) {
+    std::cout << "inbox: " << count("inbox_items") << " items, " << count("inbox_bytes")
+              << " bytes\n";
+  }
+  if (count("message_bytes") != 0 || count("effect_bytes") != 0) {
+    std::cout << "its waiting sends: " << count("message_bytes") << " bytes of messages, "
+              << count("effect_bytes") << " bytes of effects\n";
+  }
+}
+
 outcome show_actor(session& s, const actor_arguments& given) {
   const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
   if (!actor) return raft::unexpected<failure>(actor.error());
   if (s.output == output_format::json) return report(s, *actor, {});
   std::cout << printable(actor->at("state").dump()) << '\n';
+  print_backlog(*actor);
   if (actor->at("pending").empty()) return {};
   table lines({"PENDING", "NAME", "ACTOR", "TIME", "VALUE"});
   for (const auto& item : actor->at("pending")) {
@@ -116,11 +135,46 @@ outcome show_actor(session& s, const actor_arguments& given) {
   return {};
 }
 
+/// `done` is printed before the actor's name.
+outcome operate_actor(session& s, const actor_arguments& given, const std::string& route,
+                      const std::string& done) {
+  auto target = "/admin/v1/apps/" + http::percent_encode(given.app) + '/' + route +
+                "?type=" + http::percent_encode(given.type) +
+                "&key=" + http::percent_encode(given.key);
+  if (!given.timer.empty()) target += "&timer=" + http::percent_encode(given.timer);
+  const auto reply = send_for_json(s, {"POST", target, {}, {}, true});
+  if (!reply) return raft::unexpected<failure>(reply.error());
+  auto text = printable(done + ' ' + given.type + '/' + given.key);
+  if (reply->at("count") != 0)
+    text += "; items removed from its inbox: " + cell(reply->at("count"));
+  return report(s, *reply, text);
+}
+
+outcome pause_actor(session& s, const actor_arguments& given) {
+  return operate_actor(s, given, "pause-actor", "paused");
+}
+
+outcome resume_actor(session& s, const actor_arguments& given) {
+  return operate_actor(s, given, "resume-actor", "resumed");
+}
+
+outcome purge_actor(session& s, const actor_arguments& given) {
+  return operate_actor(s, given, "purge-actor", "purged");
+}
+
+outcome delete_actor(session& s, const actor_arguments& given) {
+  return operate_actor(s, given, "delete-actor", "deleted");
+}
+
+outcome cancel_actor_timer(session& s, const actor_arguments& given) {
+  return operate_actor(s, given, "cancel-timer", "cancelled timer " + given.timer + " of");
+}
+
 }  // namespace
 
 void add_actor_commands(CLI::App& app, command& selected) {
-  auto* actor =
-      app.add_subcommand("actor", "call, watch and inspect durable actors")->require_subcommand(1);
+  auto* actor = app.add_subcommand("actor", "call, inspect and control durable actors")
+                    ->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, decltype(&call_actor) run) {
     const auto [added, given] = add_command(*actor, name, help, selected, run);
     added->add_option("app", given->app, "name of the app")->required();
@@ -148,6 +202,12 @@ void add_actor_commands(CLI::App& app, command& selected) {
   list->add_option("--limit", listed->limit, "maximum number of keys")->check(CLI::PositiveNumber);
 
   add("show", "show an actor's state, timers and pending work", show_actor);
+  add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);
+  add("resume", "end an actor's pause", resume_actor);
+  add("purge", "discard the work in an actor's inbox", purge_actor);
+  add("delete", "delete an actor's state, tables, timers and inbox", delete_actor);
+  const auto [cancel, cancelled] = add("cancel-timer", "cancel a timer", cancel_actor_timer);
+  cancel->add_option("timer", cancelled->timer, "name of the timer")->required();
 }
 
 }  // namespace troupe::apps

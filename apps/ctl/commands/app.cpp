@@ -1,5 +1,7 @@
 // troupectl app: shows and operates the apps of durable actors.
+#include <algorithm>
 #include <iostream>
+#include <map>
 
 #include "apps/ctl/actor_values.hpp"
 #include "apps/ctl/shown_text.hpp"
@@ -14,6 +16,9 @@ using nlohmann::json;
 struct app_arguments {
   std::string app;
   std::uint64_t id = 0;
+  std::uint32_t limit = 100;
+  bool is_all = false;
+  std::map<std::string, std::string> filter;  ///< by parameter; empty values were not given
 
   [[nodiscard]] std::string target(const std::string& rest) const {
     return "/admin/v1/apps/" + http::percent_encode(app) + '/' + rest;
@@ -21,8 +26,27 @@ struct app_arguments {
 };
 
 std::string state_of_app(const json& app) {
+  if (app.value("restore_unfinished", false)) return "restore unfinished";
   if (app.at("stopped").get<bool>()) return "stopped";
   return app.at("problem").is_null() ? "running" : cell(app.at("problem"));
+}
+
+/// What needs an operator's attention, to follow the state. Older nodes report none of it.
+std::string warnings_of_app(const json& app) {
+  std::string text;
+  const auto add = [&text](const char* what, std::uint64_t count) {
+    if (count != 0) text += std::string("; ") + what + ": " + std::to_string(count);
+  };
+  const auto sum = [&app](const char* name) {
+    std::uint64_t total = 0;
+    for (const auto& part : app.value(name, json())) total += part.at("count").get<std::uint64_t>();
+    return total;
+  };
+  add("paused actors", sum("paused"));
+  add("overdue attempts", sum("overdue_effects"));
+  add("results waiting for the schema", app.value("undeclared_results", std::uint64_t{0}));
+  add("dead letters lost", app.value("dead_letters_dropped", std::uint64_t{0}));
+  return text;
 }
 
 outcome list_apps(session& s, const app_arguments& /*given*/) {
@@ -34,7 +58,7 @@ outcome list_apps(session& s, const app_arguments& /*given*/) {
   for (const auto& app : all->at("apps")) {
     lines.add({cell(app.at("name")), cell(app.at("version")), cell(app.at("actors")),
                cell(app.at("timers")), cell(app.at("messages")), cell(app.at("effects")),
-               cell(app.at("dead_letters")), state_of_app(app)});
+               cell(app.at("dead_letters")), state_of_app(app) + warnings_of_app(app)});
   }
   lines.print(std::cout);
   return {};
@@ -68,13 +92,36 @@ outcome list_effects(session& s, const app_arguments& given) {
       s, {"GET", given.target("effects?from=" + std::to_string(given.id)), {}, {}, true});
   if (!page) return raft::unexpected<failure>(page.error());
   if (s.output == output_format::json) return report(s, *page, {});
-  table lines({"NAME", "ACTOR", "CREATED", "KEY"});
+  table lines({"NAME", "ACTOR", "CREATED", "KEY", "ID", "ATTEMPTS", "LAST ERROR"});
   for (const auto& item : page->at("items")) {
+    const auto field = [&item](const char* name) { return cell(item.value(name, json())); };
     lines.add({cell(item.at("name")), actor_cell(item.at("actor")), utc_cell(item.at("time_ms")),
-               cell(item.at("effect_key"))});
+               cell(item.at("effect_key")), field("id"),
+               field("attempts") + (item.value("overdue", json()) == true ? " (overdue)" : ""),
+               printable(field("last_error"), 100)});
   }
   lines.print(std::cout);
   if (!page->at("next").is_null()) std::cout << "more with --from " << page->at("next") << '\n';
+  return {};
+}
+
+outcome list_paused(session& s, const app_arguments& given) {
+  const auto page = send_for_json(
+      s, {"GET", given.target("paused?limit=" + std::to_string(given.limit)), {}, {}, true});
+  if (!page) return raft::unexpected<failure>(page.error());
+  if (s.output == output_format::json) return report(s, *page, {});
+  table lines({"ACTOR", "REASON", "SINCE", "INBOX", "MESSAGE BYTES", "EFFECT BYTES"});
+  std::map<std::string, std::uint32_t> by_reason;
+  bool is_full = false;
+  for (const auto& item : page->at("items")) {
+    const auto reason = cell(item.at("pause").at("reason"));
+    if (++by_reason[reason] == given.limit) is_full = true;
+    lines.add({actor_cell(item.at("actor")), reason, utc_cell(item.at("pause").at("since_ms")),
+               cell(item.at("inbox_items")), cell(item.at("message_bytes")),
+               cell(item.at("effect_bytes"))});
+  }
+  lines.print(std::cout);
+  if (is_full) std::cout << "more may be paused; see --limit\n";
   return {};
 }
 
@@ -84,14 +131,61 @@ outcome operate_app(session& s, const std::string& target, const std::string& do
   return report(s, *status, done);
 }
 
-outcome retry_dead_letter(session& s, const app_arguments& given) {
-  const auto id = std::to_string(given.id);
-  return operate_app(s, given.target("retry?id=" + id), "retried dead letter " + id);
+outcome resolve_letters(session& s, const app_arguments& given, const std::string& route,
+                        const std::string& done) {
+  std::string selection = given.is_all ? "&all=true" : "";
+  for (const auto& [name, value] : given.filter) {
+    if (!value.empty()) selection += '&' + name + '=' + http::percent_encode(value);
+  }
+  if (selection.empty()) {
+    const auto id = std::to_string(given.id);
+    return operate_app(s, given.target(route + "?id=" + id), done + " dead letter " + id);
+  }
+  selection.front() = '?';
+  const auto reply = send_for_json(s, {"POST", given.target(route + selection), {}, {}, true});
+  if (!reply) return raft::unexpected<failure>(reply.error());
+  auto text = "dead letters " + done + ": " + cell(reply->at("count"));
+  if (reply->at("skipped") != 0) {
+    text += "; skipped, because the sender has received the error: " + cell(reply->at("skipped"));
+  }
+  return report(s, *reply, text);
 }
 
-outcome drop_dead_letter(session& s, const app_arguments& given) {
+outcome retry_dead_letters(session& s, const app_arguments& given) {
+  return resolve_letters(s, given, "retry", "retried");
+}
+
+outcome drop_dead_letters(session& s, const app_arguments& given) {
+  return resolve_letters(s, given, "drop", "dropped");
+}
+
+/// Requires exactly one of an ID, a filter and --all.
+void add_letter_selection(CLI::App& to, app_arguments& given) {
+  auto* id = to.add_option("id", given.id, "ID of one dead letter");
+  auto* all = to.add_flag("--all", given.is_all, "every dead letter")->excludes(id);
+  all->disable_flag_override();
+  for (const auto& [name, help] : {std::pair{"type", "those for this actor type"},
+                                   std::pair{"key", "those for actors with this key"},
+                                   std::pair{"name", "those of this message or effect"},
+                                   std::pair{"reason", "those whose error contains this text"}}) {
+    to.add_option(std::string("--") + name, given.filter[name], help)->excludes(id)->excludes(all);
+  }
+  to.parse_complete_callback([id, &given] {
+    const auto is_given = [](const auto& part) { return !part.second.empty(); };
+    if (id->count() == 0 && !given.is_all && std::ranges::none_of(given.filter, is_given)) {
+      throw CLI::RequiredError("an ID, a filter or --all");
+    }
+  });
+}
+
+outcome cancel_pending_effect(session& s, const app_arguments& given) {
   const auto id = std::to_string(given.id);
-  return operate_app(s, given.target("drop?id=" + id), "dropped dead letter " + id);
+  return operate_app(s, given.target("cancel-effect?id=" + id), "cancelled effect " + id);
+}
+
+outcome resume_app(session& s, const app_arguments& given) {
+  return operate_app(s, given.target("resume"),
+                     "the actors that the shards of " + given.app + " paused will try again");
 }
 
 outcome start_app(session& s, const app_arguments& given) {
@@ -128,10 +222,17 @@ void add_app_commands(CLI::App& app, command& selected) {
   const auto [letters, listed] =
       add("dead-letters", "list failed messages, timers and effects", list_dead_letters);
   letters->add_option("--from", listed->id, "start at this ID");
-  const auto [retry, retried] = add("retry", "run a dead letter again", retry_dead_letter);
-  retry->add_option("id", retried->id, "ID of the dead letter")->required();
-  const auto [drop, dropped] = add("drop", "delete a dead letter", drop_dead_letter);
-  drop->add_option("id", dropped->id, "ID of the dead letter")->required();
+  const auto [retry, retried] = add("retry", "run dead letters again", retry_dead_letters);
+  add_letter_selection(*retry, *retried);
+  const auto [drop, dropped] = add("drop", "delete dead letters", drop_dead_letters);
+  add_letter_selection(*drop, *dropped);
+  const auto [cancel, cancelled] =
+      add("cancel-effect", "end a pending effect with an error", cancel_pending_effect);
+  cancel->add_option("id", cancelled->id, "ID of the effect")->required();
+  const auto [paused, shown] = add("paused", "list paused actors", list_paused);
+  paused->add_option("--limit", shown->limit, "maximum number for each reason (default 100)")
+      ->check(CLI::Range(1, 1'000));
+  add("resume", "let the actors that a shard paused try again", resume_app);
   add("start", "start an app after a restore", start_app);
   add("reset-time", "set an app's time back to cluster time", reset_app_time);
   add("remove", "delete an app that no running node registers, with all its data", remove_app);

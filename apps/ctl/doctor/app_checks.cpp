@@ -13,6 +13,8 @@ constexpr std::uint64_t work_late_ms_max = 60'000;
 constexpr std::uint64_t effect_age_ms_max = 1'800'000;
 /// Above the difference that cluster time tolerates between two clocks.
 constexpr std::uint64_t time_ahead_ms_max = 10'000;
+/// A shorter pause by a shard is ordinary flow control.
+constexpr std::uint64_t pause_ms_max = 60'000;
 /// A gap cannot be repaired, so it is reported for a limited time.
 constexpr std::uint64_t gap_age_ms_max = 86'400'000;
 
@@ -83,14 +85,70 @@ void check_channels(const nlohmann::json& app, std::vector<app_fault>& out) {
   }
 }
 
+void check_pauses(const nlohmann::json& app, const std::string& name, std::vector<app_fault>& out) {
+  const auto paused = app.value("paused", nlohmann::json::object());
+  for (auto at = paused.begin(); at != paused.end(); ++at) {
+    auto pause = at.value();
+    pause["now_ms"] = app.value("cluster_time_ms", nlohmann::json());
+    const auto ms = ms_between(pause, "since_ms", "now_ms");
+    const bool is_by_operator = at.key() == "operator";
+    if (pause.at("count") == 0 || (!is_by_operator && ms <= pause_ms_max)) continue;
+    auto detail = pause.at("count").dump() + " in all; ";
+    if (pause.contains("actor")) {
+      const auto& actor = pause.at("actor");
+      detail += actor.value("type", "") + '/' + actor.value("key", "") + ' ';
+    }
+    detail += "for " + seconds_text(ms);
+    auto remedy = "list them: troupectl app paused " + name;
+    if (is_by_operator) {
+      remedy += "; then: troupectl actor resume " + name + " TYPE KEY";
+      out.push_back({"paused", "an operator has paused actors", remedy, detail});
+      continue;
+    }
+    remedy += "; deploy a fix and run troupectl app resume " + name;
+    remedy += ", or discard the work: troupectl actor purge|delete " + name + " TYPE KEY";
+    out.push_back({"paused",
+                   at.key() == "own_sends"
+                       ? "actors are paused because too many of their sends wait"
+                       : "actors are paused because their shard is full",
+                   remedy, detail});
+  }
+}
+
+void check_effects(const nlohmann::json& app, const std::string& name,
+                   std::vector<app_fault>& out) {
+  for (const auto& overdue : app.value("overdue_effects", nlohmann::json::array())) {
+    const auto node = "node " + overdue.at("node").dump();
+    out.push_back({"effect", "attempts of " + overdue.value("name", "") + " are overdue on " + node,
+                   "check the service that it calls, and make the handler return by its deadline; "
+                   "a restart of " +
+                       node + " ends them",
+                   overdue.at("count").dump() + " in all; the oldest has run for " +
+                       seconds_text(overdue.at("longest_ms").get<std::uint64_t>())});
+  }
+  if (app.value("undeclared_results", nlohmann::json(0)) != 0) {
+    out.push_back({"schema", "results of effects wait for the active version's schema",
+                   "finish the upgrade on every node, or run troupectl group unpin " + name,
+                   app.at("undeclared_results").dump()});
+  }
+}
+
 std::vector<app_fault> faults_of_app(const nlohmann::json& app) {
   const auto name = app.at("name").get<std::string>();
   std::vector<app_fault> out;
   if (app.at("dead_letters") != 0) {
     out.push_back({"dead letters", "it has dead letters",
-                   "troupectl app dead-letters " + name + "; then retry or drop each",
+                   "troupectl app dead-letters " + name + "; then retry or drop them",
                    app.at("dead_letters").dump()});
+    // This count never falls, so it is a fault only until the remaining letters are resolved.
+    if (app.value("dead_letters_dropped", nlohmann::json(0)) != 0) {
+      out.push_back({"dead letters", "dead letters were lost for lack of space",
+                     "fix their cause, then make room: troupectl app retry|drop " + name + " --all",
+                     app.at("dead_letters_dropped").dump() + " since the app was created"});
+    }
   }
+  check_pauses(app, name, out);
+  check_effects(app, name, out);
   check_channels(app, out);
   if (app.value("clocks", "") == "disagreeing") {
     out.push_back({"clock", "the two known clocks of its voters differ by over 2 s",

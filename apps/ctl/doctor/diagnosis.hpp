@@ -36,7 +36,8 @@ struct examined_node {  // NOLINT(bugprone-exception-escape): JSON's destructor 
   std::vector<rejection> rejections;
   std::map<std::string, std::string> settings;      ///< that must match on all nodes, by flag name
   std::map<std::string, std::string> fingerprints;  ///< of the secret ones
-  /// Of GET /admin/v1/apps, with `oldest_effect_ms` added if there are effects.
+  /// Of GET /admin/v1/apps, with `oldest_effect_ms` added if there are effects, and the `actor`
+  /// with the longest pause for each reason in `paused`.
   nlohmann::json apps = nlohmann::json::array();
   nlohmann::json unknown = nlohmann::json::array();  ///< replicas that the directory does not know
 

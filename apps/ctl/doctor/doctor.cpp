@@ -147,12 +147,22 @@ void read_apps(const session& s, const std::string& endpoint, examined_node& int
                examination& seen) {
   into.apps = json_at(s, endpoint, "/admin/v1/apps", seen).value("apps", json::array());
   for (auto& app : into.apps) {
-    if (app.at("effects") == 0 || !app.at("problem").is_null()) continue;
-    // An app's name needs no percent-encoding.
-    const auto target =
-        "/admin/v1/apps/" + cell(app.at("name")) + "/effects?limit=1&consistency=local";
-    const auto oldest = json_at(s, endpoint, target.c_str(), seen).value("items", json::array());
+    if (!app.at("problem").is_null()) continue;
+    const auto first_of = [&](const std::string& list) {
+      // An app's name needs no percent-encoding.
+      const auto target =
+          "/admin/v1/apps/" + cell(app.at("name")) + '/' + list + "?limit=1&consistency=local";
+      return json_at(s, endpoint, target.c_str(), seen).value("items", json::array());
+    };
+    const auto oldest = app.at("effects") == 0 ? json::array() : first_of("effects");
     if (!oldest.empty()) app["oldest_effect_ms"] = oldest.front().at("time_ms");
+    const auto paused = app.value("paused", json::object());
+    if (std::any_of(paused.begin(), paused.end(),
+                    [](const json& pause) { return pause.at("count") != 0; })) {
+      for (const auto& item : first_of("paused")) {
+        app["paused"][cell(item.at("pause").at("reason"))]["actor"] = item.at("actor");
+      }
+    }
   }
 }
 

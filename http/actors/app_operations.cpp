@@ -1,0 +1,223 @@
+#include "http/actors/app_operations.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <limits>
+#include <set>
+
+#include "http/actors/across_shards.hpp"
+#include "http/wire/on_strand.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+using parameter_names = std::vector<std::string_view>;
+
+/// These routes destroy work, so a parameter that would be ignored is an error.
+or_refusal<query_string> read_only_these(const request& r, const parameter_names& known) {
+  constexpr std::array<std::string_view, 5> of_any_route{"timeout_ms", "accessToken",
+                                                         "Authorization", "username", "password"};
+  auto query = read_query(r, propose_options{}.timeout);
+  if (!query) return query;
+  std::set<std::string_view> seen;
+  for (const auto& [name, value] : query->values.all()) {
+    if (std::ranges::count(of_any_route, name) != 0) continue;
+    if (std::ranges::count(known, name) == 0) {
+      return malformed_part(name + ": is not a parameter of this request");
+    }
+    if (value.empty()) return malformed_part(name + ": is empty");
+    if (!seen.insert(name).second) return malformed_part(name + ": is given twice");
+  }
+  if (!r.body.empty() && r.body != "{}") {
+    return malformed_part("body: must be empty; send the parameters in the query");
+  }
+  return query;
+}
+
+or_refusal<query_string> read_required(const request& r, const parameter_names& required) {
+  auto query = read_only_these(r, required);
+  if (!query) return query;
+  for (const auto name : required) {
+    if (!query->values.find(name)) return malformed_part(std::string(name) + ": is missing");
+  }
+  return query;
+}
+
+std::string text_in(const query_string& query, std::string_view name) {
+  return std::string(query.values.find(name).value_or(""));
+}
+
+or_refusal<std::uint64_t> read_work_id(const query_string& query) {
+  return read_number(query, "id", 0, std::numeric_limits<std::uint64_t>::max(), 0);
+}
+
+propose_options options_within(const exchange_ptr& call, std::chrono::milliseconds timeout) {
+  auto options = with_trace(call);
+  options.timeout = timeout;
+  return options;
+}
+
+template <class Reply, class Describe>
+completion respond_to_operation(const exchange_ptr& call, Describe describe) {
+  return on_strand(
+      call,
+      [call, describe](const troupe::response& r) {
+        call->respond(json_answer(describe(reply_in<Reply>(r))));
+      },
+      [](const error& why) { return answer_of(why); });
+}
+
+completion respond_with_count(const exchange_ptr& call) {
+  return respond_to_operation<durable::control_reply>(call, [](const durable::control_reply& done) {
+    return nlohmann::ordered_json{{"count", done.count}};
+  });
+}
+
+completion respond_with_status(const exchange_ptr& call) {
+  return respond_to_operation<durable::shard_status>(call, [](const durable::shard_status& now) {
+    return nlohmann::ordered_json{{"time_ms", now.now_ms},
+                                  {"dead_letters", now.dead_letters.count}};
+  });
+}
+
+/// Pages through the dead letters of all shards at once. A shard that fails does not stop the
+/// others. Used only on the connection's strand.
+class bulk_resolution : public std::enable_shared_from_this<bulk_resolution> {
+ public:
+  bulk_resolution(exchange_ptr call, app_ptr app, std::chrono::milliseconds timeout)
+      : call_(std::move(call)),
+        app_(std::move(app)),
+        deadline_(std::chrono::steady_clock::now() + timeout),
+        running_(app_->shard_count()) {}
+
+  void send(std::uint32_t shard, const durable::resolve_all_command& page) {
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+    if (left.count() <= 0) return fail(shard, {error_code::overloaded, "the time is up", {}});
+    app_->propose(shard, page, options_within(call_, left),
+                  [self = shared_from_this(), shard, page](const result& r) {
+                    self->call_->post([self, shard, page, r] { self->receive(shard, page, r); });
+                  });
+  }
+
+ private:
+  void receive(std::uint32_t shard, durable::resolve_all_command page, const result& r) {
+    if (!r) return fail(shard, r.error());
+    const auto done = reply_in<durable::control_reply>(*r);
+    count_ += done.count;
+    skipped_ += done.skipped;
+    if (!done.has_more) return end_shard();
+    page.from = done.next;
+    page.until = done.until;
+    send(shard, page);
+  }
+
+  void fail(std::uint32_t shard, const error& why) {
+    unfinished_.insert(shard);
+    if (failure_.code != error_code::outcome_unknown) failure_ = why;
+    end_shard();
+  }
+
+  void end_shard() {
+    if (--running_ == 0) call_->respond(summary());
+  }
+
+  [[nodiscard]] response summary() const {
+    nlohmann::ordered_json out{{"count", count_}, {"skipped", skipped_}};
+    if (unfinished_.empty()) return json_answer(out);
+    const bool is_exact = failure_.code != error_code::outcome_unknown;
+    if (count_ == 0 && is_exact) return answer_of(failure_);
+    out["unfinished_shards"] = unfinished_;
+    out["code"] = name_of(failure_.code);
+    out["message"] =
+        std::string("stopped after ") + (is_exact ? "" : "at least ") + std::to_string(count_) +
+        " dead letters, with " + std::to_string(unfinished_.size()) + " of " +
+        std::to_string(app_->shard_count()) + " shards unfinished: " + failure_.message;
+    // A client that repeated it by itself would lose the count, and retry letters a second time.
+    out["retriable"] = false;
+    return json_answer(status_of(failure_.code), out);
+  }
+
+  exchange_ptr call_;
+  app_ptr app_;
+  std::chrono::steady_clock::time_point deadline_;
+  std::uint32_t running_;  ///< shards
+  std::uint64_t count_ = 0;
+  std::uint64_t skipped_ = 0;
+  std::set<std::uint32_t> unfinished_;
+  error failure_;
+};
+
+void resolve_matching(const exchange_ptr& call, const app_ptr& app, bool retry) {
+  const auto query = read_only_these(call->request(), {"type", "key", "name", "reason", "all"});
+  if (!query) return call->respond(query.error());
+  const durable::dead_letter_filter filter{{text_in(*query, "type"), text_in(*query, "key")},
+                                           text_in(*query, "name"),
+                                           text_in(*query, "reason")};
+  const bool has_filter =
+      filter.actor != durable::actor_address{} || !filter.name.empty() || !filter.reason.empty();
+  if (text_in(*query, "all") != (has_filter ? "" : "true")) {
+    return call->respond(
+        invalid_argument("give either id, or a filter (type, key, name, reason), or all=true"));
+  }
+  const auto bulk = std::make_shared<bulk_resolution>(call, app, query->timeout);
+  for (std::uint32_t shard = 0; shard < app->shard_count(); ++shard) {
+    bulk->send(shard, {.retry = retry, .filter = filter});
+  }
+}
+
+}  // namespace
+
+void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_action action) {
+  parameter_names required{"type", "key"};
+  if (action == durable::actor_action::cancel_timer) required.emplace_back("timer");
+  const auto query = read_required(call->request(), required);
+  if (!query) return call->respond(query.error());
+  const durable::actor_address actor{text_in(*query, "type"), text_in(*query, "key")};
+  app->propose(app->shard_of(actor),
+               durable::control_command{action, actor, text_in(*query, "timer")},
+               options_within(call, query->timeout), respond_with_count(call));
+}
+
+void resume_app(const exchange_ptr& call, const app_ptr& app) {
+  const auto query = read_required(call->request(), {});
+  if (!query) return call->respond(query.error());
+  control_all_shards(*app, {.action = durable::actor_action::resume},
+                     options_within(call, query->timeout), respond_with_count(call));
+}
+
+void cancel_effect(const exchange_ptr& call, const app_ptr& app) {
+  const auto query = read_required(call->request(), {"id"});
+  if (!query) return call->respond(query.error());
+  const auto id = read_work_id(*query);
+  if (!id) return call->respond(id.error());
+  app->propose(durable::shard_of_id(*id, app->shard_count()), durable::cancel_effect_command{*id},
+               options_within(call, query->timeout), respond_with_count(call));
+}
+
+void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool retry) {
+  const auto query = read_query(call->request(), propose_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  if (!query->values.find("id")) return resolve_matching(call, app, retry);
+  for (const std::string name : {"type", "key", "name", "reason", "all"}) {
+    if (query->values.find(name)) {
+      return call->respond(invalid_argument(name + ": cannot be combined with id"));
+    }
+  }
+  const auto id = read_work_id(*query);
+  if (!id) return call->respond(id.error());
+  app->propose(durable::shard_of_id(*id, app->shard_count()), durable::resolve_command{*id, retry},
+               options_within(call, query->timeout), respond_with_status(call));
+}
+
+void command_all_shards(const exchange_ptr& call, const app_ptr& app,
+                        const durable::shard_command& command) {
+  const auto query = read_query(call->request(), propose_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  propose_to_all_shards(*app, command, options_within(call, query->timeout),
+                        respond_with_status(call));
+}
+
+}  // namespace troupe::http

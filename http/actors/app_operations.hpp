@@ -1,0 +1,22 @@
+// app_operations: the routes that change an app for an operator: pausing, purging and deleting
+// actors, cancelling work, and resolving dead letters. Independent of permissions: all of them are
+// for administrators.
+#pragma once
+
+#include "http/actors/app_request.hpp"
+
+namespace troupe::http {
+
+// Each is a POST below /admin/v1/apps/{app}/.
+
+void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_action action);
+/// Makes every actor that a shard has paused try again.
+void resume_app(const exchange_ptr& call, const app_ptr& app);
+void cancel_effect(const exchange_ptr& call, const app_ptr& app);
+/// One by its ID, those that match a filter, or all.
+void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool retry);
+/// For a command without parameters, whose reply is a shard_status.
+void command_all_shards(const exchange_ptr& call, const app_ptr& app,
+                        const durable::shard_command& command);
+
+}  // namespace troupe::http

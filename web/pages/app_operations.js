@@ -1,0 +1,246 @@
+// An administrator's controls for stuck work, which the pages of one app and one actor share.
+import { actors, apps } from "../api.js";
+import { ask, confirm, field } from "../dialog.js";
+import { t } from "../language.js";
+import { button, bytes, date, h, long, notice, number, table, tag } from "../page.js";
+import { actorLink } from "./apps.js";
+
+/** @typedef {{app: string, type: string, key: string}} Actor */
+
+/** @type {Record<string, import("../language.js").TextKey>} */
+const REASONS = {
+  operator: "paused.operator",
+  own_sends: "paused.ownSends",
+  shard_full: "paused.shardFull",
+};
+
+/** @param {{reason: string, since_ms: number}} pause */
+const pauseOf = ({ reason, since_ms: since }) => [
+  tag("warn", reason in REASONS ? t(REASONS[reason]) : reason),
+  " ",
+  h("span", { class: "dim" }, date(since)),
+];
+
+/** @param {any} app */
+export const warningsOf = (app) => [
+  (app.overdue_effects ?? []).map((/** @type {any} */ { name, node, count }) =>
+    notice(t("app.overdueWhy", { name, node, count }), true),
+  ),
+  app.undeclared_results > 0 &&
+    notice(t("app.undeclaredWhy", { count: number(app.undeclared_results) })),
+  app.dead_letters_dropped > 0 &&
+    notice(t("app.lostWhy", { count: number(app.dead_letters_dropped) })),
+];
+
+/**
+ * A button that asks before it acts.
+ * @param {{text: string, title: string, why: string, danger?: boolean}} words
+ * @param {() => Promise<unknown>} act
+ * @param {() => void} refresh
+ */
+const confirmed = ({ text, title, why, danger = true }, act, refresh) =>
+  button(text, () => confirm(title, why, text, act, danger).then(refresh), { key: title });
+
+/**
+ * @param {Actor} actor
+ * @param {() => void} refresh
+ */
+const resumeButton = (actor, refresh) =>
+  button(t("actor.resume"), () => actors.control(actor, "resume").then(refresh), {
+    key: `resume ${actor.type}/${actor.key}`,
+  });
+
+/**
+ * @param {string} app
+ * @param {string} id
+ * @param {() => void} refresh
+ */
+const cancelEffectButton = (app, id, refresh) =>
+  confirmed(
+    {
+      text: t("effect.cancel"),
+      title: t("effect.cancelTitle", { id }),
+      why: t("effect.cancelWhy"),
+    },
+    () => apps.cancelEffect(app, id),
+    refresh,
+  );
+
+/**
+ * Nothing for work that cannot be cancelled.
+ * @param {Actor} actor
+ * @param {any} item of the actor's pending work
+ * @param {() => void} refresh
+ */
+export function cancelButton(actor, item, refresh) {
+  const name = item.timer;
+  let cancel;
+  if (item.kind === "effect" && item.id) {
+    cancel = cancelEffectButton(actor.app, String(item.id), refresh);
+  } else if (item.kind === "timer" && name) {
+    cancel = confirmed(
+      {
+        text: t("timer.cancel"),
+        title: t("timer.cancelTitle", { name }),
+        why: t("timer.cancelWhy"),
+      },
+      () => actors.cancelTimer(actor, name),
+      refresh,
+    );
+  }
+  return cancel && h("div", { class: "bar small tight" }, cancel);
+}
+
+/**
+ * @param {Actor} actor
+ * @param {any} inspected null if nothing is stored for the actor
+ * @param {() => void} refresh
+ */
+export function actorControls(actor, inspected, refresh) {
+  const name = { actor: `${actor.type}/${actor.key}` };
+  const pause = confirmed(
+    {
+      text: t("actor.pause"),
+      title: t("actor.pauseTitle", name),
+      why: t("actor.pauseWhy"),
+      danger: false,
+    },
+    () => actors.control(actor, "pause"),
+    refresh,
+  );
+  const purge = confirmed(
+    { text: t("actor.purge"), title: t("actor.purgeTitle", name), why: t("actor.purgeWhy") },
+    () => actors.control(actor, "purge"),
+    refresh,
+  );
+  const erase = confirmed(
+    { text: t("actor.delete"), title: t("actor.deleteTitle", name), why: t("actor.deleteWhy") },
+    () => actors.control(actor, "delete"),
+    refresh,
+  );
+  /** @param {string} member */
+  const count = (member) => Number(inspected?.[member] ?? 0);
+  const backlog = t("actor.backlog", {
+    count: number(count("inbox_items")),
+    inbox: bytes(count("inbox_bytes")),
+    messages: bytes(count("message_bytes")),
+    effects: bytes(count("effect_bytes")),
+  });
+  return [
+    inspected?.pause && h("p", {}, pauseOf(inspected.pause)),
+    h("p", { class: "dim" }, backlog),
+    h(
+      "div",
+      { class: "bar small" },
+      inspected?.pause?.reason !== "operator" && pause,
+      inspected?.pause && resumeButton(actor, refresh),
+      count("inbox_items") > 0 && purge,
+      inspected && erase,
+    ),
+  ];
+}
+
+/**
+ * @param {string} app
+ * @param {any[]} paused
+ * @param {() => void} refresh
+ */
+export const pausedSection = (app, paused, refresh) => [
+  h("h2", {}, t("paused")),
+  paused.some(({ pause }) => pause.reason !== "operator") &&
+    notice([
+      `${t("paused.advice")} `,
+      button(t("paused.retry"), () => apps.resume(app).then(refresh)),
+    ]),
+  table(
+    t("paused"),
+    [t("actor"), t("letter.reason"), `#${t("actor.inbox")}`, t("actions")],
+    paused.map((item) => ({
+      cells: [
+        actorLink(app, item.actor),
+        pauseOf(item.pause),
+        number(item.inbox_items),
+        h("div", { class: "bar small tight" }, resumeButton({ app, ...item.actor }, refresh)),
+      ],
+    })),
+    "",
+  ),
+];
+
+/**
+ * @param {string} app
+ * @param {any[]} effects
+ * @param {() => void} refresh
+ */
+export const effectsTable = (app, effects, refresh) =>
+  table(
+    t("effects"),
+    ["#ID", t("kind"), t("actor"), `#${t("effect.attempts")}`, t("effect.lastError"), t("actions")],
+    effects.map((item) => ({
+      cells: [
+        String(item.id ?? ""),
+        h("span", { class: "mono" }, item.name),
+        actorLink(app, item.actor),
+        [item.overdue && [tag("bad", t("effect.overdue")), " "], String(item.attempts ?? "?")],
+        long(item.last_error ?? ""),
+        item.id &&
+          h("div", { class: "bar small tight" }, cancelEffectButton(app, String(item.id), refresh)),
+      ],
+    })),
+    t("work.none"),
+  );
+
+/**
+ * @param {string} app
+ * @param {"retry" | "drop"} how
+ */
+async function resolveSeveral(app, how) {
+  const isDrop = how === "drop";
+  const done = await ask({
+    title: t(isDrop ? "letters.dropTitle" : "letters.retryTitle"),
+    action: t(isDrop ? "letter.drop" : "letter.retry"),
+    danger: isDrop,
+    body: [
+      h("p", {}, t(isDrop ? "letters.dropWhy" : "letters.retryWhy")),
+      h("div", { class: "bar" }, field(t("actor.type"), "type"), field(t("actor.key"), "key")),
+      h(
+        "div",
+        { class: "bar" },
+        field(t("letters.name"), "name"),
+        field(t("letters.reason"), "reason"),
+      ),
+      h(
+        "label",
+        { class: "check" },
+        h("input", { type: "checkbox", name: "all", value: "true" }),
+        t("letters.all"),
+      ),
+    ],
+    act: (form) => {
+      const given = [...form].map(([name, value]) => [name, String(value)]).filter(([, v]) => v);
+      if (given.length === 0 || (form.has("all") && given.length > 1)) {
+        throw new Error(t("letters.choose"));
+      }
+      return apps.resolveAll(app, how, Object.fromEntries(given));
+    },
+  });
+  if (typeof done !== "object") return;
+  const summary = notice(t(isDrop ? "letters.dropped" : "letters.retried", done));
+  summary.id = "resolved";
+  summary.setAttribute("role", "status");
+  document.getElementById(summary.id)?.remove();
+  document.querySelector("main h1")?.after(summary);
+  summary.scrollIntoView({ block: "center" });
+}
+
+/**
+ * @param {string} app
+ * @param {() => void} refresh
+ */
+export const bulkButtons = (app, refresh) =>
+  h(
+    "div",
+    { class: "bar small" },
+    button(t("letters.retry"), () => resolveSeveral(app, "retry").then(refresh)),
+    button(t("letters.drop"), () => resolveSeveral(app, "drop").then(refresh)),
+  );
