@@ -148,6 +148,7 @@ void simulated_cluster::restore_in_place(std::uint32_t shard, int leader, checkp
     auto& row = state.keys.at(row_key(row_kind::shard));
     auto record = decode_row<shard_record>(row);
     record.status.origin = origin_ + 1;
+    record.status.held_until_ms = 0;
     row = encode_fields(record);
     const auto mark = row_key(row_kind::restore);
     state.keys.erase(mark);
