@@ -21,6 +21,8 @@ NOT_TIMED = {
     r"|resume)|node drain|group move|app remove)|DELETE /admin/v1/apps/": "changes the placement",
     r"/(retry|drop|admin|clone|import|batch)$(?<!metadata/batch)|/beta|first-admin"
     r"|troupectl (app (retry|drop)|import)": "cannot be repeated on the same data",
+    r"troupectl (actor (pause|resume|purge|delete|cancel-timer)|app (paused|resume|cancel-effect))":
+        "needs an actor with waiting work",
     r"troupectl node can-stop": "timed as its route",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",

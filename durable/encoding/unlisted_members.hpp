@@ -23,7 +23,7 @@ template <class Base, class T>
 concept base_with_members =
     std::is_base_of_v<Base, T> && std::is_aggregate_v<Base> && !std::is_empty_v<Base>;
 template <class T>
-concept empty_class = (sizeof(T) > 0) && std::is_empty_v<T>;
+concept empty_class = (sizeof(T) > 0) && std::is_empty_v<T>;  // NOLINT(bugprone-sizeof-expression)
 
 /// `const&` makes a member's own converting constructor the better choice, not an ambiguous one.
 template <class T>
@@ -72,6 +72,7 @@ constexpr bool has_more_members() {
 template <class Member, class Element = std::remove_all_extents_t<Member>>
 inline constexpr std::size_t initializers_of = std::is_empty_v<Element>
                                                    ? 0
+                                                   // NOLINTNEXTLINE(bugprone-sizeof-expression)
                                                    : sizeof(Member) / sizeof(Element);
 
 template <class T>

@@ -63,8 +63,9 @@ error check_receiver(shard_write& w, const actor_address& receiver) {
   const auto to = shard_of(receiver.type, receiver.key, status.place.count);
   if (to != status.place.index) {
     const auto limit = w.limits.channel_bytes_soft;
-    if (status.outgoing.bytes <= limit || load_channel(w.batch, to).queued.bytes <= limit)
+    if (status.outgoing.bytes <= limit || load_channel(w.batch, to).queued.bytes <= limit) {
       return {};
+    }
     return over_limit("shard " + std::to_string(to), limit, "messages waiting for it");
   }
   const auto limit = w.limits.message_bytes_soft;

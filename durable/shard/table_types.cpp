@@ -168,8 +168,9 @@ void table_checks::hold_back_on_conflict() const {
 
 void table_checks::commit(shard_write& w, std::uint64_t tables_id) const {
   for (const auto& [table, used] : tables_) {
-    if (used.is_new && tables_id != 0)
+    if (used.is_new && tables_id != 0) {
       w.batch.put(table_type_key(tables_id, table), *used.type_name);
+    }
   }
 }
 

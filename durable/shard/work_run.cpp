@@ -290,8 +290,9 @@ void work_run::delete_actor(const actor_address& actor) {
   const bool exists = run.revision() != 0;
   run.commit_destruction(w_);
   mark_destroyed(w_, actor);
-  if (exists)
+  if (exists) {
     w_.summary.handlers.push_back({.actor = actor, .name = "(delete)", .has_changed = true});
+  }
 }
 
 // ---- timers ------------------------------------------------------------------------------------

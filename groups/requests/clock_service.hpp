@@ -36,6 +36,7 @@ inline node_clocks clocks_in(const result& reply) {
   if (!reply) return read;
   const auto text = reply->data.view();
   const auto* const end = text.data() + text.size();
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): `end` bounds it
   const auto* const next = std::from_chars(text.data(), end, read.wall_ms).ptr;
   if (next != end) std::from_chars(next + 1, end, read.cluster_ms);
   return read;

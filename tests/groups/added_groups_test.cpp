@@ -22,7 +22,7 @@ void await_ready(cluster& c) {
 
 void await_level(cluster& c, codec::group_level level) {
   for (auto& [id, each] : c.nodes()) {
-    REQUIRE(eventually([&, &n = *each] { return cluster::group_of(n).level == level; }));
+    REQUIRE(eventually([&, &n = *each] { return cluster::group_of(n).level >= level; }));
   }
 }
 

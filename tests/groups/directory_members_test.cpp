@@ -139,7 +139,7 @@ TEST_CASE("one directory is founded at level 2, although a node dies or joins me
 
   is_held = false;
   restart(c, 3);
-  REQUIRE(has_level(codec::group_level::third));
+  REQUIRE(has_level(codec::newest_group_level));
   if (does_die) {
     c.stop(node_id{3});
   } else {

@@ -200,7 +200,7 @@ TEST_CASE("what a handler of configurations ignores does not stand for what it a
           "[access]") {
   CHECK(configuration("dataId=d&group=g&tenant=mine&Listening-Configs=d%02g%02m%02dev%01") ==
         all{"mine g config/d"});
-  CHECK(configuration("dataId=d&group=g&namespaceId=dev") == all{"public g config/d"});
+  CHECK(configuration("dataId=d&group=g&namespaceId=dev&tenant=mine") == all{"mine g config/d"});
   CHECK(configuration("dataId=d&group=&groupName=mine&tenant=dev") == all{"dev * config/d"});
   CHECK(configuration("dataId=d&group=g&tenant=null") == all{"public g config/d"});
   CHECK(touched(touched_configurations, "/nacos/v2/cs/config",

@@ -145,8 +145,9 @@ outcome operate_actor(session& s, const actor_arguments& given, const std::strin
   const auto reply = send_for_json(s, {"POST", target, {}, {}, true});
   if (!reply) return raft::unexpected<failure>(reply.error());
   auto text = printable(done + ' ' + given.type + '/' + given.key);
-  if (reply->at("count") != 0)
+  if (reply->at("count") != 0) {
     text += "; items removed from its inbox: " + cell(reply->at("count"));
+  }
   return report(s, *reply, text);
 }
 

@@ -24,6 +24,7 @@ struct extended {
   TROUPE_RETIRED_FIELDS(credit)
 };
 struct renamed : member<0> {
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method)
   TROUPE_NAMED_FIELDS(renamed, "member", "visits", visits, "balance", credit, "cards", cards)
 };
 struct guest { int visits = 0; TROUPE_FIELDS(guest, visits) };

@@ -22,6 +22,7 @@ TEST_CASE("the leader records a row type, so that a later version cannot change 
   testing::simulation sim(clubs<member<0>>(1), {.seed = GENERATE(range(1, 11))});
   const auto chess = sim.ref<club<member<0>>>("chess");
   REQUIRE(sim.call(chess, visit{}));
+  sim.run_for(std::chrono::seconds{1});  // the driver records the fields after the commit
   sim.rolling_upgrade(clubs<member<50>>(2));
   const auto rejected = sim.call(chess, visit{});
   REQUIRE_FALSE(rejected);

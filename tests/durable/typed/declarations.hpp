@@ -7,6 +7,8 @@
 #include <array>
 #include <troupe/actor.hpp>
 
+// The mistakes are deliberate.
+// NOLINTBEGIN(*-deprecated-declarations, *-shadowing-base-method, *-unnecessary-value-param)
 namespace typed_tests::declarations {
 
 using std::int64_t;
@@ -188,3 +190,4 @@ inline troupe::app mistaken_app() {
 }
 
 }  // namespace typed_tests::declarations
+// NOLINTEND(*-deprecated-declarations, *-shadowing-base-method, *-unnecessary-value-param)
