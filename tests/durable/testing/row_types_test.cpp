@@ -9,6 +9,7 @@ namespace troupe::durable::club_test {
 TEST_CASE("tables that are first written during a rolling upgrade are equal on all replicas") {
   testing::simulation sim(clubs<member<0>>(1), {.seed = GENERATE(1, 2, 3)});
   const auto chess = sim.ref<club<member<0>>>("chess");
+  REQUIRE(sim.call(chess, visit{"first"}));  // only a program of version 1 can start the app
   for (int node = 1; node <= 3; ++node) {
     sim.upgrade(node, clubs<extended>(2));
     CHECK(sim.call(chess, visit{std::to_string(node)}).value() == 1);
