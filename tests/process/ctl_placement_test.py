@@ -159,7 +159,8 @@ class CtlPlacementTest(unittest.TestCase):
         self.assertNotIn("draining\n", cluster.ctl("placement", "show"))
 
         self.assertIn("still adds it", self.rejected("app", "remove", "bank"))
-        cluster.wait_converged()
+        # Replicas that the drain has moved must return, because node 2 is alone in its zone.
+        cluster.wait_converged(lambda shown: all(2 in group["voters"] for group in shown["groups"]))
         cluster.kill_all()
         for node in cluster.nodes:
             node.prefix.append("BANK_SHARDS=0")
