@@ -122,7 +122,7 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
     state = *std::move(converted);
   }
   json head{{"version", reply.version}, {"truncated", reply.is_truncated}};
-  head.update(describe_backlog(backlog));
+  if (reply.backlog) head.update(describe_backlog(backlog));
   auto text = with_json_member(head, "state", state);
   append_json_member(text, "pending", describe_work(active, reply.pending));
   return json_text_response(std::move(text));

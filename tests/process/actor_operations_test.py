@@ -71,7 +71,7 @@ class ActorOperationsTest(unittest.TestCase):
         self.assertIn("null\npaused: operator, since ", self.actor("show", "silent"))
         for key in askers:
             self.call(key, "ask", whom="silent")
-        wait_until(lambda: self.shown("silent")["inbox_items"] == len(askers), "all requests")
+        wait_until(lambda: self.shown("silent").get("inbox_items") == len(askers), "requests")
         self.assertIn("inbox: 6 items", self.actor("show", "silent"))
         self.assertRegex(self.doctor(), "an operator has paused actors .*worker/silent")
 
