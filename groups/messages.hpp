@@ -12,11 +12,11 @@
 #include "actors/messages.hpp"
 #include "codec/control.hpp"
 #include "codec/membership.hpp"
-#include "groups/backup/rescue.hpp"
-#include "groups/cluster/founder.hpp"
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
+#include "groups/replica_start.hpp"
 #include "groups/requests/request_gate.hpp"
+#include "groups/rescue_view.hpp"
 
 namespace troupe::groups {
 

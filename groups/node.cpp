@@ -12,6 +12,7 @@
 #include "groups/placement/shard_readiness.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/registry/group_removal.hpp"
+#include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
 
 namespace troupe {
@@ -301,6 +302,12 @@ void node::stop() {
   if (internals_->upkeep) internals_->upkeep->stop();
   internals_->stored->stop();
   internals_->stop();
+}
+
+void control_group(node& on, const std::string& group, const codec::control& wanted,
+                   std::function<void(error)> done) {
+  on.inside().backend->control(
+      group, wanted, [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
 }
 
 }  // namespace troupe

@@ -10,7 +10,7 @@
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
 #include "groups/node_internals.hpp"
-#include "groups/placement/app_table.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe {
 

@@ -17,13 +17,14 @@
 #include "groups/cluster/address_finder.hpp"
 #include "groups/cluster/cluster_keeper.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/app_table.hpp"
-#include "groups/placement/replica_keeper.hpp"
+#include "groups/directory/directory_follower.hpp"
 #include "groups/placement/node_reports.hpp"
+#include "groups/placement/replica_keeper.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
 #include "groups/requests/pauses.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe {
 
@@ -93,6 +94,7 @@ std::optional<start_failure> node::internals::start() {
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
   cluster = groups::make_cluster_directory(backend);
+  prepare_directory = groups::prepare_directory;
   apps = std::make_shared<groups::app_table>();
   backend->route_to_shards(*this);
   others = std::make_shared<groups::neighbours>(facts, links);

@@ -5,8 +5,8 @@
 #include <iterator>
 
 #include "groups/node_internals.hpp"
-#include "groups/placement/app_table.hpp"
 #include "groups/placement/replica_keeper.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe {
 namespace {

@@ -3,8 +3,8 @@
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/host/app_host.hpp"
 #include "groups/node_internals.hpp"
-#include "groups/placement/app_table.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/tables/app_table.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "groups/backup/index_margin.hpp"
+#include "groups/index_margin.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::durable {

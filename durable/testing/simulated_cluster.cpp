@@ -6,7 +6,7 @@
 #include "codec/group_name.hpp"
 #include "durable/shard/rows.hpp"
 #include "durable/testing/simulated_client.hpp"
-#include "groups/backup/index_margin.hpp"
+#include "groups/index_margin.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::durable {

@@ -10,7 +10,7 @@
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/node_internals.hpp"
-#include "groups/placement/app_table.hpp"
+#include "groups/tables/app_table.hpp"
 #include "persistence/replica_record.hpp"
 
 namespace troupe::groups {

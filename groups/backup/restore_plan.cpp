@@ -6,7 +6,7 @@
 
 #include "codec/bounded_json.hpp"
 #include "codec/unnamed_group.hpp"
-#include "groups/backup/index_margin.hpp"
+#include "groups/index_margin.hpp"
 
 namespace troupe::groups {
 

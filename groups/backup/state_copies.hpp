@@ -39,7 +39,7 @@ class state_copies {
   virtual raft::expected<state_copy_ptr, error> copy(const std::string& group) = 0;
   /// Replaces the group's state with the snapshot in `directory`, consuming its files, if this node
   /// is the only voter, has the snapshot's configuration and level, and has nothing beyond it: see
-  /// groups/backup/prepared_state.hpp. Blocks until done; a replica that has then applied the
+  /// groups/member/prepared_state.hpp. Blocks until done; a replica that has then applied the
   /// snapshot's index has the state. Errors: unknown_group, no_leader (the group is being loaded).
   virtual error replace(const std::string& group, const raft::snapshot_point& point,
                         codec::group_level level, const std::string& directory) = 0;

@@ -11,7 +11,7 @@
 #include "groups/cluster/founding_file.hpp"
 #include "groups/cluster/founding_messages.hpp"
 #include "groups/cluster/legacy_probe.hpp"
-#include "groups/placement/app_table.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 namespace {

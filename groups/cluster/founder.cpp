@@ -72,12 +72,6 @@ bool are_different_foundings(const codec::group_record& a, const codec::group_re
          !is_same_founding(*a.founded, *b.founded);
 }
 
-codec::initial_members initial_members_of(const raft::configuration& peers) {
-  codec::initial_members members;
-  for (const auto id : peers.members()) members.push_back({id, 0, peers.is_voter(id)});
-  return members;
-}
-
 founder::founder(raft::node_id self, std::uint64_t storage, codec::founding_state stored,
                  raft::group_id directory_id)
     : self_(self), storage_(storage), directory_(directory_id), state_(std::move(stored)) {

@@ -25,27 +25,11 @@
 #include <vector>
 
 #include "codec/founding.hpp"
+#include "groups/replica_start.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::groups {
-
-/// In a founding: the node's data directory has been replaced since.
-inline constexpr std::uint64_t replaced_storage = UINT64_MAX;
-
-/// What a replica without a configuration of its own starts with.
-struct replica_start {
-  /// Empty: this data directory is not an initial member, and the replica waits for a leader.
-  raft::configuration initial;
-  /// The founding does not name this data directory, so an earlier one may have held entries.
-  bool may_have_lost_all = true;
-  /// Other nodes may rely on their flags instead of this founding.
-  bool first_election_needs_all = false;
-  /// If false, vote requests of candidates with an empty log are dropped. A data directory that the
-  /// founding does not name may replace one that has voted already.
-  bool joins_first_election = false;
-  friend bool operator==(const replica_start&, const replica_start&) = default;
-};
 
 replica_start start_of(const std::optional<codec::founding>& founded, raft::node_id self,
                        std::uint64_t storage);
@@ -53,18 +37,6 @@ replica_start start_of(const std::optional<codec::founding>& founded, raft::node
 /// Whether two nodes hold replicas of different groups with one name. They must not exchange
 /// Raft messages.
 bool are_different_foundings(const codec::group_record& a, const codec::group_record& b);
-
-/// The members of a stable configuration, without storage IDs.
-codec::initial_members initial_members_of(const raft::configuration& peers);
-
-/// The anchor's applied state. Valid only once the replica has caught up since the node started.
-struct anchor_view {
-  raft::configuration peers;
-  raft::log_index index;
-  bool uses_entries = false;  ///< it is at level 2
-  bool leads = false;
-  friend bool operator==(const anchor_view&, const anchor_view&) = default;
-};
 
 struct founding_inputs {
   std::vector<raft::node_id> listed;  ///< --members; empty with --join

@@ -18,10 +18,10 @@
 #include "codec/hello.hpp"
 #include "codec/membership.hpp"
 #include "codec/raft_codec.hpp"
-#include "groups/cluster/founder.hpp"
 #include "groups/cluster/handshake.hpp"
 #include "groups/cluster/process_choice.hpp"
 #include "groups/cluster/rejection.hpp"
+#include "groups/replica_start.hpp"
 #include "persistence/copied_directory.hpp"
 #include "raft/types.hpp"
 

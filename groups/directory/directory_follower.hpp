@@ -20,9 +20,8 @@
 
 namespace troupe::groups {
 
-/// For the leader of `group`, before it changes its configuration `from` one `to` another. False if
-/// the directory has to change its voters first. The directory keeper then sees to that for as long
-/// as the leader keeps asking, and undoes it if the leader gives up.
+/// See node_parts::prepare_directory. After it returns false, the directory keeper changes the
+/// directory's voters for as long as the leader keeps asking, and undoes that if it gives up.
 [[nodiscard]] bool prepare_directory(const node_parts& node, raft::group_id group,
                                      const raft::configuration& from,
                                      const raft::configuration& to);

@@ -6,7 +6,7 @@
 #include "actors/callback.hpp"
 #include "actors/contained.hpp"
 #include "groups/directory/record_rules.hpp"
-#include "groups/placement/app_table.hpp"
+#include "groups/tables/app_table.hpp"
 #include "persistence/thread_name.hpp"
 
 namespace troupe::groups {

@@ -10,7 +10,7 @@
 #include "actors/system_clock.hpp"
 #include "codec/checksum.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/backup/prepared_state.hpp"
+#include "groups/member/prepared_state.hpp"
 #include "groups/replicas/problems.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/group_agreement.hpp"

@@ -8,7 +8,6 @@
 #include "actors/system_clock.hpp"
 #include "codec/configuration_context.hpp"
 #include "groups/cluster/next_book.hpp"
-#include "groups/directory/directory_follower.hpp"
 #include "groups/member/member.hpp"
 #include "groups/member/staged_change.hpp"
 #include "groups/replicas/problems.hpp"
@@ -107,7 +106,7 @@ void member::change(change_request&& r) {
     wanted.context = context_of(*std::move(book), step.to_vote);
   }
   const auto prepare = [this](const raft::configuration& next) {
-    return prepare_directory(node_, spec_.id, core_->peers(), next);
+    return node_.prepare_directory(node_, spec_.id, core_->peers(), next);
   };
   if (!gate_.admit(*core_, wanted, r, prepare)) return;
   const auto at = core_->propose_configuration(wanted);
@@ -147,7 +146,7 @@ void member::promote_learner(clock::time_point now) {
   const auto ready =
       raft::next_to_vote(core_->status(), to_vote_, node_.facts->core.promotion_lag_max);
   const auto prepare = [this](const raft::configuration& next) {
-    return prepare_directory(node_, spec_.id, core_->peers(), next);
+    return node_.prepare_directory(node_, spec_.id, core_->peers(), next);
   };
   if (!gate_.may_promote(*core_, ready, prepare)) return;
   // Its voice counts from here on, so all are told whose it is: whoever never met this node would

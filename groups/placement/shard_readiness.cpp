@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/app_table.hpp"
+#include "groups/tables/app_table.hpp"
 #include "placement/planner/app_plan.hpp"
 
 namespace troupe::groups {

@@ -2,15 +2,9 @@
 
 #include <utility>
 
-#include "groups/node_internals.hpp"
+#include "groups/tables/local_groups.hpp"
 
 namespace troupe {
-
-void control_group(node& on, const std::string& group, const codec::control& wanted,
-                   std::function<void(error)> done) {
-  on.inside().backend->control(
-      group, wanted, [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
-}
 
 void groups::send_control(const std::shared_ptr<group_entry>& entry, const codec::control& wanted,
                           bool may_forward, completion done) {

@@ -5,7 +5,7 @@
 #include "codec/address.hpp"
 #include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/registry/content_checker.hpp"
+#include "groups/replicas/content_checker.hpp"
 #include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {

@@ -6,11 +6,11 @@
 
 #include "actors/deadline.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/app_table.hpp"
 #include "groups/requests/level_check.hpp"
 #include "groups/requests/pauses.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -73,6 +73,12 @@ struct node_parts {
   actors::fatal_handler fatal;
   /// See group_spec::is_stand_in. Blocks.
   std::function<void(const std::string& group)> add_stand_in = [](const std::string&) {};
+  /// For the leader of `group`, before it changes its configuration `from` one `to` another. False
+  /// if the directory has to change its voters first.
+  bool (*prepare_directory)(const node_parts& node, raft::group_id group,
+                            const raft::configuration& from, const raft::configuration& to) =
+      [](const node_parts&, raft::group_id, const raft::configuration&,
+         const raft::configuration&) { return true; };
   /// Both are null in tests that run groups without a directory.
   std::shared_ptr<cluster_directory> cluster;
   std::shared_ptr<app_table> apps;

@@ -1,5 +1,5 @@
 // Background comparison of replicas' contents.
-#include "groups/registry/content_checker.hpp"
+#include "groups/replicas/content_checker.hpp"
 
 #include <atomic>
 

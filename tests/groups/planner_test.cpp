@@ -4,9 +4,9 @@
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/app_table.hpp"
 #include "groups/placement/node_reports.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/tables/app_table.hpp"
 #include "placement/format/entries.hpp"
 
 namespace planner_test {

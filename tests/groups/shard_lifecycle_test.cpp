@@ -3,8 +3,8 @@
 
 #include "cluster_fixture.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/app_table.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/tables/app_table.hpp"
 #include "persistence/replica_record.hpp"
 #include "placed_cluster.hpp"
 

@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "groups/backup/index_margin.hpp"
+#include "groups/index_margin.hpp"
 #include "persistence/memory_state.hpp"
 #include "processors/kv/store.hpp"
 #include "tests/processors/applied_group.hpp"

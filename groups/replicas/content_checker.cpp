@@ -1,4 +1,4 @@
-#include "groups/registry/content_checker.hpp"
+#include "groups/replicas/content_checker.hpp"
 
 #include <algorithm>
 #include <map>
