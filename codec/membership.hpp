@@ -41,7 +41,7 @@ struct membership_request {
   friend bool operator==(const membership_request&, const membership_request&) = default;
 };
 
-/// What a node remembers of another one; see groups/cluster/peer_table.hpp.
+/// What a node remembers of another one; see groups/peers/peer_table.hpp.
 struct known_node {
   std::string address;      ///< host:port for peers
   std::uint64_t added = 0;  ///< as in member_record

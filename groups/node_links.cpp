@@ -134,7 +134,7 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
   };
 }
 
-/// Each replica decides for itself what a rejection means: see groups/cluster/standing.hpp.
+/// Each replica decides for itself what a rejection means: see groups/peers/standing.hpp.
 void node::internals::refused_by(raft::node_id peer, const codec::hello_reply& reply) {
   const auto in_a_row = nodes_->rejected_by(peer, reply);
   const bool is_about_us = groups::reason_of(reply.code) != groups::rejection_reason::other;

@@ -19,8 +19,8 @@
 
 #include "actors/queue_table.hpp"
 #include "codec/error.hpp"
-#include "groups/cluster/rejection.hpp"
 #include "groups/cluster_view.hpp"
+#include "groups/peers/rejection.hpp"
 #include "groups/text_form.hpp"
 #include "http/access/access_services.hpp"
 #include "http/cluster/cluster_services.hpp"

@@ -48,9 +48,9 @@ class data_directory {
   [[nodiscard]] std::string state_path() const { return path_ + "/state"; }
   /// For snapshots on their way; emptied at each start.
   [[nodiscard]] std::string snapshots_path() const { return path_ + "/snapshots"; }
-  /// Where the roster of other nodes is kept; see groups/cluster/peer_table.hpp.
+  /// Where the roster of other nodes is kept; see groups/peers/peer_table.hpp.
   [[nodiscard]] std::string roster_path() const { return path_ + "/roster"; }
-  /// Where the lineage is kept that the node is known by; see groups/cluster/peer_table.hpp.
+  /// Where the lineage is kept that the node is known by; see groups/peers/peer_table.hpp.
   [[nodiscard]] std::string lineage_path() const { return path_ + "/lineage"; }
   /// See groups/cluster/founding_file.hpp.
   [[nodiscard]] std::string foundings_path() const { return path_ + "/foundings"; }

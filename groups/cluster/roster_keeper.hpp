@@ -11,8 +11,8 @@
 #include <memory>
 #include <string>
 
-#include "groups/cluster/peer_table.hpp"
 #include "groups/messages.hpp"
+#include "groups/peers/peer_table.hpp"
 
 namespace troupe::groups {
 

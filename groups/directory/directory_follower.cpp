@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "groups/cluster/next_book.hpp"
 #include "groups/directory/following_rules.hpp"
+#include "groups/peers/next_book.hpp"
 #include "groups/requests/pauses.hpp"
 #include "raft/rescue.hpp"
 

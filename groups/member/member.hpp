@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "actors/election_timer.hpp"
-#include "groups/cluster/level_agreement.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/change_gate.hpp"
 #include "groups/member/follower_lag.hpp"
 #include "groups/member/last_leader.hpp"
 #include "groups/member/leadership_story.hpp"
+#include "groups/member/level_agreement.hpp"
 #include "groups/member/log_compaction.hpp"
 #include "groups/member/membership_watch.hpp"
 #include "groups/member/pending_reads.hpp"

@@ -7,9 +7,9 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/configuration_context.hpp"
-#include "groups/cluster/next_book.hpp"
 #include "groups/member/member.hpp"
 #include "groups/member/staged_change.hpp"
+#include "groups/peers/next_book.hpp"
 #include "groups/replicas/problems.hpp"
 #include "raft/promotion.hpp"
 

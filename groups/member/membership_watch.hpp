@@ -1,11 +1,11 @@
 // membership_watch: tracks whether this node is still a member of a group that has no known leader.
-// Adds timing to the rule in groups/cluster/standing.hpp. Independent of logging and requests.
+// Adds timing to the rule in groups/peers/standing.hpp. Independent of logging and requests.
 #pragma once
 
 #include <optional>
 
-#include "groups/cluster/standing.hpp"
 #include "groups/messages.hpp"
+#include "groups/peers/standing.hpp"
 #include "groups/tables/services.hpp"
 #include "raft/core.hpp"
 

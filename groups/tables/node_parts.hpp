@@ -10,7 +10,7 @@
 #include "actors/disk_room.hpp"
 #include "actors/fatal.hpp"
 #include "actors/links/peer_links.hpp"
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
 #include "groups/tables/role_list.hpp"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/cluster/rejection.hpp"
+#include "groups/peers/rejection.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 

@@ -1,9 +1,9 @@
 // The rules by which the directory follows the ordinary groups, and who may add nodes.
 #include <catch2/catch.hpp>
 
-#include "groups/cluster/peer_table.hpp"
 #include "groups/directory/following_rules.hpp"
 #include "groups/directory/record_rules.hpp"
+#include "groups/peers/peer_table.hpp"
 #include "placement/directory/apply.hpp"
 
 namespace directory_rules_test {

@@ -1,5 +1,5 @@
 // When a leader proposes a higher feature level.
-#include "groups/cluster/level_agreement.hpp"
+#include "groups/member/level_agreement.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "groups/cluster/next_book.hpp"
+#include "groups/peers/next_book.hpp"
 
 #include <catch2/catch.hpp>
 

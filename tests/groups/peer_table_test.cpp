@@ -1,5 +1,5 @@
 // The peer table's handshakes, links and rejections; its nodes are in roster_test.cpp.
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "groups/cluster/process_choice.hpp"
+#include "groups/peers/process_choice.hpp"
 
 #include <catch2/catch.hpp>
 

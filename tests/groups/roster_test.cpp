@@ -1,6 +1,6 @@
 #include <catch2/catch.hpp>
 
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 
 namespace roster_test {
 

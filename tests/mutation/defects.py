@@ -187,8 +187,8 @@ DEFECTS = [
 ]
 
 FOUNDER = "groups/cluster/founder.cpp"
-HANDSHAKE = "groups/cluster/handshake.cpp"
-CHOICE = "groups/cluster/process_choice.cpp"
+HANDSHAKE = "groups/peers/handshake.cpp"
+CHOICE = "groups/peers/process_choice.cpp"
 
 # Only an operator's mistakes reveal these: tests/simulation/operations.
 OPERATIONS_DEFECTS = [

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "groups/cluster/handshake.hpp"
+#include "groups/peers/handshake.hpp"
 #include "tests/simulation/operations/cluster.hpp"
 
 namespace troupe::simulation::operations {

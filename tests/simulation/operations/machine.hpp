@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "groups/cluster/founder.hpp"
-#include "groups/cluster/process_choice.hpp"
+#include "groups/peers/process_choice.hpp"
 #include "raft/core.hpp"
 #include "tests/simulation/storage.hpp"
 

@@ -11,7 +11,7 @@
 #include "codec/group_level.hpp"
 #include "codec/lineage.hpp"
 #include "codec/membership.hpp"
-#include "groups/cluster/rejection.hpp"
+#include "groups/peers/rejection.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::groups {

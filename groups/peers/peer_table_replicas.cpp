@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 
 namespace troupe::groups {
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 
-#include "groups/cluster/rejection.hpp"
+#include "groups/peers/rejection.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 

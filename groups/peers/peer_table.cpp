@@ -1,4 +1,4 @@
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 
 #include <algorithm>
 #include <utility>

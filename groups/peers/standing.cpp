@@ -1,4 +1,4 @@
-#include "groups/cluster/standing.hpp"
+#include "groups/peers/standing.hpp"
 
 #include "raft/quorum.hpp"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "codec/membership.hpp"
-#include "groups/cluster/peer_table.hpp"
+#include "groups/peers/peer_table.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 

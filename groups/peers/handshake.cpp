@@ -1,4 +1,4 @@
-#include "groups/cluster/handshake.hpp"
+#include "groups/peers/handshake.hpp"
 
 #include <algorithm>
 #include <utility>
