@@ -1,8 +1,7 @@
 # Each unit compiles in about ten seconds, which keeps rebuilds short.
 troupe_unit(messages messages tables/*)
 troupe_unit(cluster_keeper cluster/cluster_keeper cluster/anchor_watch)
-troupe_unit(backup COLD backup/*)
-troupe_unit(node node node_hand_over backup/rescue backup/state_copies)
+troupe_unit(node node node_hand_over)
 troupe_unit(node_internals node_internals node_links node_shards node_storage)
 troupe_unit(group_actor member/group_actor)
 troupe_unit(member member/member member/member_snapshots)

@@ -70,7 +70,7 @@ struct snapshot_request {
   std::shared_ptr<std::function<void(const error&)>> done;
 };
 
-/// See groups/backup/rescue.hpp. The member fills `view` before it answers.
+/// See backup/rescue.hpp. The member fills `view` before it answers.
 struct rescue_request {
   std::string plan;
   std::shared_ptr<rescue_view> view;

@@ -79,8 +79,9 @@ troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
 troupe_tests(placement COUNTS_MUCH DEPENDS troupe::placement)
 troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
+troupe_tests(backup DEPENDS troupe::backup RocksDB::rocksdb-shared)
 troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
-             DEPENDS troupe::groups RocksDB::rocksdb-shared)
+             DEPENDS troupe::backup RocksDB::rocksdb-shared)
 troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_socket_headers}
                   DEPENDS Catch2::Catch2 CAF::core Boost::headers
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)

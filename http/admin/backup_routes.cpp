@@ -3,12 +3,12 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "durable/backup/shard_marks.hpp"
-#include "groups/backup/backup_exports.hpp"
-#include "groups/backup/cluster_rescue.hpp"
-#include "groups/backup/lazy_work.hpp"
-#include "groups/backup/placed_restore.hpp"
-#include "groups/backup/restorer.hpp"
+#include "backup/backup_exports.hpp"
+#include "backup/cluster_rescue.hpp"
+#include "backup/lazy_work.hpp"
+#include "backup/placed_restore.hpp"
+#include "backup/restorer.hpp"
+#include "backup/shard_marks.hpp"
 #include "groups/node.hpp"
 #include "http/admin/control_routes.hpp"
 #include "http/admin/rescue_routes.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "groups/backup/lazy_work.hpp"
+#include "backup/lazy_work.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/router.hpp"
 

@@ -1,6 +1,6 @@
 #include "http/admin/rescue_routes.hpp"
 
-#include "groups/backup/cluster_rescue.hpp"
+#include "backup/cluster_rescue.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"

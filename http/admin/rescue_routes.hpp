@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "groups/backup/rescue.hpp"
+#include "backup/rescue.hpp"
 #include "http/wire/router.hpp"
 
 namespace troupe::groups {

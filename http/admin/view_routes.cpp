@@ -1,6 +1,6 @@
 #include "http/admin/view_routes.hpp"
 
-#include "durable/backup/app_views.hpp"
+#include "backup/app_views.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/node_internals.hpp"
 #include "http/admin/blocking_route.hpp"

@@ -6,7 +6,7 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "groups/backup/rescue.hpp"
+#include "backup/rescue.hpp"
 #include "groups/session.hpp"
 #include "placed_cluster.hpp"
 

@@ -1,5 +1,5 @@
 // troupectl restore: restores a backup into a new cluster. The receiving node finishes on its own
-// after the upload (groups/backup/restorer.hpp). docs/how-to/restore.md.
+// after the upload (backup/restorer.hpp). docs/how-to/restore.md.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 // The export of a pinned shard, and how long a view lives.
-#include "durable/backup/shard_views.hpp"
+#include "backup/shard_views.hpp"
 
 #include <catch2/catch.hpp>
 #include <future>

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "groups/backup/node_calls.hpp"
-#include "groups/backup/restorer.hpp"
+#include "backup/node_calls.hpp"
+#include "backup/restorer.hpp"
 
 namespace troupe::groups {
 

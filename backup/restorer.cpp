@@ -1,4 +1,4 @@
-#include "groups/backup/restorer.hpp"
+#include "backup/restorer.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "actors/logging.hpp"
-#include "groups/backup/awaited.hpp"
-#include "groups/backup/cluster_survey.hpp"
-#include "groups/backup/placed_restore.hpp"
-#include "groups/backup/restore_marks.hpp"
+#include "backup/awaited.hpp"
+#include "backup/cluster_survey.hpp"
+#include "backup/placed_restore.hpp"
+#include "backup/restore_marks.hpp"
 #include "groups/node.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"

@@ -1,4 +1,4 @@
-#include "groups/backup/state_copies.hpp"
+#include "backup/state_copies.hpp"
 
 #include <atomic>
 #include <filesystem>

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/backup/awaited.hpp"
+#include "backup/awaited.hpp"
 #include "raft/types.hpp"
 #include "troupe/group.hpp"
 

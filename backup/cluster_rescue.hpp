@@ -7,9 +7,9 @@
 #include <memory>
 #include <string>
 
-#include "groups/backup/node_calls.hpp"
-#include "groups/backup/rescue.hpp"
-#include "groups/backup/rescue_plan.hpp"
+#include "backup/node_calls.hpp"
+#include "backup/rescue.hpp"
+#include "backup/rescue_plan.hpp"
 
 namespace troupe::groups {
 

@@ -1,4 +1,4 @@
-#include "durable/backup/app_views.hpp"
+#include "backup/app_views.hpp"
 
 #include <algorithm>
 #include <map>

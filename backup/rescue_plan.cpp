@@ -1,4 +1,4 @@
-#include "groups/backup/rescue_plan.hpp"
+#include "backup/rescue_plan.hpp"
 
 #include <algorithm>
 #include <utility>

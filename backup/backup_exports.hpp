@@ -13,7 +13,7 @@
 #include <string>
 
 #include "actors/blocking_work.hpp"
-#include "groups/backup/state_copies.hpp"
+#include "backup/state_copies.hpp"
 
 namespace troupe::groups {
 

@@ -1,9 +1,9 @@
-#include "durable/backup/shard_marks.hpp"
+#include "backup/shard_marks.hpp"
 
 #include <algorithm>
 
+#include "backup/awaited.hpp"
 #include "durable/protocol.hpp"
-#include "groups/backup/awaited.hpp"
 #include "groups/node.hpp"
 
 namespace troupe::durable {

@@ -1,4 +1,4 @@
-#include "groups/backup/rescue.hpp"
+#include "backup/rescue.hpp"
 
 #include <memory>
 #include <utility>

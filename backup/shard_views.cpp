@@ -1,12 +1,12 @@
-#include "durable/backup/shard_views.hpp"
+#include "backup/shard_views.hpp"
 
 #include <algorithm>
 #include <stdexcept>
 #include <utility>
 
+#include "backup/backup_exports.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/restore_mark.hpp"
-#include "groups/backup/backup_exports.hpp"
 #include "persistence/database/cluster_records.hpp"
 
 namespace troupe::durable {

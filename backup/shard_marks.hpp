@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "groups/backup/restore_marks.hpp"
+#include "backup/restore_marks.hpp"
 
 namespace troupe {
 class node;

@@ -1,4 +1,4 @@
-#include "groups/backup/cluster_rescue.hpp"
+#include "backup/cluster_rescue.hpp"
 
 #include <algorithm>
 #include <map>

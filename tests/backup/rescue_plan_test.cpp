@@ -1,5 +1,5 @@
 // What a rescue makes of the directory and the surviving replicas.
-#include "groups/backup/rescue_plan.hpp"
+#include "backup/rescue_plan.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "groups/backup/restore_plan.hpp"
+#include "backup/restore_plan.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

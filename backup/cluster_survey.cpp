@@ -1,8 +1,8 @@
-#include "groups/backup/cluster_survey.hpp"
+#include "backup/cluster_survey.hpp"
 
 #include <algorithm>
 
-#include "groups/backup/awaited.hpp"
+#include "backup/awaited.hpp"
 #include "groups/node_internals.hpp"
 #include "groups/requests/clock_service.hpp"
 

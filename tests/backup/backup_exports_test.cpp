@@ -1,4 +1,4 @@
-#include "groups/backup/backup_exports.hpp"
+#include "backup/backup_exports.hpp"
 
 #include <catch2/catch.hpp>
 #include <future>

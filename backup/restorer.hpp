@@ -1,6 +1,6 @@
 // restorer: receives a backup and replaces its groups' data with it. Once the whole backup is on
 // this node's disk and verified, the restore runs to completion by itself, even across restarts.
-// Independent of HTTP; groups/backup/restore_plan.hpp has the steps.
+// Independent of HTTP; backup/restore_plan.hpp has the steps.
 //
 // Thread-safe. One backup at a time. The steps run on the restorer's own thread.
 #pragma once
@@ -18,9 +18,9 @@
 #include <thread>
 #include <vector>
 
+#include "backup/restore_plan.hpp"
+#include "backup/state_copies.hpp"
 #include "codec/backup_format.hpp"
-#include "groups/backup/restore_plan.hpp"
-#include "groups/backup/state_copies.hpp"
 #include "persistence/open_file.hpp"
 
 namespace troupe::groups {

@@ -1,5 +1,5 @@
 // shard_views: the states of this node's shards that a backup has pinned, and their export in the
-// parts of groups/backup/backup_exports.hpp. Independent of other nodes, and of holds.
+// parts of backup/backup_exports.hpp. Independent of other nodes, and of holds.
 //
 // Thread-safe. Bound: `views_max` views, each dropped when it has not been used for `idle_timeout`.
 #pragma once

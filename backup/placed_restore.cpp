@@ -1,4 +1,4 @@
-#include "groups/backup/placed_restore.hpp"
+#include "backup/placed_restore.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "groups/backup/backup_exports.hpp"
+#include "backup/backup_exports.hpp"
 
 #include <atomic>
 #include <optional>

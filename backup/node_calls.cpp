@@ -1,11 +1,11 @@
-#include "groups/backup/node_calls.hpp"
+#include "backup/node_calls.hpp"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "backup/lazy_work.hpp"
 #include "codec/bounded_json.hpp"
-#include "groups/backup/lazy_work.hpp"
 #include "groups/node_internals.hpp"
 
 namespace troupe::groups {

@@ -1,5 +1,5 @@
 // The steps of a restore, derived from the groups' status.
-#include "groups/backup/restore_plan.hpp"
+#include "backup/restore_plan.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "durable/backup/shard_views.hpp"
-#include "groups/backup/node_calls.hpp"
+#include "backup/node_calls.hpp"
+#include "backup/shard_views.hpp"
 
 namespace troupe::durable {
 
