@@ -9,8 +9,8 @@
 #include "codec/group_name.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/replicas/problems.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::durable {
 namespace {

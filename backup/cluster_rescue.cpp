@@ -9,8 +9,8 @@
 
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
 #include "persistence/replica_record.hpp"
 
 namespace troupe::groups {

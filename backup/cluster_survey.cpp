@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "backup/awaited.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/requests/clock_service.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::groups {
 

@@ -6,7 +6,7 @@
 
 #include "backup/lazy_work.hpp"
 #include "codec/bounded_json.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {

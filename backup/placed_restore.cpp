@@ -6,7 +6,7 @@
 
 #include "codec/checksum.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe {
 

@@ -13,7 +13,7 @@
 #include "backup/cluster_survey.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/restore_marks.hpp"
-#include "groups/node.hpp"
+#include "node/node.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"

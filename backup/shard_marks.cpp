@@ -4,7 +4,7 @@
 
 #include "backup/awaited.hpp"
 #include "durable/protocol.hpp"
-#include "groups/node.hpp"
+#include "node/node.hpp"
 
 namespace troupe::durable {
 namespace {

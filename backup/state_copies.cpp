@@ -7,7 +7,7 @@
 #include "actors/logging.hpp"
 #include "codec/unnamed_group.hpp"
 #include "groups/member/prepared_state.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 
 namespace troupe {

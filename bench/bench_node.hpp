@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "groups/node.hpp"
+#include "node/node.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::bench {

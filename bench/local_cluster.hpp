@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/node.hpp"
+#include "node/node.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::bench {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "groups/node.hpp"
 #include "http/server.hpp"
+#include "node/node.hpp"
 #include "processors/configuration.hpp"
 #include "server/options_table.hpp"
 #include "troupe/module.hpp"

@@ -9,7 +9,7 @@
 
 #include "actors/logging.hpp"
 #include "durable/host/hosted_app.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::apps {
 namespace {

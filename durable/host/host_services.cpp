@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::durable {
 

@@ -2,9 +2,9 @@
 
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/host/app_host.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
 #include "troupe/app.hpp"
 
 namespace troupe {

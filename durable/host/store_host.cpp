@@ -6,8 +6,8 @@
 #include "durable/host/hosted_store.hpp"
 #include "durable/host/screening.hpp"
 #include "durable/host/shard_host.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::durable {
 namespace {

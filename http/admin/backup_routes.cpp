@@ -9,13 +9,13 @@
 #include "backup/placed_restore.hpp"
 #include "backup/restorer.hpp"
 #include "backup/shard_marks.hpp"
-#include "groups/node.hpp"
 #include "http/admin/control_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
 #include "http/admin/view_routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
+#include "node/node.hpp"
 
 namespace troupe::http {
 

@@ -2,10 +2,10 @@
 
 #include "backup/app_views.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/node_internals.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/text_forms.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::http {
 namespace {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "actors/tls/settings.hpp"
-#include "groups/requests/node_poll.hpp"
 #include "http/cluster/server_directory.hpp"
+#include "node/node_poll.hpp"
 
 namespace troupe::http {
 

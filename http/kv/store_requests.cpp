@@ -5,9 +5,9 @@
 #include <stdexcept>
 
 #include "durable/host/hosted_store.hpp"
-#include "groups/node.hpp"
 #include "http/actors/event_feed.hpp"
 #include "http/kv/transaction_json.hpp"
+#include "node/node.hpp"
 #include "processors/key_value.hpp"
 
 namespace troupe::http {

@@ -22,7 +22,7 @@ struct placement_source {
   /// The peer addresses of all nodes.
   std::function<std::map<raft::node_id, std::string>()> addresses;
 
-  /// See groups/directory/node_membership.hpp. remove_node ignores the address.
+  /// See node/node_membership.hpp. remove_node ignores the address.
   using node_change =
       std::function<void(raft::node_id, std::string address, std::function<void(error)> done)>;
   node_change add_node;

@@ -6,11 +6,11 @@
 #include <memory>
 #include <string>
 
-#include "groups/node.hpp"
 #include "nacos/grpc/requests/nacos_clients.hpp"
 #include "nacos/grpc/server.hpp"
 #include "nacos/module/settings.hpp"
 #include "nacos/naming/periodic.hpp"
+#include "node/node.hpp"
 #include "server/options.hpp"
 
 namespace troupe::apps {

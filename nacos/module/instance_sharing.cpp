@@ -6,9 +6,9 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
-#include "groups/node_internals.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 #include "nacos/operations/naming_services.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::apps {
 

@@ -6,10 +6,10 @@
 #include <memory>
 
 #include "actors/blocking_work.hpp"
-#include "groups/node.hpp"
 #include "nacos/naming/copies/copies_file.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "nacos/operations/naming_services.hpp"
+#include "node/node.hpp"
 
 namespace troupe::apps {
 

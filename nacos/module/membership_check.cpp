@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "groups/node_internals.hpp"
 #include "nacos/state/persistent_instances.hpp"
+#include "node/node_internals.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::apps {

@@ -5,8 +5,8 @@
 #include <chrono>
 #include <memory>
 
-#include "groups/node.hpp"
 #include "nacos/operations/naming_services.hpp"
+#include "node/node.hpp"
 
 namespace troupe::apps {
 

@@ -8,7 +8,6 @@
 
 #include "actors/blocking_work.hpp"
 #include "actors/system_clock.hpp"
-#include "groups/node_internals.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "nacos/naming/health_entry.hpp"
 #include "nacos/naming/probes/socket_prober.hpp"
@@ -16,6 +15,7 @@
 #include "nacos/naming/sweeper.hpp"
 #include "nacos/operations/naming_requests.hpp"
 #include "nacos/state/persistent_instances.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::apps {
 

@@ -8,11 +8,11 @@
 #include <memory>
 #include <string>
 
-#include "groups/node.hpp"
 #include "nacos/naming/health_checker.hpp"
 #include "nacos/naming/periodic.hpp"
 #include "nacos/naming/push/push.hpp"
 #include "nacos/operations/naming_services.hpp"
+#include "node/node.hpp"
 
 namespace troupe::apps {
 

@@ -15,8 +15,8 @@
 #include <string>
 #include <thread>
 
-#include "groups/node.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node.hpp"
+#include "node/node_internals.hpp"
 #include "tests/actors/result_text.hpp"
 
 namespace troupe::testing {

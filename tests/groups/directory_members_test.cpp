@@ -1,7 +1,7 @@
 // How the directory starts, and how nodes join and leave it, on real nodes.
 #include "groups/cluster/founding_file.hpp"
 #include "groups/directory/directory_keeper.hpp"
-#include "groups/directory/node_membership.hpp"
+#include "node/node_membership.hpp"
 #include "placed_cluster.hpp"
 
 namespace directory_members_test {

@@ -1,5 +1,5 @@
 // The leader balancer: which groups it takes over, how many at a time, and when it rests.
-#include "groups/registry/leader_balancer.hpp"
+#include "node/registry/leader_balancer.hpp"
 
 #include <map>
 #include <numeric>

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "groups/client.hpp"
-#include "groups/node.hpp"
+#include "node/node.hpp"
 
 namespace troupe::released_options_test {
 

@@ -1,5 +1,5 @@
 // Which stored groups count as unregistered, and when one may be erased.
-#include "groups/registry/stored_groups.hpp"
+#include "node/registry/stored_groups.hpp"
 
 #include "codec/group_name.hpp"
 #include "tests/groups/cluster_fixture.hpp"

@@ -20,7 +20,7 @@
 #include <utility>
 
 #include "actors/apply_command.hpp"
-#include "groups/actor_processor.hpp"
+#include "node/actor_processor.hpp"
 #include "troupe/server.hpp"
 
 namespace {

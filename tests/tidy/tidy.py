@@ -11,11 +11,11 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "durable", "backup", "processors",
+ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "node", "durable", "backup", "processors",
          "http", "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
-          "client": "groups", "node": "groups", "test_replica": "groups", "caf": "groups",
+          "client": "groups", "node": "node", "test_replica": "groups", "caf": "node",
           "testing": "durable", "test_cluster": "durable", "simulation": "durable",
           "processes": "durable",
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",

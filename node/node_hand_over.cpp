@@ -9,8 +9,8 @@
 
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe {
 

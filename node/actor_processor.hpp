@@ -5,7 +5,7 @@
 #include <string>
 
 #include "groups/messages.hpp"
-#include "groups/node.hpp"
+#include "node/node.hpp"
 
 namespace troupe {
 

@@ -1,7 +1,7 @@
-#include "groups/actor_processor.hpp"
+#include "node/actor_processor.hpp"
 
 #include "codec/group_name.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe {
 

@@ -1,4 +1,4 @@
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 #include <spdlog/spdlog.h>
 

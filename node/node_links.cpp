@@ -5,7 +5,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "codec/cluster_name.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 #include "persistence/memory_share.hpp"
 
 namespace troupe {

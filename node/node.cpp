@@ -1,4 +1,4 @@
-#include "groups/node.hpp"
+#include "node/node.hpp"
 
 #include "actors/callback.hpp"
 #include "actors/log_output.hpp"
@@ -7,13 +7,13 @@
 #include "groups/directory/directory_gate.hpp"
 #include "groups/directory/directory_keeper.hpp"
 #include "groups/gated_processor.hpp"
-#include "groups/node_internals.hpp"
 #include "groups/placement/replica_keeper.hpp"
 #include "groups/placement/shard_readiness.hpp"
 #include "groups/processing/processor_host.hpp"
-#include "groups/registry/group_removal.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
+#include "node/node_internals.hpp"
+#include "node/registry/group_removal.hpp"
 
 namespace troupe {
 namespace {

@@ -1,4 +1,4 @@
-#include "groups/registry/stored_groups.hpp"
+#include "node/registry/stored_groups.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -13,10 +13,10 @@
 #include "actors/links/peer_link.hpp"
 #include "actors/links/peer_listener.hpp"
 #include "groups/address.hpp"
-#include "groups/node.hpp"
-#include "groups/registry/registry.hpp"
-#include "groups/registry/stored_groups.hpp"
 #include "groups/requests/inbound_service.hpp"
+#include "node/node.hpp"
+#include "node/registry/registry.hpp"
+#include "node/registry/stored_groups.hpp"
 #include "persistence/data_directory.hpp"
 
 namespace troupe {

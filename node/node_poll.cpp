@@ -1,4 +1,4 @@
-#include "groups/requests/node_poll.hpp"
+#include "node/node_poll.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::groups {

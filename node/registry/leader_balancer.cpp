@@ -1,4 +1,4 @@
-#include "groups/registry/leader_balancer.hpp"
+#include "node/registry/leader_balancer.hpp"
 
 #include <algorithm>
 #include <atomic>

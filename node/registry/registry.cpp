@@ -1,4 +1,4 @@
-#include "groups/registry/registry.hpp"
+#include "node/registry/registry.hpp"
 
 #include <algorithm>
 #include <map>
@@ -18,12 +18,12 @@
 #include "groups/member/directory_wakeups.hpp"
 #include "groups/member/group_actor.hpp"
 #include "groups/placement/planner_actor.hpp"
-#include "groups/registry/leader_balancer.hpp"
-#include "groups/registry/start_queue.hpp"
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/tables/peer_names.hpp"
+#include "node/registry/leader_balancer.hpp"
+#include "node/registry/start_queue.hpp"
 #include "persistence/durable_file.hpp"
 
 namespace troupe::groups {

@@ -4,9 +4,9 @@
 #include <future>
 #include <iterator>
 
-#include "groups/node_internals.hpp"
 #include "groups/placement/replica_keeper.hpp"
 #include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe {
 namespace {

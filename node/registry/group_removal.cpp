@@ -1,4 +1,4 @@
-#include "groups/registry/group_removal.hpp"
+#include "node/registry/group_removal.hpp"
 
 #include <algorithm>
 #include <map>

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "groups/registry/stored_groups.hpp"
 #include "groups/requests/neighbours.hpp"
+#include "node/registry/stored_groups.hpp"
 
 namespace troupe::groups {
 

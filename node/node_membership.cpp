@@ -1,4 +1,4 @@
-#include "groups/directory/node_membership.hpp"
+#include "node/node_membership.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/node_internals.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {
