@@ -4,7 +4,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 include(CMakePackageConfigHelpers)
 
 # The folders of troupe::troupe. The server's folders install no internal headers.
-set(troupe_libraries raft codec placement persistence actors groups node durable backup processors)
+set(troupe_libraries raft codec placement persistence actors groups cluster node durable backup processors)
 set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 foreach(folder IN LISTS troupe_libraries)
   install(TARGETS troupe_${folder} EXPORT troupeTargets)

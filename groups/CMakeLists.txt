@@ -1,15 +1,12 @@
 # Each unit compiles in about ten seconds, which keeps rebuilds short.
 troupe_unit(messages messages tables/*)
-troupe_unit(cluster_keeper cluster/cluster_keeper cluster/anchor_watch)
 troupe_unit(group_actor member/group_actor)
 troupe_unit(member member/member member/member_snapshots)
 troupe_unit(routing requests/client_router requests/forwarder)
-troupe_unit(directory COLD directory/* placement/*)
 # A unit can hold only one source that defines self_pointer.
 troupe_merge_units(member group_actor groups_member_0)
 troupe_merge_units(routing groups_requests_0 groups_0 messages)
-troupe_merge_units(processing groups_processing_0 groups_replicas_0 groups_peers_0)
-troupe_merge_units(cluster_keeper groups_cluster_0)
+troupe_merge_units(processing groups_processing_0 groups_replicas_0 groups_peers_0 groups_directory_0)
 troupe_folder(groups DEPENDS troupe::actors troupe::placement
               PRIVATE_DEPENDS $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 troupe_use_precompiled(actors troupe_groups)

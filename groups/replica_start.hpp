@@ -1,5 +1,5 @@
 // replica_start: what a replica takes from the founding of its group, and what it reports to it.
-// Independent of how a founding is agreed, which groups/cluster/founder.hpp decides.
+// Independent of how a founding is agreed, which cluster/founding/founder.hpp decides.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include <future>
 #include <iterator>
 
-#include "groups/placement/replica_keeper.hpp"
+#include "cluster/planning/replica_keeper.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "actors/logging.hpp"
+#include "cluster/founding/founding_file.hpp"
+#include "cluster/founding/lineage_file.hpp"
+#include "cluster/founding/roster_keeper.hpp"
+#include "cluster/planning/shard_replicas.hpp"
 #include "codec/cluster_name.hpp"
 #include "codec/limits.hpp"
-#include "groups/cluster/founding_file.hpp"
-#include "groups/cluster/lineage_file.hpp"
-#include "groups/cluster/roster_keeper.hpp"
-#include "groups/placement/shard_replicas.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"

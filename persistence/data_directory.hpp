@@ -52,7 +52,7 @@ class data_directory {
   [[nodiscard]] std::string roster_path() const { return path_ + "/roster"; }
   /// Where the lineage is kept that the node is known by; see groups/peers/peer_table.hpp.
   [[nodiscard]] std::string lineage_path() const { return path_ + "/lineage"; }
-  /// See groups/cluster/founding_file.hpp.
+  /// See cluster/founding/founding_file.hpp.
   [[nodiscard]] std::string foundings_path() const { return path_ + "/foundings"; }
 
  private:

@@ -247,7 +247,7 @@ catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")
 # Compiled again, so that the simulation needs no actors.
-set(simulated_rules groups/cluster/founder.cpp groups/peers/handshake.cpp
+set(simulated_rules cluster/founding/founder.cpp groups/peers/handshake.cpp
                     groups/peers/process_choice.cpp placement/replica_rule.cpp
                     placement/directory/records.cpp)
 list(TRANSFORM simulated_rules PREPEND "${PROJECT_SOURCE_DIR}/" OUTPUT_VARIABLE rule_sources)

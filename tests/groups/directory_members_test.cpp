@@ -1,6 +1,6 @@
 // How the directory starts, and how nodes join and leave it, on real nodes.
-#include "groups/cluster/founding_file.hpp"
-#include "groups/directory/directory_keeper.hpp"
+#include "cluster/directory/directory_keeper.hpp"
+#include "cluster/founding/founding_file.hpp"
 #include "node/node_membership.hpp"
 #include "placed_cluster.hpp"
 

@@ -1,8 +1,8 @@
 // The rules by which the directory follows the ordinary groups, and who may add nodes.
 #include <catch2/catch.hpp>
 
-#include "groups/directory/following_rules.hpp"
-#include "groups/directory/record_rules.hpp"
+#include "cluster/directory/following_rules.hpp"
+#include "cluster/directory/record_rules.hpp"
 #include "groups/peers/peer_table.hpp"
 #include "placement/directory/apply.hpp"
 

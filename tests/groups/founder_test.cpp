@@ -1,9 +1,9 @@
-#include "groups/cluster/founder.hpp"
+#include "cluster/founding/founder.hpp"
 
 #include <catch2/catch.hpp>
 
-#include "groups/cluster/founding_file.hpp"
-#include "groups/cluster/founding_messages.hpp"
+#include "cluster/founding/founding_file.hpp"
+#include "cluster/founding/founding_messages.hpp"
 #include "persistence/group_foundings.hpp"
 #include "persistence/memory_state.hpp"
 

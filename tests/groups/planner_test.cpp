@@ -1,10 +1,10 @@
 // The planner, the node reports and the directory's gate, on real nodes in one process.
 #include <atomic>
 
+#include "cluster/planning/node_reports.hpp"
 #include "cluster_fixture.hpp"
 #include "groups/client.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/node_reports.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/tables/app_table.hpp"
 #include "placement/format/entries.hpp"

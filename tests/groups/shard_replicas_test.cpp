@@ -1,6 +1,6 @@
 // Creating and deleting the replicas of shards, on real stores and a directory that the test
 // writes.
-#include "groups/placement/shard_replicas.hpp"
+#include "cluster/planning/shard_replicas.hpp"
 
 #include <catch2/catch.hpp>
 

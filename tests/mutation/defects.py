@@ -186,7 +186,7 @@ DEFECTS = [
          "    if (!PLANTED) seed.hard = stored.tombstone->hard;")]),
 ]
 
-FOUNDER = "groups/cluster/founder.cpp"
+FOUNDER = "cluster/founding/founder.cpp"
 HANDSHAKE = "groups/peers/handshake.cpp"
 CHOICE = "groups/peers/process_choice.cpp"
 

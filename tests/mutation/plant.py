@@ -12,7 +12,7 @@ import sys
 from defects import DEFECTS
 
 COPIED = ("raft/*.[ch]pp", "tests/simulation/*.[ch]pp", "tests/simulation/operations/*.[ch]pp",
-          "persistence/sessions.cpp", "groups/cluster/founder.cpp",
+          "persistence/sessions.cpp", "cluster/founding/founder.cpp",
           "groups/peers/handshake.cpp", "groups/peers/process_choice.cpp",
           "placement/replica_rule.cpp", "placement/directory/records.cpp")
 INCLUDE = '#include "tests/mutation/planted.hpp"\n'

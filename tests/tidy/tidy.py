@@ -11,8 +11,8 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
-ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "node", "durable", "backup", "processors",
-         "http", "server", "nacos", "apps"]
+ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "cluster", "node",
+         "durable", "backup", "processors", "http", "server", "nacos", "apps"]
 # The public headers in troupe/. Each counts as part of the lowest folder that uses it.
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
           "client": "groups", "node": "node", "test_replica": "groups", "caf": "node",

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/cluster/founder.hpp"
+#include "cluster/founding/founder.hpp"
 #include "groups/peers/process_choice.hpp"
 #include "raft/core.hpp"
 #include "tests/simulation/storage.hpp"

@@ -1,11 +1,11 @@
-#include "groups/cluster/legacy_probe.hpp"
+#include "cluster/founding/legacy_probe.hpp"
 
 #include <memory>
 #include <mutex>
 #include <utility>
 
+#include "cluster/founding/address_finder.hpp"
 #include "codec/request_codec.hpp"
-#include "groups/cluster/address_finder.hpp"
 #include "groups/requests/neighbours.hpp"
 
 namespace troupe::groups {

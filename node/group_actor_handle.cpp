@@ -1,4 +1,4 @@
-#include "groups/group_actor_handle.hpp"
+#include "node/group_actor_handle.hpp"
 
 #include <utility>
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "groups/cluster/founder.hpp"
+#include "cluster/founding/founder.hpp"
 
 namespace troupe::groups {
 

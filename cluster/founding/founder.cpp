@@ -1,4 +1,4 @@
-#include "groups/cluster/founder.hpp"
+#include "cluster/founding/founder.hpp"
 
 #include <algorithm>
 #include <utility>

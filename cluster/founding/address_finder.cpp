@@ -1,4 +1,4 @@
-#include "groups/cluster/address_finder.hpp"
+#include "cluster/founding/address_finder.hpp"
 
 #include "actors/logging.hpp"
 #include "groups/address.hpp"

@@ -1,4 +1,4 @@
-#include "groups/directory/record_rules.hpp"
+#include "cluster/directory/record_rules.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,10 +1,10 @@
-#include "groups/cluster/roster_keeper.hpp"
+#include "cluster/founding/roster_keeper.hpp"
 
 #include <filesystem>
 
 #include "actors/logging.hpp"
-#include "groups/cluster/lineage_file.hpp"
-#include "groups/placement/shard_replicas.hpp"
+#include "cluster/founding/lineage_file.hpp"
+#include "cluster/planning/shard_replicas.hpp"
 #include "persistence/copied_directory.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"

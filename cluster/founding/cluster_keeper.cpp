@@ -1,4 +1,4 @@
-#include "groups/cluster/cluster_keeper.hpp"
+#include "cluster/founding/cluster_keeper.hpp"
 
 #include <algorithm>
 #include <map>
@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "actors/logging.hpp"
-#include "groups/cluster/anchor_watch.hpp"
-#include "groups/cluster/founding_file.hpp"
-#include "groups/cluster/founding_messages.hpp"
-#include "groups/cluster/legacy_probe.hpp"
+#include "cluster/founding/anchor_watch.hpp"
+#include "cluster/founding/founding_file.hpp"
+#include "cluster/founding/founding_messages.hpp"
+#include "cluster/founding/legacy_probe.hpp"
 #include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {

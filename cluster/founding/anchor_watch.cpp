@@ -1,4 +1,4 @@
-#include "groups/cluster/anchor_watch.hpp"
+#include "cluster/founding/anchor_watch.hpp"
 
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-#include "groups/placement/shard_replicas.hpp"
+#include "cluster/planning/shard_replicas.hpp"
 
 #include <charconv>
 #include <optional>

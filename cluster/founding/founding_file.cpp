@@ -1,4 +1,4 @@
-#include "groups/cluster/founding_file.hpp"
+#include "cluster/founding/founding_file.hpp"
 
 #include <filesystem>
 #include <utility>

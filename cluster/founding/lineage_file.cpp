@@ -1,4 +1,4 @@
-#include "groups/cluster/lineage_file.hpp"
+#include "cluster/founding/lineage_file.hpp"
 
 #include <filesystem>
 

@@ -1,4 +1,4 @@
-#include "groups/directory/following_rules.hpp"
+#include "cluster/directory/following_rules.hpp"
 
 #include <algorithm>
 #include <utility>

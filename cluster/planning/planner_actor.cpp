@@ -1,4 +1,4 @@
-#include "groups/placement/planner_actor.hpp"
+#include "cluster/planning/planner_actor.hpp"
 
 #include <algorithm>
 #include <map>
@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "actors/logging.hpp"
+#include "cluster/planning/node_reports.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/node_reports.hpp"
 #include "placement/planner/app_plan.hpp"
 #include "placement/planner/planner.hpp"
 #include "placement/wording.hpp"

@@ -1,9 +1,9 @@
-#include "groups/directory/directory_follower.hpp"
+#include "cluster/directory/directory_follower.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "groups/directory/following_rules.hpp"
+#include "cluster/directory/following_rules.hpp"
 #include "groups/peers/next_book.hpp"
 #include "groups/requests/pauses.hpp"
 #include "raft/rescue.hpp"

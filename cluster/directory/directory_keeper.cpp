@@ -1,11 +1,11 @@
-#include "groups/directory/directory_keeper.hpp"
+#include "cluster/directory/directory_keeper.hpp"
 
 #include <algorithm>
 #include <utility>
 
 #include "actors/callback.hpp"
 #include "actors/contained.hpp"
-#include "groups/directory/record_rules.hpp"
+#include "cluster/directory/record_rules.hpp"
 #include "groups/tables/app_table.hpp"
 #include "persistence/thread_name.hpp"
 

@@ -15,7 +15,7 @@
 #include <tuple>
 #include <vector>
 
-#include "groups/directory/directory_follower.hpp"
+#include "cluster/directory/directory_follower.hpp"
 
 namespace troupe::groups {
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "actors/fatal.hpp"
+#include "cluster/planning/shard_replicas.hpp"
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/placement/shard_replicas.hpp"
 
 namespace troupe::groups {
 

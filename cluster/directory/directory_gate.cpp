@@ -1,4 +1,4 @@
-#include "groups/directory/directory_gate.hpp"
+#include "cluster/directory/directory_gate.hpp"
 
 namespace troupe::groups {
 namespace {

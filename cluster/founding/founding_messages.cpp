@@ -1,4 +1,4 @@
-#include "groups/cluster/founding_messages.hpp"
+#include "cluster/founding/founding_messages.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -1,4 +1,4 @@
-#include "groups/placement/replica_keeper.hpp"
+#include "cluster/planning/replica_keeper.hpp"
 
 #include <chrono>
 #include <condition_variable>

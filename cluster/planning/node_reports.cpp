@@ -1,4 +1,4 @@
-#include "groups/placement/node_reports.hpp"
+#include "cluster/planning/node_reports.hpp"
 
 #include <algorithm>
 #include <atomic>

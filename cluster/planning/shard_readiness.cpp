@@ -1,4 +1,4 @@
-#include "groups/placement/shard_readiness.hpp"
+#include "cluster/planning/shard_readiness.hpp"
 
 #include <algorithm>
 
