@@ -9,10 +9,11 @@ target_compile_options(troupe_sockets PRIVATE $<TARGET_PROPERTY:troupe_raft,COMP
 
 # Each unit compiles in about ten seconds, which keeps rebuilds short.
 troupe_unit(messages messages)
+troupe_unit(loop loop_actor)
 troupe_unit(log log_batcher log_reader log_writer replicator)
 troupe_unit(applying apply_command fsm_caller applying/*)
 troupe_unit(listener links/frame_connection links/listening links/peer_listener)
-troupe_merge_units(log messages)
+troupe_merge_units(log messages loop)
 troupe_merge_units(listener actors_links_0)
 troupe_folder(actors DEPENDS troupe::persistence CAF::core Boost::headers spdlog::spdlog
               PRIVATE_DEPENDS OpenSSL::SSL WITHOUT ${socket_sources})
