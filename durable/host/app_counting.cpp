@@ -2,8 +2,12 @@
 
 namespace troupe::durable {
 
-void count_commit(app_counters& counters, const commit_summary& summary) {
+void count_commit(app_counters& counters, const shard_status& before,
+                  const commit_summary& summary) {
   counters.dead_letters += summary.dead_letters_added;
+  counters.dead_letters_dropped += summary.dead_letters_dropped;
+  // A restored state brings its own number of gaps.
+  if (!summary.is_reloaded) counters.channel_gaps += summary.status.gaps - before.gaps;
   for (const auto& handled : summary.handlers) {
     auto& runs = counters.handlers[{handled.actor.type, handled.name}];
     switch (handled.how) {
@@ -51,6 +55,8 @@ void add_counters(app_counters& total, const app_counters& more) {
     (total.*delay).total_ms += (more.*delay).total_ms;
   }
   total.dead_letters += more.dead_letters;
+  total.dead_letters_dropped += more.dead_letters_dropped;
+  total.channel_gaps += more.channel_gaps;
 }
 
 }  // namespace troupe::durable

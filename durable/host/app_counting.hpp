@@ -8,7 +8,11 @@
 
 namespace troupe::durable {
 
-void count_commit(app_counters& counters, const commit_summary& summary);
+/// For the leader only. Every replica applies an entry, and does so again when it replays its log
+/// after a restart or a move, but a replica has finished replaying before it starts to lead.
+/// `before` is the status of the previous commit.
+void count_commit(app_counters& counters, const shard_status& before,
+                  const commit_summary& summary);
 void count_attempt(app_counters& counters, const effect_attempt& effect,
                    const attempt_result& outcome);
 void add_counters(app_counters& total, const app_counters& more);

@@ -37,6 +37,7 @@ std::shared_ptr<app_shard> app_host::start_shard(std::uint32_t shard, caf::actor
   std::unique_lock lock(mutex_);
   if (is_stopped_) return host;
   const auto former = slots_.at(shard).local.exchange(host);
+  if (former) former->add_counters_to(own_counters_);
   host->start(system);
   if (!clock_) watch_effects(system);
   lock.unlock();

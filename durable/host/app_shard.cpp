@@ -50,9 +50,10 @@ app_shard::screened app_shard::screen_query(raft::bytes request, const std::stri
 }
 
 void app_shard::committed(const commit_summary& summary) {
-  std::unique_lock lock(mutex_);
-  count_commit(counters_, summary);
-  lock.unlock();
+  if (const auto before = view(); before.is_leading && before.status) {
+    const std::lock_guard lock(mutex_);
+    count_commit(counters_, *before.status, summary);
+  }
   is_declared_ = summary.status.schema_version != 0;
   observe(summary.status, summary.is_reloaded);
   polls().committed(summary);

@@ -36,7 +36,7 @@ struct delay_sum {
   std::uint64_t total_ms = 0;
 };
 
-/// What this node has applied since the process started, including entries that it replayed.
+/// What this node has done as the leader of shards since the process started. Never decreases.
 struct app_counters {
   /// By actor type and handler name; commands only.
   std::map<std::pair<std::string, std::string>, run_counts> handlers{};
@@ -44,6 +44,8 @@ struct app_counters {
   delay_sum timer_delay{};
   delay_sum message_delay{};
   std::uint64_t dead_letters = 0;
+  std::uint64_t dead_letters_dropped = 0;
+  std::uint64_t channel_gaps = 0;
   /// By effect: the attempts on this node that have passed their deadline, whatever their result.
   std::map<std::string, std::uint64_t> overdue_attempts{};
 };

@@ -90,8 +90,8 @@ extension actors_extension(const app_source& apps) {
     const auto app = apps.find(path->app);
     return actor_need_of(r, *path, app ? &app->definition() : nullptr);
   };
-  added.add_metrics = [apps](const node_status&, std::vector<prometheus::MetricFamily>& all) {
-    add_app_metrics(apps.all(), all);
+  added.add_metrics = [apps](const node_status& node, std::vector<prometheus::MetricFamily>& all) {
+    add_app_metrics(apps.all(), node, all);
   };
   added.drain = [apps] {
     for (const auto& app : apps.all()) app->release_polls();

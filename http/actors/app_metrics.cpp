@@ -1,5 +1,8 @@
 #include "http/actors/app_metrics.hpp"
 
+#include <algorithm>
+#include <cmath>
+#include <limits>
 #include <map>
 #include <string>
 #include <utility>
@@ -16,9 +19,34 @@ using metrics::number;
 
 /// The shards of an app that have a replica on this node.
 struct local_app : durable::shard_report, durable::app_report {
-  explicit local_app(durable::app_report report)
-      : shard_report(local_total_of(report)), app_report(std::move(report)) {}
-  [[nodiscard]] bool is_running() const { return !is_stopped && shard_report::problem.empty(); }
+  local_app(const durable::hosted_app& app, durable::app_report report, const node_status& here)
+      : shard_report(local_total_of(report)), app_report(std::move(report)) {
+    const auto& defined = app.definition();
+    has_leaders = std::ranges::none_of(here.groups, [&defined](const group_status& g) {
+      return g.app == defined.name && (!g.available || g.core.soft.leader.is_none());
+    });
+    // Prometheus sees no increase in a counter that begins above zero, as on a new leader.
+    for (const auto& [type, actor] : defined.actors) {
+      for (const auto& [name, handler] : actor.handlers) {
+        if (!handler.is_query) counters.handlers.try_emplace({type, name});
+      }
+    }
+    for (const auto& [name, effect] : defined.effects) {
+      counters.effects.try_emplace(name);
+      counters.overdue_attempts.try_emplace(name);
+    }
+  }
+
+  /// NaN, for no series, if the node has no replica from which it could know.
+  [[nodiscard]] double flag(bool holds) const {
+    if (!holds) return 0;
+    return shards.empty() ? std::numeric_limits<double>::quiet_NaN() : 1;
+  }
+  [[nodiscard]] bool is_running() const {
+    return has_leaders && !is_stopped && shard_report::problem.empty();
+  }
+
+  bool has_leaders = false;
 };
 
 double seconds_of(std::uint64_t ms) {
@@ -30,10 +58,10 @@ double age_of(std::uint64_t sent_ms, const local_app& r) {
 }
 
 constexpr metrics::metric_of<local_app> app_table[] = {
-    {"troupe_app_running", "1 if the app is started and has no problem on this node.", gauge,
-     [](const local_app& r) { return r.is_running() ? 1.0 : 0.0; }},
+    {"troupe_app_running", "1 if this node's shards are started, have leaders and no problem.",
+     gauge, [](const local_app& r) { return r.flag(r.is_running()); }},
     {"troupe_app_clocks_agree", "1 if cluster time is the median of the voters' clocks.", gauge,
-     [](const local_app& r) { return r.clock.state == durable::clock_state::agreed ? 1.0 : 0.0; }},
+     [](const local_app& r) { return r.flag(r.clock.state == durable::clock_state::agreed); }},
     {"troupe_app_actors", "Stored actors.", gauge,
      [](const local_app& r) { return number(r.status.actors); }},
     {"troupe_app_timers", "Timers that have not fired.", gauge,
@@ -47,7 +75,7 @@ constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_undeclared_results", "Results of effects that wait for the app's schema.", gauge,
      [](const local_app& r) { return number(r.status.backlogs.undeclared_results); }},
     {"troupe_app_channel_gaps_total", "Times that messages between shards were lost or repeated.",
-     counter, [](const local_app& r) { return number(r.status.gaps); }},
+     counter, [](const local_app& r) { return number(r.counters.channel_gaps); }},
     {"troupe_app_local_shards", "Shards with a replica on this node.", gauge,
      [](const local_app& r) { return number(r.shards.size()); }},
     {"troupe_app_timers_fired_total", "Timers that fired.", counter,
@@ -61,7 +89,7 @@ constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_dead_letters_total", "Messages, timers and effects that became dead letters.",
      counter, [](const local_app& r) { return number(r.counters.dead_letters); }},
     {"troupe_app_dead_letters_dropped_total", "Dead letters dropped for lack of space.", counter,
-     [](const local_app& r) { return number(r.status.dead_letters_dropped); }},
+     [](const local_app& r) { return number(r.counters.dead_letters_dropped); }},
 };
 
 using named_reports = std::vector<std::pair<std::string, local_app>>;
@@ -134,17 +162,18 @@ void add_outcomes(metrics::MetricFamily& family, metrics::labels with,
 }  // namespace
 
 void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& apps,
-                     std::vector<metrics::MetricFamily>& all) {
+                     const node_status& node, std::vector<metrics::MetricFamily>& all) {
   if (apps.empty()) return;
   named_reports reports;
   for (const auto& app : apps) {
-    reports.emplace_back(app->definition().name, local_app(app->report()));
+    reports.emplace_back(app->definition().name, local_app(*app, app->report(), node));
   }
 
   for (const auto& row : app_table) {
     metrics::MetricFamily family{row.name, row.help, row.type, {}};
     for (const auto& [app, report] : reports) {
-      metrics::add(family, {{"app", app}}, row.read(report));
+      const auto value = row.read(report);
+      if (!std::isnan(value)) metrics::add(family, {{"app", app}}, value);
     }
     all.push_back(std::move(family));
   }
@@ -156,7 +185,7 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
   add_overdue_attempts(reports, all);
 
   metrics::MetricFamily handlers{
-      "troupe_app_handler_runs_total", "Runs of command handlers on this replica.", counter, {}};
+      "troupe_app_handler_runs_total", "Command handlers run as the leader.", counter, {}};
   metrics::MetricFamily effects{
       "troupe_app_effect_attempts_total", "Attempts of effects on this node.", counter, {}};
   for (const auto& [app, report] : reports) {

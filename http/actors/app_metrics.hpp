@@ -5,12 +5,13 @@
 #include <vector>
 
 #include "durable/host/hosted_app.hpp"
+#include "groups/cluster_view.hpp"
 #include "http/metrics/families.hpp"
 
 namespace troupe::http {
 
 /// Adds nothing if there are no apps.
 void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& apps,
-                     std::vector<metrics::MetricFamily>& all);
+                     const node_status& node, std::vector<metrics::MetricFamily>& all);
 
 }  // namespace troupe::http

@@ -54,11 +54,23 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
   out["last_gap_ms"] = time_or_null(status.last_gap_ms);
 }
 
+std::string group_of_shard(const durable::hosted_app& app, const durable::shard_report& report) {
+  return codec::shard_group_name(app.definition().name, report.shard, app.shard_count());
+}
+
+/// A follower's report may be of any age, and does not show that the shard accepts calls.
+void require_leader(const durable::hosted_app& app, const durable::shard_report& shard,
+                    std::string& problem) {
+  if (shard.is_leading || !problem.empty()) return;
+  problem = "unknown: no leader of " + group_of_shard(app, shard) + " responds";
+}
+
 nlohmann::ordered_json describe_shard(const durable::hosted_app& app,
-                                      const durable::shard_report& report) {
+                                      durable::shard_report report) {
+  require_leader(app, report, report.problem);
   nlohmann::ordered_json out;
   out["shard"] = report.shard;
-  out["group"] = codec::shard_group_name(app.definition().name, report.shard, app.shard_count());
+  out["group"] = group_of_shard(app, report);
   out["node"] = nullptr;
   if (!report.node.is_none()) out["node"] = report.node.value();
   out["leads"] = report.is_leading;
@@ -74,6 +86,7 @@ nlohmann::ordered_json describe_app(const durable::hosted_app& app,
   // The leaders do not know what is wrong with this node's replicas.
   const auto here = local_total_of(app.report());
   if (!here.problem.empty()) total.problem = here.problem;
+  for (const auto& shard : shards) require_leader(app, shard, total.problem);
   total.has_schema_conflict = total.has_schema_conflict || here.has_schema_conflict;
   total.clock.state = std::max(total.clock.state, here.clock.state);
 
