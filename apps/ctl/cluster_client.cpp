@@ -162,8 +162,12 @@ failure failure_of(const http_request& request, const http_answer& answer) {
 
 milliseconds cluster_client::patience(const http_request& request) const {
   // A read may be asked of another endpoint when one stays silent; a write may not.
-  if (is_write(request)) return timeout_;
-  return std::max(milliseconds{1}, timeout_ / static_cast<int>(endpoints_.size()));
+  return is_write(request) ? timeout_ : read_timeout();
+}
+
+milliseconds cluster_client::read_timeout() const {
+  const auto shares = static_cast<int>(std::min(given_count_, endpoints_.size()));
+  return std::max(milliseconds{1}, timeout_ / shares);
 }
 
 raft::expected<http_answer, failure> cluster_client::ask(const std::string& endpoint,

@@ -56,6 +56,7 @@ class cluster_client {
   cluster_client(std::vector<std::string> endpoints, std::chrono::milliseconds timeout,
                  std::string token = {}, actors::tls_ptr tls = {})
       : endpoints_(std::move(endpoints)),
+        given_count_(endpoints_.size()),
         timeout_(timeout),
         token_(std::move(token)),
         tls_(std::move(tls)) {}
@@ -72,6 +73,10 @@ class cluster_client {
                                                          std::chrono::milliseconds limit) const;
   [[nodiscard]] const std::vector<std::string>& endpoints() const { return endpoints_; }
   [[nodiscard]] std::chrono::milliseconds timeout() const { return timeout_; }
+  /// Each endpoint's share of the timeout, since a read moves on when one does not respond.
+  [[nodiscard]] std::chrono::milliseconds read_timeout() const;
+  /// At least as many as before. The additional ones do not shorten read_timeout().
+  void use_endpoints(std::vector<std::string> all) { endpoints_ = std::move(all); }
   void use_token(std::string token) { token_ = std::move(token); }
   /// Stops using this endpoint, unless it is the last one.
   void drop(const std::string& endpoint);
@@ -86,6 +91,7 @@ class cluster_client {
   [[nodiscard]] failure explained(failure failed) const;
 
   std::vector<std::string> endpoints_;
+  std::size_t given_count_;
   std::chrono::milliseconds timeout_;
   std::string token_;
   actors::tls_ptr tls_;
