@@ -89,12 +89,12 @@ error start_directory(node::internals& node) {
                                                              return !alive || alive->is_adding();
                                                            });
   if (node.facts->level_max < codec::group_level::third) return {};
-  node.upkeep->start();
+  node.upkeep->start(node.system());
   return node.add(
       {.name = std::string(codec::directory_group_name),
        .id = placement::directory_group,
        .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
-       .gate = groups::make_directory_gate()});
+       .gate = groups::make_directory_gate(node.cluster)});
 }
 
 std::vector<groups::group_entry_ptr> without_directory(std::vector<groups::group_entry_ptr> all) {
@@ -156,8 +156,13 @@ node::~node() {
 }
 
 raft::expected<std::unique_ptr<node>, start_failure> node::open(node_options options) {
+  return internals::open(std::move(options), nullptr);
+}
+
+raft::expected<std::unique_ptr<node>, start_failure> node::internals::open(
+    node_options options, node_simulator* simulator) {
   actors::log_as_node();
-  auto parts = std::make_shared<internals>(std::move(options));
+  auto parts = std::make_shared<internals>(std::move(options), simulator);
   if (auto failed = parts->start()) return raft::unexpected(std::move(*failed));
   parts->stored = std::make_shared<groups::stored_groups>(*parts->log, *parts->states,
                                                           parts->options.data_directory);

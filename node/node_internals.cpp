@@ -17,6 +17,7 @@
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
 #include "cluster/planning/node_reports.hpp"
+#include "cluster/planning/planner_actor.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "groups/address.hpp"
 #include "groups/directory/cluster_directory.hpp"
@@ -61,10 +62,11 @@ std::uint32_t ticks_in(std::chrono::milliseconds time, std::chrono::milliseconds
 
 }  // namespace
 
-node::internals::internals(node_options o)
+node::internals::internals(node_options o, node_simulator* simulator)
     : options(std::move(o)),
       threads(actors::threads_or_default(options.threads)),
-      io(static_cast<int>(threads)) {
+      io(static_cast<int>(threads)),
+      simulator_(simulator) {
   fatal = [this](const std::string& why) { give_up(why, exit_broken_promise); };
   make_link = [this](raft::node_id peer, const actors::ticker_actor& ticker) {
     return link_to(peer, ticker);
@@ -74,7 +76,10 @@ node::internals::internals(node_options o)
     actors::spawn_blocking(*system_, [this, group] { start_stand_in(group); });
   };
   // The registry begins after the listener and ends before it.
-  node_left = [this] { listener->review_members(); };
+  node_left = [this] {
+    if (simulator_ != nullptr) return simulator_->review_members();
+    listener->review_members();
+  };
 }
 
 node::internals::~internals() {
@@ -108,9 +113,13 @@ std::optional<start_failure> node::internals::start() {
 
   actors::register_messages(config_);
   groups::register_messages(config_);
-  actors::install_doorbell(io);
-  actors::install_client_loops(io, threads);
-  actors::run_on(config_, io, threads);
+  if (simulator_ != nullptr) {
+    simulator_->configure(config_);
+  } else {
+    actors::install_doorbell(io);
+    actors::install_client_loops(io, threads);
+    actors::run_on(config_, io, threads);
+  }
   system_ = std::make_unique<caf::actor_system>(config_);
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
@@ -119,6 +128,7 @@ std::optional<start_failure> node::internals::start() {
   if (auto failed = listen()) return failed;
   start_registry();
   start_replica_keeper();
+  groups::start_planner(planner_, *system_, *this, others);
   return std::nullopt;
 }
 
@@ -192,7 +202,12 @@ std::optional<start_failure> node::internals::check() {
   return std::nullopt;
 }
 
+void node::internals::before_waiting() {
+  if (simulator_ != nullptr) simulator_->run_actors();
+}
+
 void node::internals::start_io() {
+  if (simulator_ != nullptr) return simulator_->attach(*system_);
   work_.emplace(io.get_executor());
   for (std::size_t i = 0; i < threads; ++i) {
     io_threads_.emplace_back([this] { actors::run_handlers(io); });
@@ -262,8 +277,9 @@ error node::internals::add_to_registry(groups::group_spec spec) {
   if (!running) return {error_code::shutting_down, "the node is stopping", {}};
   error why{error_code::shutting_down, "the node is stopping", {}};
   caf::scoped_actor asking{*system_};
-  asking->request(*running, std::chrono::seconds(10), groups::add_group{spec})
-      .receive([&](const groups::added& a) { why = a.why; }, [&](const caf::error&) {});
+  auto answer = asking->request(*running, std::chrono::seconds(10), groups::add_group{spec});
+  before_waiting();
+  answer.receive([&](const groups::added& a) { why = a.why; }, [&](const caf::error&) {});
   if (why.code == error_code::ok) {
     std::lock_guard lock(guard_);
     specs.push_back(std::move(spec));
@@ -281,6 +297,7 @@ error node::internals::forget_group(raft::group_id group) {
       error{error_code::shutting_down, "the node is starting or stopping", {}});
   if (const auto to = keeper->get()) actors::send(*to, groups::forget_founding{group, done});
   done.reset();
+  before_waiting();
   auto why = outcome.get();
   if (why.code == error_code::ok) nodes_->forget(group);
   return why;
@@ -308,6 +325,7 @@ void node::internals::end_registry() {
   if (!last) return;
   caf::scoped_actor waiting{*system_};
   actors::kill(*last);
+  before_waiting();
   waiting->wait_for(*last);
 }
 
@@ -317,6 +335,7 @@ void node::internals::stop() {
     if (std::exchange(stopped_, true)) return;
   }
   if (backend) backend->stop();
+  planner_.stop_and_wait();
   if (replicas) replicas->stop();
   end_registry();
   listener.reset();
@@ -335,6 +354,7 @@ void node::internals::stop() {
   if (apps) {
     for (const auto& app : apps->all()) app->stop();
   }
+  before_waiting();
   if (system_) system_->await_all_actors_done();
   if (backend) groups::pauses::of_process().cut_short(backend.get());
   actors::stop_client_loops(io);

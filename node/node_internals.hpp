@@ -12,9 +12,11 @@
 
 #include "actors/links/peer_link.hpp"
 #include "actors/links/peer_listener.hpp"
+#include "actors/loop_actor.hpp"
 #include "groups/address.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "node/node.hpp"
+#include "node/node_simulator.hpp"
 #include "node/registry/registry.hpp"
 #include "node/registry/stored_groups.hpp"
 #include "persistence/data_directory.hpp"
@@ -31,7 +33,10 @@ class replica_keeper;
 class node::internals : public groups::registry_options,
                         public std::enable_shared_from_this<node::internals> {
  public:
-  explicit internals(node_options o);
+  /// As node::open(). `simulator` may be null, and must outlive the node.
+  static raft::expected<std::unique_ptr<node>, start_failure> open(node_options options,
+                                                                   node_simulator* simulator);
+  explicit internals(node_options o, node_simulator* simulator = nullptr);
   ~internals();
 
   /// Empty on success.
@@ -83,6 +88,8 @@ class node::internals : public groups::registry_options,
   void registry_ended();
   void end_registry();
   void start_io();
+  /// Call it before blocking until an actor has done something.
+  void before_waiting();
   void give_up(const std::string& why, int exit_code);
   void ask_to_hand_over(const std::shared_ptr<std::set<std::string>>& asked,
                         std::function<void(std::size_t)> done);
@@ -92,6 +99,7 @@ class node::internals : public groups::registry_options,
   void refused_by(raft::node_id peer, const codec::hello_reply& said);
   void let_another_lead_for(raft::node_id peer);
 
+  node_simulator* simulator_;
   std::unique_ptr<persistence::data_directory> directory_;
   std::shared_ptr<groups::peer_table> nodes_;
   persistence::copied_logs copied_;  ///< as found at the start
@@ -103,6 +111,7 @@ class node::internals : public groups::registry_options,
   std::unique_ptr<caf::actor_system> system_;
   std::optional<boost::asio::executor_work_guard<boost::asio::io_context::executor_type>> work_;
   std::vector<std::thread> io_threads_;
+  actors::loop_actor planner_{"planner", actors::loop_actor::runs::detached};
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
   std::mutex guard_;   ///< of what follows, and of the specs

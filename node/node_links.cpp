@@ -51,6 +51,10 @@ std::optional<start_failure> node::internals::listen() {
   l.client_memory = options.client_memory;
   inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, snapshotter,
                                                       others);
+  if (simulator_ != nullptr) {
+    simulator_->listen(l.identity, inbound);
+    return std::nullopt;
+  }
   listener = std::make_unique<actors::peer_listener>(io, std::move(l), inbound);
   const auto failed = listener->start();
   if (failed.empty()) return std::nullopt;
@@ -80,6 +84,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.hello.level = options.level_max;
   l.cluster_id = [nodes = nodes_] { return nodes->cluster_id(); };
   l.io = &io;
+  if (simulator_ != nullptr) l.dial = std::bind_front(&node_simulator::dial, simulator_);
   l.tls = actors::for_dialing(options.tls);
   l.line = std::make_shared<actors::direct_line>();
   links->put_line(peer, l.line);

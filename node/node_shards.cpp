@@ -87,6 +87,7 @@ void node::internals::start_replica_keeper() {
     internals& node_;
   };
   replicas = std::make_shared<groups::replica_keeper>(
+      *system_,
       groups::shard_replicas::parts{facts->self, facts->birth, log, states,
                                     std::make_shared<host>(*this)},
       cluster, fatal);
@@ -100,8 +101,9 @@ void node::internals::start_shard(groups::group_spec spec) {
   lock.unlock();
   if (!running) return;
   caf::scoped_actor asking{*system_};
-  asking->request(*running, caf::infinite, groups::add_group{std::move(spec)})
-      .receive([](const groups::added&) {}, [](const caf::error&) {});
+  auto answer = asking->request(*running, caf::infinite, groups::add_group{std::move(spec)});
+  before_waiting();
+  answer.receive([](const groups::added&) {}, [](const caf::error&) {});
 }
 
 bool node::internals::stop_shards(const std::set<raft::group_id>& ids) {
@@ -122,6 +124,7 @@ bool node::internals::stop_shards(const std::set<raft::group_id>& ids) {
         error{error_code::shutting_down, "the registry exited", {}});
     if (running) actors::send(*running, groups::stop_group{id, done});
   }
+  before_waiting();
   bool have_stopped = true;
   for (auto& outcome : outcomes) have_stopped = outcome.get() && have_stopped;
   for (const auto& spec : stopped) {

@@ -54,6 +54,7 @@ std::optional<start_failure> node::internals::open_stores() {
 
   persistence::log_store_options log_options;
   log_options.path = directory_->log_path();
+  if (simulator_ != nullptr) log_options.env = &simulator_->log_files();
   log_options.salts_segments = directory_->level() >= codec::group_level::second;
   auto opened_log = persistence::log_store::open(log_options);
   if (!opened_log) return from_status(log_options.path, opened_log.error());

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/gather.hpp"
 #include "cluster/directory/following_rules.hpp"
 #include "groups/peers/next_book.hpp"
-#include "groups/requests/pauses.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::groups {
@@ -16,7 +16,6 @@ constexpr const char* follower_part = "#directory";
 constexpr std::string_view has_followed = "d";
 constexpr std::string_view is_following = "b";
 
-constexpr std::chrono::seconds following_max{5};
 /// Election timeouts for which the directory heeds the announcement of a change.
 constexpr int announcement_timeouts = 2;
 
@@ -130,7 +129,7 @@ bool directory_follower::is_behind() const {
 }
 
 bool directory_follower::can_follow() const {
-  if (is_stopped_ || cluster_->mode() != placement::placement_mode::disabled) return false;
+  if (cluster_->mode() != placement::placement_mode::disabled) return false;
   const auto& nodes = *facts_->nodes;
   if (!nodes.founding_of(placement::directory_group).is_founded) {
     // It is about to be founded, perhaps with the members from before a change.
@@ -144,37 +143,23 @@ bool directory_follower::can_follow() const {
   return reference() && (peers.voters.empty() || raft::has_quorum_without(peers, away));
 }
 
-void directory_follower::follow(std::function<void()> done) {
-  follow_until(clock::now() + following_max, std::move(done));
-}
-
-void directory_follower::follow_until(clock::time_point deadline, std::function<void()> done) {
-  if (clock::now() >= deadline || !can_follow()) return done();
-  const auto self = shared_from_this();
-  const responded after_step = [self, deadline, done = std::move(done)](std::string_view progress) {
-    if (progress == has_followed || self->is_stopped_) return done();
-    pauses::of_process().after(self->facts_->tick, self->backend_.get(),
-                               [self, deadline, done] { self->follow_until(deadline, done); });
-  };
-  ask_all({}, after_step);
+void directory_follower::follow(std::function<void(bool)> done) const {
+  ask_all({}, [done = std::move(done)](auto progress) { done(progress == has_followed); });
 }
 
 /// `done` gets the first response that is not empty, or else an empty one.
 void directory_follower::ask_all(const std::string& request, responded done) const {
   auto peers = others_->others();
   std::erase_if(peers, [](const auto& peer) { return !peer.is_connected; });
-  struct tally {
-    responded done;
-    std::atomic<std::size_t> awaited{0};
-    std::atomic<bool> is_over{false};
-  };
-  const auto shared = std::make_shared<tally>();
-  shared->done = std::move(done);
-  shared->awaited = peers.size() + 1;
-  const auto receive = [shared](const result& r) {
-    const auto text = r ? r->data.view() : std::string_view{};
-    if (!text.empty() && !shared->is_over.exchange(true)) shared->done(text);
-    if (--shared->awaited == 0 && !shared->is_over.exchange(true)) shared->done({});
+  const actors::gather<responded> waiting(
+      [](const responded& unanswered) {
+        if (unanswered) unanswered({});
+      },
+      std::move(done));
+  const auto receive = [waiting](const result& r) {
+    if (!r || r->data.view().empty()) return;
+    const auto first = waiting.update([](responded& then) { return std::exchange(then, nullptr); });
+    if (first) first(r->data.view());
   };
   const raft::bytes payload{std::string(request)};
   for (const auto& peer : peers) {

@@ -8,7 +8,6 @@
 // Thread-safe and non-blocking; each call has at most two requests per node in flight.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -33,22 +32,20 @@ class directory_follower : public std::enable_shared_from_this<directory_followe
 
   /// Starts responding to other nodes.
   void serve();
-  /// Calls of follow() end after their current step.
-  void stop() { is_stopped_ = true; }
 
   /// Judged by this node's replicas, which may be out of date.
   [[nodiscard]] bool is_behind() const;
-  /// Calls `done`, on any thread, once the directory has followed as far as it can: at once if it
-  /// has no quorum, and after five seconds at the latest.
-  void follow(std::function<void()> done);
+  /// False with placement enabled, and while the directory has no quorum.
+  [[nodiscard]] bool can_follow() const;
+  /// Asks for one step. `done` is called on any thread: with true if the directory has followed as
+  /// far as it can.
+  void follow(std::function<void(bool has_followed)> done) const;
 
  private:
   using responded = std::function<void(std::string_view response)>;
 
-  [[nodiscard]] bool can_follow() const;
   [[nodiscard]] group_entry_ptr reference() const;
   [[nodiscard]] raft::configuration wanted_members(const raft::configuration& of_reference) const;
-  void follow_until(clock::time_point deadline, std::function<void()> done);
   void ask_all(const std::string& request, responded done) const;
   void send_wanted(completion done) const;
   void take_step(const codec::address_book& book, completion done) const;
@@ -58,7 +55,6 @@ class directory_follower : public std::enable_shared_from_this<directory_followe
   std::shared_ptr<const cluster_directory> cluster_;
   std::shared_ptr<local_backend> backend_;
   std::shared_ptr<neighbours> others_;
-  std::atomic<bool> is_stopped_{false};
 };
 
 }  // namespace troupe::groups

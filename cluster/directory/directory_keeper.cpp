@@ -4,16 +4,16 @@
 #include <utility>
 
 #include "actors/callback.hpp"
-#include "actors/contained.hpp"
+#include "actors/gather.hpp"
 #include "cluster/directory/record_rules.hpp"
 #include "groups/tables/app_table.hpp"
-#include "persistence/thread_name.hpp"
 
 namespace troupe::groups {
 namespace {
 
 constexpr std::size_t corrections_max = 256;
 constexpr std::chrono::seconds member_change_timeout{5};
+constexpr std::chrono::seconds following_max{5};
 
 node_source source_of(const placement::directory& state) {
   if (state.nodes.empty()) return node_source::unknown;
@@ -39,97 +39,105 @@ directory_keeper::~directory_keeper() {
   stop();
 }
 
-void directory_keeper::start() {
+void directory_keeper::start(caf::actor_system& system) {
   follower_->serve();
-  subscription_ = cluster_->subscribe([weak = weak_from_this()](const directory_change& change) {
-    // A change of leadership names nothing.
-    const bool is_of_groups_only =
-        !change.is_reloaded && !change.has_nodes_or_apps && !change.groups.empty();
-    if (const auto self = is_of_groups_only ? nullptr : weak.lock()) self->directory_changed();
-  });
-  thread_ = std::thread([this] { run(); });
+  subscription_ = cluster_->subscribe(
+      [inbox = inbox_, cluster = cluster_, nodes = facts_->nodes](const directory_change& change) {
+        // A change of leadership names nothing.
+        if (!change.is_reloaded && !change.has_nodes_or_apps && !change.groups.empty()) return;
+        cluster->read([&](const auto& state) { nodes->set_source(source_of(state)); });
+        inbox.post([](directory_events& events) { events.has_changes = true; });
+      });
+  loop_.start(system, [this](clock::time_point now) { return step(now); });
 }
 
 void directory_keeper::stop() {
-  follower_->stop();
-  {
-    const std::lock_guard lock(guard_);
-    is_stopping_ = true;
-  }
-  woken_.notify_all();
+  loop_.stop_and_wait();
   std::call_once(stopped_, [this] {
-    if (thread_.joinable()) thread_.join();
+    receive(inbox_.take(), {});
+    for (const auto& each : std::exchange(waiting_, {})) actors::call_back(each.done);
   });
 }
 
 void directory_keeper::change_members(const std::string& group, codec::membership_request wanted,
                                       std::function<void(error)> done) {
+  const auto follow = [follower = follower_, inbox = inbox_](const std::function<void()>& then) {
+    const auto wait = [&then](directory_events& events) { events.waiting.push_back(then); };
+    if (!follower->can_follow() || !inbox.post(wait)) then();
+  };
   const bool adds_node =
       std::ranges::any_of(wanted.changes, [](const auto& each) { return !each.address.empty(); });
-  auto change = [backend = backend_, follower = follower_, group, wanted = std::move(wanted),
+  auto change = [backend = backend_, follow, group, wanted = std::move(wanted),
                  done = std::move(done)] {
-    backend->change(group, wanted, member_change_timeout, true, [follower, done](const result& r) {
+    backend->change(group, wanted, member_change_timeout, true, [follow, done](const result& r) {
       if (!r) return actors::call_back(done, r.error());
-      follower->follow([done] { actors::call_back(done, error{}); });
+      follow([done] { actors::call_back(done, error{}); });
     });
   };
   // As long as the directory has a former member, its id stands for the old data directory.
-  if (adds_node && follower_->is_behind()) return follower_->follow(std::move(change));
+  if (adds_node && follower_->is_behind()) return follow(std::move(change));
   change();
 }
 
-void directory_keeper::directory_changed() {
-  cluster_->read([this](const auto& state) { facts_->nodes->set_source(source_of(state)); });
-  const std::lock_guard lock(guard_);
-  is_dirty_ = is_woken_ = true;
-  woken_.notify_all();
-}
-
-void directory_keeper::run() {
-  persistence::name_this_thread("directory");
-  std::unique_lock lock(guard_);
-  while (!is_stopping_) {
-    is_woken_ = false;
-    lock.unlock();
-    actors::contained("the directory keeper", [this] { look(); });
-    lock.lock();
-    woken_.wait_for(lock, facts_->tick * facts_->heartbeat_ticks,
-                    [this] { return is_stopping_ || is_woken_; });
-  }
-}
-
-void directory_keeper::look() {
+clock::time_point directory_keeper::step(clock::time_point now) {
+  receive(inbox_.take(), now);
   const auto& nodes = *facts_->nodes;
   placement::node_list unreachable;
-  for (const auto& [id, outcome] : nodes.reaches(clock::now())) {
+  for (const auto& [id, outcome] : nodes.reaches(now)) {
     if (outcome > reach::responds) unreachable.push_back(id);
   }
-  const inputs now{nodes.groups_version(), apps_->all().size(), is_adding_(), unreachable};
-  const bool has_changed = std::exchange(seen_, now) != now;
-  follow_groups(has_changed);
-  {
-    const std::lock_guard lock(guard_);
-    is_dirty_ = is_dirty_ || has_changed;
-    if (in_flight_ > 0 || clock::now() < retry_at_ || !std::exchange(is_dirty_, false)) return;
+  const inputs current{nodes.groups_version(), apps_->all().size(), is_adding_(), unreachable};
+  if (std::exchange(seen_, current) != current) {
+    is_dirty_ = true;
+    check_at_ = now;
   }
-  if (nodes.configuration_of(placement::directory_group).contains(facts_->self)) {
-    correct_records(unreachable);
+  const auto next = follow_groups(now);
+  if (is_dirty_ && in_flight_ == request::none && now >= retry_at_) {
+    if (nodes.configuration_of(placement::directory_group).contains(facts_->self)) {
+      correct_records(unreachable);
+    }
+    is_dirty_ = false;
   }
+  return std::min(next, now + (facts_->tick * facts_->heartbeat_ticks));
 }
 
-/// Covers announced changes of voters, rescues and interrupted changes.
-void directory_keeper::follow_groups(bool has_changed) {
-  if (has_changed) follow_at_ = {};
-  if (clock::now() < follow_at_ || !follower_->is_behind()) return;
-  {
-    const std::lock_guard lock(guard_);
-    if (std::exchange(is_following_, true)) return;
+void directory_keeper::receive(directory_events events, clock::time_point now) {
+  is_dirty_ = is_dirty_ || events.has_changes || events.has_succeeded.has_value();
+  if (const auto has_succeeded = events.has_succeeded) {
+    has_caught_up_ = std::exchange(in_flight_, request::none) == request::read && *has_succeeded;
+    if (!*has_succeeded) retry_at_ = now + timeout();
   }
-  follow_at_ = clock::now() + timeout();
-  follower_->follow([self = shared_from_this()] {
-    const std::lock_guard lock(self->guard_);
-    self->is_following_ = false;
+  if (const auto has_followed = events.has_followed) {
+    follow_at_ = *has_followed ? now : now + facts_->tick;
+    for (auto& each : waiting_) {
+      if (*has_followed && each.is_asked_for) each.until = now;
+    }
+  }
+  for (auto& done : events.waiting) waiting_.push_back({now + following_max, std::move(done)});
+}
+
+/// Returns when the follower's next step is due.
+clock::time_point directory_keeper::follow_groups(clock::time_point now) {
+  // Nobody waits after an announced change of voters, a rescue or an interrupted change.
+  if (waiting_.empty() && now >= check_at_ && follower_->is_behind()) {
+    check_at_ = now + timeout();
+    waiting_.push_back({now + following_max, [] {}});
+  }
+  const bool can_follow = !waiting_.empty() && follower_->can_follow();
+  std::erase_if(waiting_, [&](const waiter& each) {
+    const bool is_over = !can_follow || now >= each.until;
+    if (is_over) actors::call_back(each.done);
+    return is_over;
   });
+  if (waiting_.empty()) return actors::loop_actor::idle;
+  if (now >= follow_at_) {
+    for (auto& each : waiting_) each.is_asked_for = true;
+    follower_->follow([inbox = inbox_](bool has_followed) {
+      inbox.post([=](directory_events& events) { events.has_followed = has_followed; });
+    });
+    follow_at_ = actors::loop_actor::idle;
+  }
+  return follow_at_;
 }
 
 placement::node_description directory_keeper::describe_node() const {
@@ -169,32 +177,21 @@ void directory_keeper::correct_records(const placement::node_list& unreachable) 
     }
   });
 
-  std::unique_lock lock(guard_);
   const bool is_current = std::exchange(has_caught_up_, false);
   if (commands.empty()) return;
-  in_flight_ = is_current ? commands.size() : 1;
-  lock.unlock();
-  const auto self = shared_from_this();
-  if (!is_current) {
-    return cluster_->catch_up([self](const error& why) {
-      self->finished(why.code == error_code::ok, why.code == error_code::ok);
-    });
-  }
+  const actors::gather<bool> all(
+      [inbox = inbox_](bool has_failed) {
+        inbox.post([=](directory_events& events) { events.has_succeeded = !has_failed; });
+      },
+      false);
+  const auto note = [all](const error& why) {
+    if (why.code != error_code::ok) all.update([](bool& has_failed) { has_failed = true; });
+  };
+  in_flight_ = is_current ? request::corrections : request::read;
+  if (!is_current) return cluster_->catch_up(note);
   for (const auto& command : commands) {
-    cluster_->propose(command, term, [self](const directory_result& outcome) {
-      self->finished(outcome.why.code == error_code::ok, false);
-    });
+    cluster_->propose(command, term, [note](const directory_result& r) { note(r.why); });
   }
-}
-
-void directory_keeper::finished(bool has_succeeded, bool has_caught_up) {
-  const std::lock_guard lock(guard_);
-  if (!has_succeeded) retry_at_ = clock::now() + timeout();
-  has_caught_up_ = has_caught_up;
-  is_dirty_ = true;
-  if (--in_flight_ > 0) return;
-  is_woken_ = true;
-  woken_.notify_all();
 }
 
 }  // namespace troupe::groups

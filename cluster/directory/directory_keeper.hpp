@@ -2,24 +2,34 @@
 // leader corrects the records (record_rules.hpp), and makes the directory's members follow the
 // ordinary groups (directory_follower.hpp). Independent of placement decisions.
 //
-// Thread-safe and non-blocking. Its own thread looks for changes once per heartbeat, and has at
-// most 256 proposals in flight. After a failure it tries again an election timeout later.
+// Thread-safe; only stop() blocks. Its loop looks for changes once per heartbeat.
+//
+//   bound    256 proposals and one step of the follower in flight; one waiting callback per
+//            membership change, for five seconds at most
+//   fails    corrections are repeated an election timeout later
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
-#include <thread>
 #include <tuple>
 #include <vector>
 
+#include "actors/loop_actor.hpp"
 #include "cluster/directory/directory_follower.hpp"
 
 namespace troupe::groups {
 
-class directory_keeper : public std::enable_shared_from_this<directory_keeper> {
+struct directory_events {
+  bool has_changes = false;
+  std::optional<bool> has_succeeded;           ///< the read or the corrections that were in flight
+  std::optional<bool> has_followed;            ///< the result of the follower's step
+  std::vector<std::function<void()>> waiting;  ///< for the directory to follow
+};
+
+class directory_keeper {
  public:
   /// `is_adding` says whether the program may still add groups or apps.
   directory_keeper(const node_parts& node, std::shared_ptr<local_backend> backend,
@@ -28,7 +38,7 @@ class directory_keeper : public std::enable_shared_from_this<directory_keeper> {
   directory_keeper(const directory_keeper&) = delete;
   directory_keeper& operator=(const directory_keeper&) = delete;
 
-  void start();
+  void start(caf::actor_system& system);
   /// Idempotent.
   void stop();
 
@@ -38,17 +48,21 @@ class directory_keeper : public std::enable_shared_from_this<directory_keeper> {
                       std::function<void(error)> done);
 
  private:
-  /// All that the records depend on, apart from the directory: see look().
+  /// All that the records depend on, apart from the directory: see step().
   using inputs = std::tuple<std::uint64_t, std::size_t, bool, placement::node_list>;
 
-  void run();
-  void look();
-  void follow_groups(bool has_changed);
+  struct waiter {
+    clock::time_point until;
+    std::function<void()> done;
+    bool is_asked_for = false;  ///< a step has begun since it came
+  };
+  enum class request : std::uint8_t { none, read, corrections };
+
+  clock::time_point step(clock::time_point now);
+  void receive(directory_events events, clock::time_point now);
+  clock::time_point follow_groups(clock::time_point now);
   void correct_records(const placement::node_list& unreachable);
   [[nodiscard]] placement::node_description describe_node() const;
-  void directory_changed();
-  /// Ends one request of correct_records().
-  void finished(bool has_succeeded, bool has_caught_up);
   [[nodiscard]] std::chrono::milliseconds timeout() const {
     return facts_->tick * facts_->election_timeout_ticks;
   }
@@ -63,22 +77,19 @@ class directory_keeper : public std::enable_shared_from_this<directory_keeper> {
   std::function<bool()> is_adding_;
   std::shared_ptr<void> subscription_;
 
-  // Only the thread uses these.
+  // Only the loop uses these.
   inputs seen_;
-  clock::time_point follow_at_;
-
-  std::mutex guard_;  ///< of what follows
-  std::condition_variable woken_;
-  bool is_woken_ = false;
-  bool is_stopping_ = false;
-  bool is_following_ = false;
   bool is_dirty_ = true;        ///< the records may need a correction
   bool has_caught_up_ = false;  ///< since the last correction
-  std::size_t in_flight_ = 0;
+  request in_flight_ = request::none;
   clock::time_point retry_at_;
+  std::vector<waiter> waiting_;
+  clock::time_point check_at_;   ///< whether the directory is behind
+  clock::time_point follow_at_;  ///< never while a step is in flight
 
   std::once_flag stopped_;
-  std::thread thread_;
+  actors::loop_actor loop_{"directory", actors::loop_actor::runs::detached};
+  actors::inbox<directory_events> inbox_{loop_};
 };
 
 }  // namespace troupe::groups

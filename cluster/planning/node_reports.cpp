@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
-#include <mutex>
+#include <map>
 #include <unordered_map>
 #include <utility>
 
 #include "actors/aside.hpp"
-#include "actors/callback.hpp"
+#include "actors/gather.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/member/follower_lag.hpp"
 #include "placement/format/report_format.hpp"
@@ -33,87 +33,69 @@ struct report_sources {
   std::atomic<std::uint32_t> in_progress{0};
 };
 
-/// Gathers the replicas' statuses, and sends the report when the last reference is dropped, so that
-/// a replica that is restarting delays nothing.
-class report_builder {
- public:
-  report_builder(std::shared_ptr<report_sources> sources, completion done)
-      : sources_(std::move(sources)), done_(std::move(done)) {}
-  report_builder(const report_builder&) = delete;
-  report_builder& operator=(const report_builder&) = delete;
-  ~report_builder() {
-    --sources_->in_progress;
-    std::ranges::sort(report_.node.unfit_to_lead);
-    actors::call_back(done_, result{response{raft::bytes(encode_report(report_)), {}, {}}});
-  }
+/// Blocks.
+placement::node_report report_of_node(const report_sources& sources) {
+  placement::node_report node;
+  std::error_code failed;
+  const auto space = std::filesystem::space(sources.data_directory, failed);
+  // As `df` counts: without the blocks that are reserved for root.
+  node.disk_bytes = failed ? 0 : space.capacity - space.free + space.available;
+  node.free_bytes = failed ? 0 : space.available;
+  const auto& facts = *sources.facts;
+  node.election_priority = facts.election_priority;
+  sources.cluster->read([&](const placement::directory& state) {
+    for (const auto& [id, record] : state.nodes) node.unreachable.push_back(id);
+  });
+  std::erase_if(node.unreachable, [&](raft::node_id id) {
+    return id == facts.self || facts.nodes->is_connected(id);
+  });
+  return node;
+}
 
-  /// Blocks. Call it before add().
-  void describe_node() {
-    auto& node = report_.node;
-    std::error_code failed;
-    const auto space = std::filesystem::space(sources_->data_directory, failed);
-    // As `df` counts: without the blocks that are reserved for root.
-    node.disk_bytes = failed ? 0 : space.capacity - space.free + space.available;
-    node.free_bytes = failed ? 0 : space.available;
-    const auto& facts = *sources_->facts;
-    node.election_priority = facts.election_priority;
-    sources_->cluster->read([&](const placement::directory& state) {
-      for (const auto& [id, record] : state.nodes) node.unreachable.push_back(id);
-    });
-    std::erase_if(node.unreachable, [&](raft::node_id id) {
-      return id == facts.self || facts.nodes->is_connected(id);
-    });
-  }
-
-  void add(const group_entry& entry, const group_status& status, std::uint64_t bytes) {
-    const std::lock_guard lock(guard_);
-    const auto is_fault = [](const auto& p) { return p.kind != problem_kind::replies_differ; };
-    if (!status.available || entry.is_stand_in() || !held_up(entry).empty() ||
-        std::ranges::any_of(status.problems, is_fault)) {
-      report_.node.unfit_to_lead.push_back(entry.id());
+/// An idle group exchanges no heartbeats, so the links tell which followers respond.
+placement::node_list caught_up_members(const raft::core_status& leader,
+                                       const placement::node_list& unreachable) {
+  placement::node_list nodes{leader.self};
+  for (const auto& follower : leader.progress) {
+    const bool is_current = follower.state != raft::progress_state::snapshot &&
+                            !follower.match.is_none() &&
+                            follower.match + follower_lag::entries_min >= leader.commit;
+    if (is_current && !placement::has(unreachable, follower.id)) {
+      nodes = placement::with(std::move(nodes), follower.id);
     }
-    const auto& core = status.core;
-    if (core.soft.role != raft::role::leader) return;
-    report_.groups.push_back(
-        {entry.id(), core.hard.term, {{}, bytes, core.peers, caught_up(core)}});
   }
+  return nodes;
+}
 
- private:
-  /// An idle group exchanges no heartbeats, so the links tell which followers respond.
-  [[nodiscard]] placement::node_list caught_up(const raft::core_status& leader) const {
-    placement::node_list nodes{leader.self};
-    for (const auto& follower : leader.progress) {
-      const bool is_current = follower.state != raft::progress_state::snapshot &&
-                              !follower.match.is_none() &&
-                              follower.match + follower_lag::entries_min >= leader.commit;
-      if (is_current && !placement::has(report_.node.unreachable, follower.id)) {
-        nodes = placement::with(std::move(nodes), follower.id);
-      }
-    }
-    return nodes;
+void add_replica(placement::report_message& report, const group_entry& entry,
+                 const group_status& status, std::uint64_t bytes) {
+  const auto is_fault = [](const auto& p) { return p.kind != problem_kind::replies_differ; };
+  if (!status.available || entry.is_stand_in() || !held_up(entry).empty() ||
+      std::ranges::any_of(status.problems, is_fault)) {
+    report.node.unfit_to_lead.push_back(entry.id());
   }
-
-  std::shared_ptr<report_sources> sources_;
-  completion done_;
-  std::mutex guard_;
-  placement::report_message report_;
-};
+  const auto& core = status.core;
+  if (core.soft.role != raft::role::leader) return;
+  report.groups.push_back(
+      {entry.id(),
+       core.hard.term,
+       {{}, bytes, core.peers, caught_up_members(core, report.node.unreachable)}});
+}
 
 /// Blocks.
-void prepare_report(const report_sources& sources, const std::shared_ptr<report_builder>& builder) {
-  builder->describe_node();
+void prepare_report(const report_sources& sources,
+                    const actors::gather<placement::report_message>& all) {
+  all.update([node = report_of_node(sources)](auto& report) { report.node = node; });
   const auto states = sources.states.lock();
   for (const auto& entry : sources.groups->all()) {
     const auto member = entry->actor();
     if (!member || !states) {
-      group_status restarting;
-      restarting.available = false;
-      builder->add(*entry, restarting, 0);
+      all.update([&](auto& report) { report.node.unfit_to_lead.push_back(entry->id()); });
       continue;
     }
-    auto add = [builder, entry, bytes = states->estimated_bytes(entry->id())](
+    auto add = [all, entry, bytes = states->estimated_bytes(entry->id())](
                    const group_status& status, const std::string& /*not_ready*/) {
-      builder->add(*entry, status, bytes);
+      all.update([&](auto& report) { add_replica(report, *entry, status, bytes); });
     };
     actors::send_urgent(
         *member, status_request{std::make_shared<std::function<void(group_status, std::string)>>(
@@ -123,41 +105,25 @@ void prepare_report(const report_sources& sources, const std::shared_ptr<report_
 
 // ---- all nodes' reports -------------------------------------------------------------------------
 
-class report_tally {
- public:
-  report_tally(std::size_t awaited, std::function<void(placement::cluster_reports)> done)
-      : done_(std::move(done)), awaited_(awaited) {
-    all_.size_error_bytes = size_error_bytes;
-  }
+using report_messages = std::map<raft::node_id, placement::report_message>;
 
-  void add(raft::node_id from, const result& replied) {
-    std::unique_lock lock(guard_);
-    if (replied) merge(from, replied->data.view());
-    if (--awaited_ > 0) return;
-    lock.unlock();
-    done_(std::move(all_));
-  }
-
- private:
-  void merge(raft::node_id from, std::string_view bytes) {
-    auto message = placement::decode_report(bytes);
-    if (!message) return;
-    all_.nodes[from] = std::move(message->node);
-    for (auto& group : message->groups) {
-      auto& newest = terms_[group.id];
+/// Of two nodes that claim to lead a group, the one in the later term counts.
+placement::cluster_reports merge_reports(report_messages messages) {
+  placement::cluster_reports all;
+  all.size_error_bytes = size_error_bytes;
+  std::unordered_map<raft::group_id, raft::term> terms;
+  for (auto& [from, message] : messages) {
+    all.nodes[from] = std::move(message.node);
+    for (auto& group : message.groups) {
+      auto& newest = terms[group.id];
       if (group.term < newest) continue;
       newest = group.term;
       group.report.leader = from;
-      all_.groups[group.id] = std::move(group.report);
+      all.groups[group.id] = std::move(group.report);
     }
   }
-
-  std::function<void(placement::cluster_reports)> done_;
-  std::size_t awaited_;
-  std::mutex guard_;
-  placement::cluster_reports all_;
-  std::unordered_map<raft::group_id, raft::term> terms_;
-};
+  return all;
+}
 
 }  // namespace
 
@@ -175,8 +141,13 @@ void serve_reports(neighbours& others, const node_parts& node, caf::actor_system
       return done(
           raft::unexpected(error{error_code::overloaded, "too many reports are in progress", {}}));
     }
-    const auto builder = std::make_shared<report_builder>(sources, std::move(done));
-    actors::do_aside(system, [sources, builder] { prepare_report(*sources, builder); });
+    const actors::gather<placement::report_message> all(
+        [sources, done = std::move(done)](placement::report_message report) {
+          --sources->in_progress;
+          std::ranges::sort(report.node.unfit_to_lead);
+          done(response{raft::bytes(encode_report(report)), {}, {}});
+        });
+    actors::do_aside(system, [sources, all] { prepare_report(*sources, all); });
   });
 }
 
@@ -185,9 +156,16 @@ void collect_reports(const node_parts& node, const neighbours& others,
   auto asked = others.others();
   // A node that is down would delay every round by the whole timeout.
   std::erase_if(asked, [](const auto& other) { return !other.is_connected; });
-  const auto tally = std::make_shared<report_tally>(asked.size() + 1, std::move(done));
-  const auto add_from = [&tally](raft::node_id from) {
-    return [tally, from](const result& replied) { tally->add(from, replied); };
+  const actors::gather<report_messages> all([done = std::move(done)](report_messages messages) {
+    done(merge_reports(std::move(messages)));
+  });
+  const auto add_from = [&all](raft::node_id from) {
+    return [all, from](const result& replied) {
+      if (!replied) return;
+      if (auto message = placement::decode_report(replied->data.view())) {
+        all.update([&](report_messages& messages) { messages[from] = *std::move(message); });
+      }
+    };
   };
   for (const auto& other : asked) {
     others.ask(other.node, report_part, {}, report_timeout, add_from(other.node));

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <random>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "groups/directory/cluster_directory.hpp"
@@ -27,50 +28,21 @@ constexpr double between_plans = 0.2;
 constexpr double wait_for_hosts = 3;
 constexpr double wait_for_placed_hosts = 30;
 
-/// What other threads pass to the planner.
-class planner_inbox {
- public:
-  struct events {
-    bool has_changes = false;      ///< of the directory
-    bool has_app_changes = false;  ///< that plan_apps() depends on
-    bool has_failure = false;      ///< of a proposal
-    std::size_t completed = 0;     ///< proposals
-    std::optional<placement::cluster_reports> reports;
-  };
-
-  explicit planner_inbox(actors::woken_actor planner) : planner_(std::move(planner)) {}
-
-  void post(const std::function<void(events&)>& change) {
-    std::unique_lock lock(guard_);
-    const bool is_first = !events_;
-    if (is_first) events_.emplace();
-    change(*events_);
-    lock.unlock();
-    if (is_first) actors::send(planner_, actors::woken{});
-  }
-  events take() {
-    const std::lock_guard lock(guard_);
-    return std::exchange(events_, std::nullopt).value_or(events{});
-  }
-
- private:
-  actors::woken_actor planner_;
-  std::mutex guard_;
-  std::optional<events> events_;
+struct planner_events {
+  bool has_changes = false;        ///< of the directory
+  bool has_app_changes = false;    ///< that plan_apps() depends on
+  std::optional<bool> has_failed;  ///< once the proposals have completed: whether any has failed
+  std::optional<placement::cluster_reports> reports;
 };
 
 class planner {
  public:
-  planner(caf::actor_system& system, node_parts node, std::string data_directory,
-          actors::woken_actor self)
-      : node_(std::move(node)),
-        others_(node_.facts, node_.links),
-        inbox_(std::make_shared<planner_inbox>(std::move(self))) {
-    serve_reports(others_, node_, system, std::move(data_directory));  // for this node's own
+  planner(const actors::loop_actor& loop, node_parts node, std::shared_ptr<const neighbours> others)
+      : node_(std::move(node)), others_(std::move(others)), inbox_(loop) {
     subscription_ = node_.cluster->subscribe([inbox = inbox_](const directory_change& change) {
       const bool concerns_apps = change.has_nodes_or_apps ||
                                  std::ranges::count(change.groups, placement::directory_group) != 0;
-      inbox->post([&](auto& events) {
+      inbox.post([&](auto& events) {
         events.has_changes = true;
         events.has_app_changes = events.has_app_changes || concerns_apps;
       });
@@ -78,30 +50,32 @@ class planner {
   }
 
   /// Does what is due. Returns when to call again, unless an event comes first.
-  std::optional<clock::time_point> step(clock::time_point now) {
+  clock::time_point step(clock::time_point now) {
     now_ = now;
+    proposals_.clear();  // an exception may have left some
     if (const auto term = node_.cluster->leading_term();
         term != (lead_ ? std::optional{lead_->term} : std::nullopt)) {
       lead_.reset();
       if (term) lead_.emplace().term = *term;
     }
-    receive(inbox_->take());
+    receive(inbox_.take());
     // A plan must see the results of the previous one.
-    if (!lead_ || proposals_ > 0) return std::nullopt;
+    if (!lead_ || is_proposing_) return never;
 
     const bool is_enabled = node_.cluster->mode() != placement::placement_mode::disabled;
     if (is_enabled && !is_collecting_ && now >= lead_->reports_due) request_reports();
     if (now >= lead_->apps_due) plan_apps(is_enabled);
-    if (proposals_ == 0 && lead_->reports && now >= lead_->plan_due) plan_moves();
+    if (proposals_.empty() && lead_->reports && now >= lead_->plan_due) plan_moves();
+    if (!proposals_.empty()) send_proposals();
 
     auto next = lead_->apps_due;
     if (is_enabled && !is_collecting_) next = std::min(next, lead_->reports_due);
     if (lead_->reports) next = std::min(next, lead_->plan_due);
-    return next == never || proposals_ > 0 ? std::nullopt : std::optional{next};
+    return is_proposing_ ? never : next;
   }
 
  private:
-  static constexpr auto never = clock::time_point::max();
+  static constexpr auto never = actors::loop_actor::idle;
 
   struct waiting_app {
     std::size_t hosts = 0;
@@ -127,12 +101,12 @@ class planner {
                                                        count);
   }
 
-  void receive(planner_inbox::events events) {
-    proposals_ -= events.completed;
+  void receive(planner_events events) {
+    if (events.has_failed.has_value()) is_proposing_ = false;
     if (events.reports) is_collecting_ = false;
     if (!lead_) return;
     if (events.has_app_changes) lead_->apps_due = now_;
-    if (events.has_failure) {
+    if (events.has_failed.value_or(false)) {
       lead_->apps_due = std::min(lead_->apps_due, now_ + timeouts(between_plans));
     }
     if (events.has_changes) lead_->plan_due = lead_->planned_at + timeouts(between_plans);
@@ -145,30 +119,33 @@ class planner {
   }
 
   void request_reports() {
-    is_collecting_ = true;
     lead_->reports_due = now_ + timeouts(between_reports);
-    collect_reports(node_, others_, [inbox = inbox_](placement::cluster_reports reports) {
-      inbox->post([&](auto& events) { events.reports = std::move(reports); });
+    collect_reports(node_, *others_, [inbox = inbox_](placement::cluster_reports reports) {
+      inbox.post([&](auto& events) { events.reports = std::move(reports); });
     });
+    is_collecting_ = true;
   }
 
   /// `success` is logged if the directory applies the command.
   void propose(const placement::command& command, std::string success) {
-    ++proposals_;
-    node_.cluster->propose(
-        command, lead_->term,
-        [inbox = inbox_, success = std::move(success)](const directory_result& outcome) {
-          const bool is_applied = outcome.why.code == error_code::ok;
-          if (is_applied) {
-            actors::log_info("{}", success);
-          } else {
-            actors::log_debug("not applied ({}): {}", success, outcome.why.message);
-          }
-          inbox->post([&](auto& events) {
-            ++events.completed;
-            events.has_failure = events.has_failure || !is_applied;
-          });
-        });
+    proposals_.emplace_back(command, std::move(success));
+  }
+
+  void send_proposals() {
+    const actors::gather<bool> all(
+        [inbox = inbox_](bool has_failed) {
+          inbox.post([=](auto& events) { events.has_failed = has_failed; });
+        },
+        false);
+    is_proposing_ = true;
+    for (auto& [command, success] : std::exchange(proposals_, {})) {
+      auto done = [all, success = std::move(success)](const directory_result& outcome) {
+        if (outcome.why.code == error_code::ok) return actors::log_info("{}", success);
+        actors::log_debug("not applied ({}): {}", success, outcome.why.message);
+        all.update([](bool& has_failed) { has_failed = true; });
+      };
+      node_.cluster->propose(command, lead_->term, std::move(done));
+    }
   }
 
   // ---- apps -------------------------------------------------------------------------------------
@@ -215,7 +192,7 @@ class planner {
     std::vector<placement::node_list> voters(app.shard_count, placement::default_voters(*state));
     if (state->mode != placement::placement_mode::disabled) {
       // One app per plan, so that each sees the load of the one before.
-      if (!lead_->reports || proposals_ > 0) return std::nullopt;
+      if (!lead_->reports || !proposals_.empty()) return std::nullopt;
       auto placed = placement::place_new_app(*state, *lead_->reports, app, node_.cluster->now_ms());
       if (!placed) return placement::describe(placement::wait{placed.error(), {}, {}});
       voters = *std::move(placed);
@@ -280,49 +257,25 @@ class planner {
   }
 
   node_parts node_;
-  neighbours others_;
-  std::shared_ptr<planner_inbox> inbox_;
+  std::shared_ptr<const neighbours> others_;
+  actors::inbox<planner_events> inbox_;
   std::shared_ptr<void> subscription_;
   std::random_device random_;
   std::uniform_int_distribution<std::uint64_t> ids_{placement::directory_group.value() + 1};
 
   clock::time_point now_;
-  std::size_t proposals_ = 0;  ///< in flight
+  std::vector<std::pair<placement::command, std::string>> proposals_;  ///< of this step
+  bool is_proposing_ = false;
   bool is_collecting_ = false;
   std::optional<leadership> lead_;
 };
 
-struct planner_state {
-  static inline const char* name = "planner";
-  planner_state() = default;
-  std::unique_ptr<planner> work;
-  std::set<clock::time_point> timers;  ///< that are pending
-};
-
-using planner_self = actors::woken_actor::stateful_pointer<planner_state>;
-
-actors::woken_actor::behavior_type make_planner(planner_self self, node_parts node,
-                                                std::string data_directory) {
-  self->state.work = std::make_unique<planner>(
-      self->system(), std::move(node), std::move(data_directory), actors::woken_actor(self));
-  actors::send(actors::woken_actor(self), actors::woken{});
-  return {[=](actors::woken) {
-    auto& timers = self->state.timers;
-    const auto now = self->clock().now();
-    timers.erase(timers.begin(), timers.upper_bound(now));
-    const auto next = self->state.work->step(now);
-    if (!next || (!timers.empty() && *timers.begin() <= *next)) return;
-    timers.insert(*next);
-    self->delayed_send(actors::woken_actor(self),
-                       std::chrono::ceil<std::chrono::milliseconds>(*next - now), actors::woken{});
-  }};
-}
-
 }  // namespace
 
-actors::woken_actor spawn_planner(caf::actor_system& system, node_parts node,
-                                  std::string data_directory) {
-  return actors::spawn_blocking(system, make_planner, std::move(node), std::move(data_directory));
+void start_planner(actors::loop_actor& loop, caf::actor_system& system, node_parts node,
+                   std::shared_ptr<const neighbours> others) {
+  const auto work = std::make_shared<planner>(loop, std::move(node), std::move(others));
+  loop.start(system, [work](clock::time_point now) { return work->step(now); });
 }
 
 }  // namespace troupe::groups

@@ -2,23 +2,23 @@
 // activates their versions and, once placement is enabled, carries out placement::make_plan().
 // Keeps nothing that a new leader needs. Independent of what a good plan is.
 //
-//   accepts  woken             from its timer, the directory, and requests that have completed
 //   sends    proposals         to the directory, with the term in which they were planned
 //            forward_request   to every node for its report, once per round; to leaders to transfer
 //            transfer_request  to the groups that this node leads
 //   blocks   yes, while it plans
-//   bound    one round of reports and one plan's proposals at a time; one woken for any number of
-//            events
+//   bound    one round of reports and one plan's proposals at a time
 #pragma once
 
-#include <string>
+#include <memory>
 
+#include "actors/loop_actor.hpp"
+#include "groups/requests/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {
 
-/// `node.cluster` must not be null.
-actors::woken_actor spawn_planner(caf::actor_system& system, node_parts node,
-                                  std::string data_directory);
+/// The planner runs in `loop`, and keeps `node` until that is stopped.
+void start_planner(actors::loop_actor& loop, caf::actor_system& system, node_parts node,
+                   std::shared_ptr<const neighbours> others);
 
 }  // namespace troupe::groups

@@ -1,133 +1,79 @@
 #include "cluster/planning/replica_keeper.hpp"
 
+#include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <optional>
 #include <utility>
 
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
-#include "persistence/thread_name.hpp"
 
 namespace troupe::groups {
 
-struct replica_keeper::inbox {
-  using clock = std::chrono::steady_clock;
-  static constexpr std::chrono::milliseconds retry_pause{250};
-
-  std::mutex guard;
-  std::condition_variable woken;
-  bool is_stopping = false;
-  bool is_all_due = true;
-  group_ids due;
-  group_ids to_read;  ///< they wait for the next linearizable read
-  bool is_reading = false;
-  group_ids current;  ///< their read has succeeded
-  group_ids confirming;
-  group_ids to_retry;
-  std::optional<clock::time_point> retry_at;
-  std::vector<unaccounted_replica> unaccounted;
-
-  template <class Change>
-  void post(const Change& change) {
-    const std::lock_guard lock(guard);
-    change(*this);
-    woken.notify_one();
-  }
-  void retry(const group_ids& ids) {
-    to_retry.insert(ids.begin(), ids.end());
-    if (!retry_at) retry_at = clock::now() + retry_pause;
-  }
-  /// False if the keeper is stopping.
-  bool wait_for_work(std::unique_lock<std::mutex>& lock) {
-    while (!is_stopping) {
-      if (retry_at && clock::now() >= *retry_at) {
-        retry_at.reset();
-        due.merge(std::exchange(to_retry, {}));
-      }
-      const bool can_read = !is_reading && !to_read.empty();
-      if (is_all_due || can_read || !due.empty() || !current.empty()) return true;
-      if (const auto until = retry_at) {
-        woken.wait_until(lock, *until);
-      } else {
-        woken.wait(lock);
-      }
-    }
-    return false;
-  }
-};
-
-replica_keeper::replica_keeper(shard_replicas::parts node,
+replica_keeper::replica_keeper(caf::actor_system& system, shard_replicas::parts node,
                                std::shared_ptr<cluster_directory> cluster,
                                actors::fatal_handler fatal)
-    : cluster_(std::move(cluster)),
-      fatal_(std::move(fatal)),
-      inbox_(std::make_shared<inbox>()),
-      subscription_(cluster_->subscribe([to = inbox_](const directory_change& change) {
-        const bool is_all = change.is_reloaded || change.has_nodes_or_apps;
-        to->post([&](inbox& in) {
-          in.is_all_due = in.is_all_due || is_all;
-          in.due.insert(change.groups.begin(), change.groups.end());
-        });
-      })),
-      worker_([this, node = std::move(node)]() mutable {
-        shard_replicas replicas(std::move(node));
-        run(replicas);
-      }) {}
-
-replica_keeper::~replica_keeper() {
-  stop();
+    : cluster_(std::move(cluster)), fatal_(std::move(fatal)) {
+  subscription_ = cluster_->subscribe([inbox = inbox_](const directory_change& change) {
+    inbox.post([&](replica_events& events) {
+      events.is_all_due = events.is_all_due || change.is_reloaded || change.has_nodes_or_apps;
+      events.due.insert(change.groups.begin(), change.groups.end());
+    });
+  });
+  loop_.start(system, [this, replicas = std::make_shared<shard_replicas>(std::move(node))](
+                          time_point now) { return step(*replicas, now); });
 }
 
 void replica_keeper::app_added() {
-  inbox_->post([](inbox& in) { in.is_all_due = true; });
+  inbox_.post([](replica_events& events) { events.is_all_due = true; });
 }
 
 std::vector<unaccounted_replica> replica_keeper::unaccounted() const {
-  const std::lock_guard lock(inbox_->guard);
-  return inbox_->unaccounted;
+  const std::lock_guard lock(guard_);
+  return unaccounted_;
 }
 
-void replica_keeper::stop() {
-  inbox_->post([](inbox& in) { in.is_stopping = true; });
-  std::call_once(stopped_, [this] {
-    worker_.join();
-    subscription_.reset();
-  });
-}
-
-void replica_keeper::run(shard_replicas& replicas) {
-  persistence::name_this_thread("replica_keeper");
-  auto& in = *inbox_;
-  std::unique_lock lock(in.guard);
-  while (in.wait_for_work(lock)) {
-    const bool is_all_due = std::exchange(in.is_all_due, false);
-    auto due = std::exchange(in.due, {});
-    auto current = std::exchange(in.current, {});
-    lock.unlock();
-    bool is_done = false;
-    actors::contained("the replica keeper", [&] {
-      if (is_all_due) due.merge(replicas.all());
-      is_done = settle(replicas, due, current);
-      read_directory();
-    });
-    lock.lock();
-    if (!is_done) {
-      due.merge(current);
-      in.retry(due);
-    }
+replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_point now) {
+  constexpr std::chrono::milliseconds retry_pause{250};
+  auto events = inbox_.take();
+  auto& due = events.due;
+  is_all_due_ = is_all_due_ || events.is_all_due;
+  if (now >= retry_at_) {
+    retry_at_ = actors::loop_actor::idle;
+    due.merge(std::exchange(to_retry_, {}));
   }
+  group_ids current;
+  if (const auto has_read = events.has_read) {
+    (*has_read ? current : to_retry_).merge(std::exchange(reading_, {}));
+  }
+  // Whatever the result: the directory shows whether a confirmation is still needed.
+  for (const auto id : events.confirmed) confirming_.erase(id);
+  to_retry_.merge(events.confirmed);
+
+  bool is_done = false;
+  actors::contained("the replica keeper", [&] {
+    if (is_all_due_) due.merge(replicas.all());
+    const bool has_work = std::exchange(is_all_due_, false) || !due.empty() || !current.empty();
+    is_done = !has_work || settle(replicas, due, current);
+    read_directory();
+  });
+  if (!is_done) {
+    to_retry_.merge(due);
+    to_retry_.merge(current);
+  }
+  if (!is_done || !to_retry_.empty()) retry_at_ = std::min(retry_at_, now + retry_pause);
+  return retry_at_;
 }
 
 bool replica_keeper::settle(shard_replicas& replicas, const group_ids& due,
                             const group_ids& current) {
   auto next = replicas.settle(due, current);
-  inbox_->post([&](inbox& in) {
-    in.to_read.merge(next.to_read);
-    in.unaccounted = replicas.unaccounted();
-  });
+  to_read_.merge(next.to_read);
+  {
+    const std::lock_guard lock(guard_);
+    unaccounted_ = replicas.unaccounted();
+  }
   for (const auto& deleted : next.to_confirm) confirm(deleted);
   const auto& failure = next.failure;
   const bool was_failing = std::exchange(is_failing_, !failure.ok());
@@ -143,33 +89,18 @@ bool replica_keeper::settle(shard_replicas& replicas, const group_ids& due,
 }
 
 void replica_keeper::read_directory() {
-  group_ids asked;
-  inbox_->post([&](inbox& in) {
-    if (in.is_reading || in.to_read.empty()) return;
-    in.is_reading = true;
-    asked.swap(in.to_read);
+  if (!reading_.empty() || to_read_.empty()) return;
+  cluster_->catch_up([inbox = inbox_](const error& why) {
+    inbox.post([&](replica_events& events) { events.has_read = why.code == error_code::ok; });
   });
-  if (asked.empty()) return;
-  cluster_->catch_up([to = inbox_, asked = std::move(asked)](const error& why) {
-    to->post([&](inbox& in) {
-      in.is_reading = false;
-      if (why.code != error_code::ok) return in.retry(asked);
-      in.current.insert(asked.begin(), asked.end());
-    });
-  });
+  reading_.swap(to_read_);
 }
 
 void replica_keeper::confirm(const placement::confirm_deletion& deleted) {
   const auto id = deleted.group;
-  bool is_new = false;
-  inbox_->post([&](inbox& in) { is_new = in.confirming.insert(id).second; });
-  if (!is_new) return;
-  cluster_->propose(deleted, std::nullopt, [to = inbox_, id](const directory_result&) {
-    // Whatever the result: the directory shows whether a confirmation is still needed.
-    to->post([id](inbox& in) {
-      in.confirming.erase(id);
-      in.retry({id});
-    });
+  if (!confirming_.insert(id).second) return;
+  cluster_->propose(deleted, std::nullopt, [inbox = inbox_, id](const directory_result&) {
+    inbox.post([id](replica_events& events) { events.confirmed.insert(id); });
   });
 }
 

@@ -1,5 +1,5 @@
 // replica_keeper: follows the directory and keeps this node's shard replicas in line with it. Runs
-// shard_replicas on a thread of its own, and does the reads and confirmations that it asks for.
+// shard_replicas in a detached loop, and does the reads and confirmations that it asks for.
 // Idle while the directory does not change. Independent of how a replica runs.
 //
 // Thread-safe; only stop() blocks.
@@ -11,33 +11,38 @@
 
 #include <memory>
 #include <mutex>
-#include <thread>
+#include <optional>
 #include <vector>
 
 #include "actors/fatal.hpp"
+#include "actors/loop_actor.hpp"
 #include "cluster/planning/shard_replicas.hpp"
 #include "groups/directory/cluster_directory.hpp"
 
 namespace troupe::groups {
 
+struct replica_events {
+  bool is_all_due = false;
+  group_ids due;
+  std::optional<bool> has_read;  ///< whether the read that was in flight has succeeded
+  group_ids confirmed;           ///< with any result
+};
+
 class replica_keeper {
  public:
-  replica_keeper(shard_replicas::parts node, std::shared_ptr<cluster_directory> cluster,
-                 actors::fatal_handler fatal);
-  ~replica_keeper();
-  replica_keeper(const replica_keeper&) = delete;
-  replica_keeper& operator=(const replica_keeper&) = delete;
+  replica_keeper(caf::actor_system& system, shard_replicas::parts node,
+                 std::shared_ptr<cluster_directory> cluster, actors::fatal_handler fatal);
 
   /// The program has registered another app.
   void app_added();
   [[nodiscard]] std::vector<unaccounted_replica> unaccounted() const;
   /// Waits for the step in progress, and releases the stores. Idempotent.
-  void stop();
+  void stop() { loop_.stop_and_wait(); }
 
  private:
-  struct inbox;
+  using time_point = actors::loop_actor::time_point;
 
-  void run(shard_replicas& replicas);
+  time_point step(shard_replicas& replicas, time_point now);
   /// False if some steps have to be repeated.
   bool settle(shard_replicas& replicas, const group_ids& due, const group_ids& current);
   void read_directory();
@@ -45,11 +50,22 @@ class replica_keeper {
 
   std::shared_ptr<cluster_directory> cluster_;
   actors::fatal_handler fatal_;
-  std::shared_ptr<inbox> inbox_;  ///< shared with callbacks, which may outlive this object
   std::shared_ptr<void> subscription_;
+
+  // Only the loop uses these.
+  bool is_all_due_ = true;
   bool is_failing_ = false;  ///< the failure is logged
-  std::once_flag stopped_;
-  std::thread worker_;
+  group_ids to_read_;        ///< they wait for the next linearizable read
+  group_ids reading_;
+  group_ids confirming_;
+  group_ids to_retry_;
+  time_point retry_at_ = actors::loop_actor::idle;
+
+  mutable std::mutex guard_;  ///< of the next field
+  std::vector<unaccounted_replica> unaccounted_;
+
+  actors::loop_actor loop_{"replica_keeper", actors::loop_actor::runs::detached};
+  actors::inbox<replica_events> inbox_{loop_};
 };
 
 }  // namespace troupe::groups

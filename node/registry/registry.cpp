@@ -13,7 +13,6 @@
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
 #include "cluster/founding/roster_keeper.hpp"
-#include "cluster/planning/planner_actor.hpp"
 #include "codec/group_name.hpp"
 #include "groups/address.hpp"
 #include "groups/member/directory_wakeups.hpp"
@@ -63,7 +62,6 @@ struct registry_state {
   std::optional<actors::woken_actor> content_checker;
   actors::woken_actor replica_watch;
   actors::woken_actor address_finder;
-  actors::woken_actor planner;
   std::shared_ptr<void> wakeups;
 };
 
@@ -252,13 +250,6 @@ void start_address_finder(self_pointer self) {
       adopt(self, "address_finder", spawn_address_finder(self->system(), self->state.options));
 }
 
-void start_planner(self_pointer self) {
-  const auto& o = self->state.options;
-  if (!o.cluster) return;
-  self->state.planner = adopt(
-      self, "planner", spawn_planner(self->system(), o, persistence::parent_of(o.roster_path)));
-}
-
 void start_shared(self_pointer self) {
   auto& o = self->state.options;
   auto& s = self->state.shared;
@@ -275,7 +266,6 @@ void start_shared(self_pointer self) {
   start_cluster_keeper(self);
   update_links(self);
   start_address_finder(self);
-  start_planner(self);
   adopt(self, "leader_balancer",
         spawn_leader_balancer(self->system(),
                               {.facts = o.facts, .groups = o.groups, .cluster = o.cluster}));
@@ -450,7 +440,6 @@ void child_ended(self_pointer self, const caf::down_msg& m) {
     return start_cluster_keeper(self);
   }
   if (m.source == state.address_finder.address()) return start_address_finder(self);
-  if (m.source == state.planner.address()) return start_planner(self);
   if (m.source == state.replica_watch.address()) return start_replica_watch(self);
   if (m.source == state.intake.address()) return start_intake(self);
   if (m.source == state.content_checker->address()) return start_content_checker(self);

@@ -79,15 +79,12 @@ TEST_CASE("an app is created without the planner's node, which can use it after 
   CHECK(shop_serves(*c.nodes().at(away)));
 }
 
-TEST_CASE("a planner that was killed is replaced, and activates a version that all nodes have") {
+TEST_CASE("the planner activates a version that all nodes have") {
   cluster c(3);
   await_directory(c);
   for (auto& [id, n] : c.nodes()) add_shop(*n, id.value() == 3 ? 1 : 2);
   REQUIRE(eventually([&] { return directory_on(c.at(1)).apps.contains("shop"); }));
   c.stop(raft::node_id{3});
-  for (auto& [id, n] : c.nodes()) {
-    for (const auto& planner : n->inside().roles->find("planner")) actors::kill(planner);
-  }
   c.start(raft::node_id{3});
   add_shop(c.at(3), 2);
   CHECK(eventually([&] { return directory_on(c.at(1)).apps.at("shop").active_version == 2; }));
