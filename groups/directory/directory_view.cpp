@@ -104,7 +104,10 @@ std::uint64_t directory_view::estimated_ms() const {
 
 void directory_view::advance(placement::log_clock applied) {
   index_ = applied.position.index;
-  if (applied.time_ms <= estimated_ms()) return;
+  // A follower also goes back to the entry's time. It may lead later, and must then count no more
+  // than has passed since that entry. The leader's own entries only show its time at an earlier
+  // moment.
+  if (leading_term_ && applied.time_ms <= estimated_ms()) return;
   time_ms_ = applied.time_ms;
   time_known_at_ = std::chrono::steady_clock::now();
 }

@@ -14,7 +14,7 @@
 namespace troupe::placement {
 
 struct directory_entry {
-  std::uint64_t time_ms = 0;  ///< the log's time as the proposer knew it
+  std::uint64_t time_ms = 0;  ///< the log's time as the leader knew it
   placement::command command;
 };
 

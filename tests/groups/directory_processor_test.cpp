@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <new>
 
+#include "cluster/directory/directory_gate.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "persistence/memory_state.hpp"
 #include "placement/format/entries.hpp"
@@ -139,6 +140,17 @@ TEST_CASE("the directory's time never falls, whatever a proposer sends") {
   r.commit(r.entry(placement::set_down{node_id{2}}, 5));
   CHECK(r.view->snapshot()->nodes.at(node_id{2}).down_since_ms == late_ms);
   CHECK(r.view->now_ms() >= late_ms);
+}
+
+TEST_CASE("the directory's leader replaces the proposer's time with its own") {
+  replica r;
+  constexpr std::uint64_t late_ms = 1'000'000'000;
+  const auto gate = groups::make_directory_gate(r.view);
+  std::vector commands{r.entry(registration(1), late_ms).data};
+  CHECK(gate->stamp(commands).code == error_code::no_leader);
+  r.machine->member_changed({.group = {}, .node = node_id{1}, .term = r.term, .is_leader = true});
+  REQUIRE(gate->stamp(commands).code == error_code::ok);
+  CHECK(placement::decode_entry(commands.front().view())->time_ms <= r.view->now_ms());
 }
 
 TEST_CASE("the first entry after a rescue of the directory finds placement paused") {
