@@ -20,10 +20,13 @@ bool is_settled_voter(const placement::group_record& group, raft::node_id node) 
 
 /// False while the app waits for a rolling upgrade or for an operator: an upgrade in turn waits for
 /// this node to be ready.
-bool can_be_created(const placement::directory& state, raft::node_id self, const std::string& app) {
+bool can_be_created(const placement::directory& state, const node_facts& facts,
+                    const std::string& app) {
   const auto is_declaring = [&](const auto& each) {
     const auto& [id, node] = each;
-    return id == self ? !node.description.shard_counts.contains(app) : !node.has_registered();
+    if (id == facts.self) return !node.description.shard_counts.contains(app);
+    // A node that was added may never start.
+    return !node.has_registered() && facts.nodes->is_connected(id);
   };
   const auto prevents = [&](const placement::app_problem& problem) {
     return problem.app == app && problem.kind != placement::app_problem_kind::shard_count_differs;
@@ -48,7 +51,7 @@ void list_missing_apps(const node_parts& node, const placement::directory& state
   for (const auto& app : node.apps->all()) {
     const auto* created = placement::lookup(state.apps, app->name);
     if (created == nullptr && is_directory_expected &&
-        can_be_created(state, node.facts->self, app->name)) {
+        can_be_created(state, *node.facts, app->name)) {
       missing.push_back(app->name + ": waits to be created");
     } else if (created != nullptr && created->shard_count != app->shard_count) {
       missing.push_back(app->name + ": was created with " + std::to_string(created->shard_count) +
