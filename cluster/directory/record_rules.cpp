@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "placement/directory/move_limits.hpp"
+
 namespace troupe::groups {
 namespace {
 
@@ -28,11 +30,17 @@ void correct_plain_groups(const placement::directory& state, const actual_groups
   for (const auto& [id, name] : actual.plain) {
     if (state.group_ids.contains(name) || state.groups.size() >= placement::groups_max) continue;
     auto voters = actual.configuration_of(id).voters;
+    if (state.mode != placement::placement_mode::disabled) {
+      // Voters may have left the cluster while no node had the group's processor.
+      std::erase_if(voters, [&](raft::node_id voter) { return !state.nodes.contains(voter); });
+    }
     if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
   }
   for (const auto& [id, group] : state.groups) {
-    if (group.is_shard() || actual.plain.contains(id) || actual.is_founded(id)) continue;
-    commands.emplace_back(placement::remove_group{id});
+    if (group.is_shard() || actual.plain.contains(id)) continue;
+    if (!actual.is_founded(id) || is_abandoned(state, group)) {
+      commands.emplace_back(placement::remove_group{id});
+    }
   }
 }
 

@@ -31,6 +31,16 @@ node_list without_given_up(const directory& state, const node_list& voters) {
   return 2 * staying.size() > voters.size() ? staying : voters;
 }
 
+bool is_abandoned(const directory& state, const group_record& group) {
+  if (group.is_shard() || group.id == directory_group) return false;
+  bool has_given_up_voter = false;
+  for (const auto& [id, node] : state.nodes) {
+    if (!node.is_down() && node.description.supported.contains(group.name)) return false;
+    if (node.is_given_up() && has(group.possible_voters, id)) has_given_up_voter = true;
+  }
+  return has_given_up_voter;
+}
+
 bool starts_cooldown(const directory& state, move_reason reason, std::uint64_t now_ms) {
   if (!is_balancing(reason)) return reason == move_reason::requested;
   return !state.grown_at_ms || has_passed(balancing_cooldown_ms, *state.grown_at_ms, now_ms);

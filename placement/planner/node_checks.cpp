@@ -67,6 +67,7 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
     if (group.report != nullptr && group.report->leader == node) ++status.leaders_left;
     if (!(record.is_shard() ? record.counts_on(node) : has(record.possible_voters, node))) continue;
     ++status.groups_left;
+    if (is_abandoned(assumed, record)) continue;
     if (group.report == nullptr) {
       status.obstacles.push_back({wait_reason::no_leader, record.id, node});
     } else if (record.desired.is_voter(node)) {

@@ -171,6 +171,33 @@ TEST_CASE("records follow the groups only while placement is disabled") {
   }
 }
 
+TEST_CASE("a processor that no running node has does not keep a voter that is given up") {
+  corrected c;
+  const node_id lost{3};
+  auto with_orders = with_storage(3);
+  with_orders.supported["orders"] = {1, 1};
+  c.apply(placement::register_node{lost, with_orders});
+  c.settle();
+  c.apply(placement::enable_placement{});
+  c.plain.erase(orders);
+  c.apply(placement::set_draining{lost});
+  c.settle();
+  CHECK(c.state.groups.contains(orders));
+  c.apply(placement::set_draining{lost, false});
+  c.apply(placement::set_down{lost});
+  c.settle();
+  CHECK(c.state.groups.contains(orders));
+  c.apply(placement::set_draining{lost});
+  c.settle();
+  CHECK_FALSE(c.state.groups.contains(orders));
+
+  // The processor returns after the node has left.
+  c.state.nodes.erase(lost);
+  c.plain.emplace(orders, "orders");
+  c.settle();
+  CHECK(c.state.groups.at(orders).desired == peers({1, 2}));
+}
+
 TEST_CASE("a node that restarts withdraws an app only once its program has finished adding") {
   corrected c;
   const node_id self{1};
