@@ -2,9 +2,11 @@
 #include <catch2/catch.hpp>
 #include <numeric>
 
+#include "durable/shard/rows.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "examples/bank/bank.hpp"
 #include "examples/shop/shop.hpp"
+#include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/ring_app.hpp"
 #include "tests/durable/testing/small_shard.hpp"
 
@@ -67,6 +69,47 @@ std::vector<int> one_to(int last) {
   std::vector<int> all(last);
   std::iota(all.begin(), all.end(), 1);
   return all;
+}
+
+/// Node 1 has a wrong clock. An order, which expires after 15 minutes, is placed while only nodes 1
+/// and 2 are back from an outage, or while node 1 has run throughout.
+template <class Shard>
+violations check_timer_after_restarts(std::chrono::seconds offset, bool is_one_kept) {
+  simulation sim(shop(), with_limits<Shard>(1, {}));
+  sim.set_clock_offset(1, offset);
+  const auto unpaid = sim.ref<order>("o-1");
+  REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}));
+  sim.run_for(1s);
+  for (int node = is_one_kept ? 2 : 1; node <= 3; ++node) sim.kill(node);
+  sim.run_for(1min);
+  if (!is_one_kept) sim.restart(1);
+  sim.restart(2);
+  sim.run_for(5s);
+  bool is_placed = false;
+  unpaid.call(place{"nut", 1}, {}, [&](const auto& r) { is_placed = r.has_value(); });
+  sim.run_for(2s);
+  violations found;
+  // Without a node that knows the time, only a clock behind the shard's is known to be wrong.
+  if (is_placed != (is_one_kept || offset == -1h)) {
+    found.insert(is_placed ? "time guessed" : "call delayed");
+  }
+  sim.restart(3);
+  REQUIRE(sim.run_until([&] { return is_placed; }, 10s));
+  const auto has_expired = [](const status& s) { return s.phase == "expired"; };
+  sim.run_for(15min - 5s);
+  if (has_expired(sim.call(unpaid, show{}).value())) found.insert("early");
+  if (!sim.wait_until(unpaid, show{}, has_expired, 10s)) found.insert("late");
+  return found;
+}
+
+void guess_unknown_time(stamped_command& sent, const state_view& view) {
+  if (sent.stamp.time_ms == 0) sent.stamp.time_ms = load_shard(view).status.now_ms;
+}
+
+void stamp_calls_an_hour_ago(stamped_command& sent, const state_view& /*view*/) {
+  if (sent.stamp.time_ms != 0 && std::holds_alternative<call_command>(sent.command)) {
+    sent.stamp.time_ms -= 3'600'000;
+  }
 }
 
 }  // namespace
@@ -136,29 +179,14 @@ TEST_CASE("a timer keeps its duration if one clock is wrong and the nodes restar
   const int offset_s = GENERATE(-3600, -22, 3600);
   const bool is_one_kept = GENERATE(false, true);
   CAPTURE(offset_s, is_one_kept);
-  simulation sim(shop());
-  sim.set_clock_offset(1, 1s * offset_s);
-  const auto unpaid = sim.ref<order>("o-1");
-  REQUIRE(sim.call(sim.ref<stock>("nut"), restock{1}));
-  sim.run_for(1s);
-  for (int node = is_one_kept ? 2 : 1; node <= 3; ++node) sim.kill(node);
-  sim.run_for(1min);
-  if (!is_one_kept) sim.restart(1);
-  sim.restart(2);
-  sim.run_for(5s);
-  std::optional<time_point> placed;
-  unpaid.call(place{"nut", 1}, {}, [&](const auto& r) {
-    if (r) placed = sim.now();
-  });
-  sim.run_for(2s);
-  // Without a node that knows the time, only a clock behind the shard's is known to be wrong.
-  CHECK(placed.has_value() == (is_one_kept || offset_s == -3600));
-  sim.restart(3);
-  REQUIRE(sim.run_until([&] { return placed.has_value(); }, 10s));
-  const auto has_expired = [](const status& s) { return s.phase == "expired"; };
-  sim.run_for(15min - 5s);
-  CHECK_FALSE(has_expired(sim.call(unpaid, show{}).value()));
-  CHECK(sim.wait_until(unpaid, show{}, has_expired, 10s));
+  CHECK(check_timer_after_restarts<shard>(1s * offset_s, is_one_kept) == violations{});
+}
+
+TEST_CASE("the clock check finds a leader that guesses the time or follows a slow clock") {
+  CHECK(check_timer_after_restarts<changes_commands<guess_unknown_time>>(-22s, false) ==
+        violations{"time guessed", "early"});
+  CHECK(check_timer_after_restarts<changes_commands<stamp_calls_an_hour_ago>>(-1h, false) ==
+        violations{"early"});
 }
 
 TEST_CASE("a timer that came due while all nodes were down fires when they are back") {

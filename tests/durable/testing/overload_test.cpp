@@ -1,9 +1,10 @@
-// Overload and pauses under random faults, and for each rule a planted bug that shows that the
-// check can fail.
+// Overload, pauses and destroyed actors under random faults, and for each rule a planted bug that
+// shows that the check can fail.
+#include <array>
 #include <catch2/catch.hpp>
-#include <set>
 
-#include "durable/shard/rows.hpp"
+#include "durable/shard/backlogs.hpp"
+#include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/small_shard.hpp"
 #include "troupe/actor.hpp"
 
@@ -26,6 +27,14 @@ struct multiply {
   std::string to;  ///< empty: two new actors
   TROUPE_FIELDS(multiply, to)
 };
+struct remind {
+  bool is_due = false;
+  TROUPE_FIELDS(remind, is_due)
+};
+struct ask {
+  bool is_last = false;
+  TROUPE_FIELDS(ask, is_last)
+};
 struct report {
   TROUPE_FIELDS(report)
 };
@@ -36,8 +45,9 @@ struct worker {
   int responses = 0;
   int errors = 0;
   bool is_out_of_order = false;
-  TROUPE_FIELDS(worker, sent, received, responses, errors, is_out_of_order)
-  using api = list<produce, multiply, report>;
+  std::string handled;  ///< a letter for each item, response and timer
+  TROUPE_FIELDS(worker, sent, received, responses, errors, is_out_of_order, handled)
+  using api = list<produce, multiply, remind, report>;
   using internal = list<item, response_of<int>>;
 
   void on(context& c, const produce& m) {
@@ -46,9 +56,18 @@ struct worker {
   }
   int on(context& /*c*/, const item& m) {
     is_out_of_order = is_out_of_order || m.number != received + 1;
+    handled += 'i';
     return ++received;
   }
-  void on(context& /*c*/, const response_of<int>& r) { ++(r ? responses : errors); }
+  void on(context& /*c*/, const response_of<int>& r) {
+    is_out_of_order = is_out_of_order || (r && *r != responses + 1);
+    handled += 'r';
+    ++(r ? responses : errors);
+  }
+  void on(context& c, const remind& m) {
+    if (!m.is_due) return c.set_timer("reminder", 2s, remind{true});
+    handled += 't';
+  }
   static void on(context& c, const multiply& m) {
     for (int i = 0; i < 2; ++i) {
       m.to.empty() ? c.send<worker>(std::to_string(c.random()), m)
@@ -56,6 +75,24 @@ struct worker {
     }
   }
   [[nodiscard]] worker on(const context& /*c*/, report /*m*/) const { return *this; }
+};
+
+/// Asks the worker with its own key, and once more after that worker's first response.
+struct visitor {
+  int responses = 0;
+  TROUPE_FIELDS(visitor, responses)
+  using api = list<ask, report>;
+  using internal = list<response_of<int>>;
+
+  static void on(context& c, const ask& m) {
+    c.request<worker>(c.key(), item{});
+    if (m.is_last) c.destroy();
+  }
+  void on(context& c, const response_of<int>& r) {
+    ++responses;
+    if (*r == 1) c.request<worker>(c.key(), item{});
+  }
+  [[nodiscard]] int on(const context& /*c*/, report /*m*/) const { return responses; }
 };
 
 constexpr int item_count = 60;
@@ -66,13 +103,11 @@ constexpr shard_limits tight{.entry_handlers_max = 4,
                              .work_bytes_soft = 30'000,
                              .work_bytes_hard = 40'000};
 
-using violations = std::set<std::string>;
-
 template <class Shard>
 class checked_app {
  public:
   checked_app(int seed, int shards, const shard_limits& limits)
-      : sim_(app("overload").actors<worker>().shards(shards),
+      : sim_(app("overload").actors<worker, visitor>().shards(shards),
              scenarios::with_limits<Shard>(seed, limits)) {}
 
   /// Two producers send to paused actors, beside a loop that never ends. One receiver is resumed,
@@ -108,6 +143,51 @@ class checked_app {
     return found_;
   }
 
+  /// A paused actor gets items, then responses, then a due timer. While it works off its inbox, it
+  /// gets another response, and the items that their producer's limit had held back.
+  violations check_order() {
+    const auto responder = key_in(0, "responder");
+    const auto receiver = key_in(sim_.shards() - 1, "receiver");
+    control(actor_action::pause, responder);
+    expect(call(receiver, produce{responder, 3}) && call(receiver, remind{}), "call rejected");
+    sim_.run_for(200ms);
+    control(actor_action::pause, receiver);
+    expect(call(key_in(0, "producer"), produce{receiver, item_count}), "call rejected");
+    sim_.run_for(500ms);
+    control(actor_action::resume, responder);
+    run_with_faults();
+    control(actor_action::resume, receiver);
+    expect(call(receiver, produce{responder, 1}), "call rejected");
+    run_with_faults();
+    const auto received = state_of(receiver);
+    expect(received.handled.size() == item_count + 5, "work lost");
+    expect(!received.is_out_of_order && received.handled.find("irrrt") != std::string::npos,
+           "out of order");
+    return found_;
+  }
+
+  /// Three visitors await responses during faults: one is destroyed, one has only default fields,
+  /// and one has taken the key of a destroyed one.
+  violations check_destruction() {
+    const std::array keys{visitor_key("destroyed"), visitor_key("default"), visitor_key("revived")};
+    const auto& [destroyed, fresh, revived] = keys;
+    const auto visit = [this](const std::string& key, const auto& message) {
+      return sim_.call(sim_.ref<visitor>(key), message);
+    };
+    for (const auto& key : keys) control(actor_action::pause, key);
+    expect(visit(destroyed, ask{true}) && visit(fresh, ask{}), "call rejected");
+    expect(visit(revived, ask{true}) && visit(revived, ask{}), "call rejected");
+    run_with_faults();
+    for (const auto& key : keys) control(actor_action::resume, key);
+    run_with_faults();
+    expect(state_of(destroyed).received == 2, "response dropped");
+    expect(visit(destroyed, report{}).value() == 0, "recreated");
+    expect(visit(fresh, report{}).value() == 2, "default actor not stored");
+    expect(visit(revived, report{}).value() == 2, "new actor not stored");
+    expect(sum([](const shard_status& s) { return s.backlogs.rows; }) == 0, "rows left");
+    return found_;
+  }
+
   /// Each message goes to two new actors, so no actor reaches its own limit.
   violations check_full_shard() {
     expect(call("first", multiply{}), "call rejected");
@@ -125,6 +205,14 @@ class checked_app {
   }
   std::string key_in(int shard, std::string key) {
     while (sim_.shard_of(sim_.ref<worker>(key)) != shard) key += '+';
+    return key;
+  }
+  /// The visitor is in the first shard and its worker in the last.
+  std::string visitor_key(std::string key) {
+    while (sim_.shard_of(sim_.ref<visitor>(key)) != 0 ||
+           sim_.shard_of(sim_.ref<worker>(key)) != sim_.shards() - 1) {
+      key += '+';
+    }
     return key;
   }
   bool call(const std::string& key, const auto& message) {
@@ -167,23 +255,9 @@ violations check_pauses(int shards, const shard_limits& limits = tight, int seed
   return checked_app<Shard>(seed, shards, limits).check_pauses();
 }
 
-template <void (*Change)(shard_command&)>
-struct changes_commands : shard {
-  using shard::shard;
-  reply apply(const command& entry, state_batch& batch) override {
-    auto sent = decode_command(entry.data.view()).value();
-    Change(sent.command);
-    auto bytes = encode(sent.command);
-    set_stamp(bytes, sent.stamp);
-    auto changed = entry;
-    changed.data = raft::bytes(std::move(bytes));
-    return shard::apply(changed, batch);
-  }
-};
-
 template <work_kind Kind>
-void ignore_notices(shard_command& sent) {
-  auto* const batch = std::get_if<receive_command>(&sent);
+void ignore_notices(stamped_command& sent, const state_view& /*view*/) {
+  auto* const batch = std::get_if<receive_command>(&sent.command);
   if (batch == nullptr) return;
   for (auto& message : batch->messages) {
     if (message.item && message.item->kind == Kind) message.item->id = 0;
@@ -191,10 +265,63 @@ void ignore_notices(shard_command& sent) {
 }
 
 template <actor_action Action>
-void resume_instead(shard_command& sent) {
-  auto* const control = std::get_if<control_command>(&sent);
+void resume_instead(stamped_command& sent, const state_view& /*view*/) {
+  auto* const control = std::get_if<control_command>(&sent.command);
   if (control != nullptr && control->action == Action) control->action = actor_action::resume;
 }
+
+void drop_responses_to_destroyed(stamped_command& sent, const state_view& view) {
+  auto* const batch = std::get_if<receive_command>(&sent.command);
+  if (batch == nullptr) return;
+  for (auto& message : batch->messages) {
+    if (!message.item || message.item->kind != work_kind::response) continue;
+    const auto receiver = find_backlog(view, message.item->actor);
+    if (receiver && receiver->destroyed_id != 0) message.item.reset();
+  }
+}
+
+/// Sets a field of every actor's backlog after each entry.
+template <auto Field, auto Value>
+struct overwrites : shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    auto replied = shard::apply(entry, batch);
+    if (!replied.success) return replied;
+    batch.scan(row_key(row_kind::backlog), {}, [&](std::string_view key, std::string_view value) {
+      auto row = decode_row<backlog>(value);
+      row.*Field = Value;
+      batch.put(key, encode_fields(row));
+      return true;
+    });
+    loaded(batch);  // drops the cached rows
+    return replied;
+  }
+};
+
+/// When the receiver is resumed, the last item of this kind in its inbox overtakes one other.
+template <work_kind Kind>
+struct reorders_inbox : shard {
+  using shard::shard;
+  reply apply(const command& entry, state_batch& batch) override {
+    const auto sent = decode_command(entry.data.view()).value();
+    const auto* const control = std::get_if<control_command>(&sent.command);
+    if (control == nullptr || !control->actor.key.starts_with("receiver")) {
+      return shard::apply(entry, batch);
+    }
+    std::vector<std::pair<std::string, std::string>> rows;
+    std::size_t last = 0;
+    batch.scan(row_key(row_kind::inbox, control->actor), {}, [&](auto key, auto value) {
+      if (decode_row<work_item>(value).kind == Kind) last = rows.size();
+      rows.emplace_back(key, value);
+      return true;
+    });
+    if (last > 0) {
+      batch.put(rows[last].first, rows[last - 1].second);
+      batch.put(rows[last - 1].first, rows[last].second);
+    }
+    return shard::apply(entry, batch);
+  }
+};
 
 struct fails_handlers_when_full : shard {
   using shard::shard;
@@ -213,10 +340,24 @@ TEST_CASE("paused and runaway actors lose no work and block no others under rand
   CHECK(check_pauses(1 + seed % 2, tight, seed) == violations{});
 }
 
+TEST_CASE("an inbox keeps the order of messages and responses and timers under random faults") {
+  const int seed = GENERATE(range(1, 5));
+  CAPTURE(seed);
+  CHECK(checked_app<shard>(seed, 1 + seed % 2, tight).check_order() == violations{});
+}
+
+TEST_CASE("responses reach destroyed actors and recreate none under random faults") {
+  const int seed = GENERATE(range(1, 5));
+  CAPTURE(seed);
+  CHECK(checked_app<shard>(seed, 1 + seed % 2, tight).check_destruction() == violations{});
+}
+
 TEST_CASE("paused and runaway actors lose no work with 500 more seeds", "[.long]") {
   const int seed = GENERATE(range(5, 505));
   CAPTURE(seed);
   CHECK(check_pauses(1 + seed % 2, tight, seed) == violations{});
+  CHECK(checked_app<shard>(seed, 1 + seed % 2, tight).check_order() == violations{});
+  CHECK(checked_app<shard>(seed, 1 + seed % 2, tight).check_destruction() == violations{});
 }
 
 TEST_CASE("a loop through ever more actors stops at the shard's limit and is reported") {
@@ -249,6 +390,28 @@ TEST_CASE("the overload check finds a shard that ignores a pause or a purge") {
   using without_purges = changes_commands<resume_instead<actor_action::purge>>;
   CHECK(check_pauses<without_pauses>(1).contains("ran while paused"));
   CHECK(check_pauses<without_purges>(1).contains("errors lost"));
+}
+
+TEST_CASE("the overload check finds a request or response or timer that overtakes in an inbox") {
+  const violations found{"out of order"};
+  CHECK(checked_app<reorders_inbox<work_kind::request>>(1, 1, tight).check_order() == found);
+  CHECK(checked_app<reorders_inbox<work_kind::response>>(1, 1, tight).check_order() == found);
+  CHECK(checked_app<reorders_inbox<work_kind::timer>>(1, 1, tight).check_order() == found);
+}
+
+TEST_CASE("the overload check finds a shard that mistakes which actors are destroyed") {
+  using none = overwrites<&backlog::destroyed_id, 0U>;
+  using all = overwrites<&backlog::destroyed_id, UINT64_MAX>;
+  using also_new = overwrites<&backlog::is_revived, false>;
+  CHECK(checked_app<none>(1, 1, tight).check_destruction().contains("recreated"));
+  CHECK(checked_app<all>(1, 1, tight).check_destruction().contains("default actor not stored"));
+  CHECK(checked_app<also_new>(1, 1, tight).check_destruction() ==
+        violations{"new actor not stored"});
+}
+
+TEST_CASE("the overload check finds a shard that drops the responses of a destroyed actor") {
+  using dropping = changes_commands<drop_responses_to_destroyed>;
+  CHECK(checked_app<dropping>(1, 2, tight).check_destruction().contains("response dropped"));
 }
 
 }  // namespace troupe::durable::overload

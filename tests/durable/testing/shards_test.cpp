@@ -5,6 +5,7 @@
 
 #include "durable/shard/restore_mark.hpp"
 #include "examples/bank/bank.hpp"
+#include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/ring_app.hpp"
 #include "tests/durable/testing/small_shard.hpp"
 
@@ -123,24 +124,172 @@ int totals_changed_by_stale_nodes() {
     b.sim.run_for(5s);
     b.sim.heal();
     REQUIRE(b.transfer(0, 1, 100));
-    REQUIRE(b.sim.drain());
-    changed += b.balance(0) != 900 || b.balance(1) != 1100 ? 1 : 0;
+    changed += !b.sim.drain(15s) || b.balance(0) != 900 || b.balance(1) != 1100 ? 1 : 0;
   }
   return changed;
 }
 
-struct accepts_any_history : shard {
+void accept_any_history(stamped_command& sent, const state_view& view) {
+  auto* const batch = std::get_if<receive_command>(&sent.command);
+  if (batch != nullptr) batch->restore = load_restore_mark(view).number;
+}
+
+void omit_history(stamped_command& sent, const state_view& /*view*/) {
+  if (auto* const batch = std::get_if<receive_command>(&sent.command)) batch->restore = 0;
+}
+
+/// What the shards do after a restore has replaced only some of them, and after a second one.
+template <class Shard>
+violations check_unfinished_restore(int shards_done) {
+  sharded_bank b(4, with_limits<Shard>(shards_done, {}));
+  const auto saved = b.sim.backup();
+  for (int i = 0; i < 4; ++i) REQUIRE(b.transfer(i, (i + 1) % 4, 1 + i));
+  b.sim.restore_in_place(saved, shards_done);
+  b.sim.random_faults(2s);
+  b.sim.heal();
+  violations found;
+  for (int i = 0; i < 4; ++i) {
+    static_cast<void>(b.sim.leader(i));
+    const auto started = b.sim.await(b.sim.shard_group(i).propose(encode(start_command{})));
+    if (started || !Catch::Contains("troupectl restore --replace").match(started.error().message)) {
+      found.insert("started");
+    }
+    if (b.sim.call(b.accounts[i], bank::deposit{1})) found.insert("written");
+    if (b.sim.call(b.accounts[i], bank::show{})) found.insert("read");
+  }
+  try {
+    static_cast<void>(b.sim.backup());
+    found.insert("saved");
+  } catch (const troupe::testing::failure& e) {
+    if (!Catch::Contains("unfinished").match(e.what())) found.insert("saved");
+  }
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  REQUIRE(b.transfer(0, 3));
+  if (!b.sim.drain() || b.balance(3) != 1001 || b.total() != 4000) found.insert("not completed");
+  return found;
+}
+
+void finish_restore_at_start(stamped_command& sent, const state_view& view) {
+  const auto mark = load_restore_mark(view);
+  if (mark.is_unfinished && std::holds_alternative<start_command>(sent.command)) {
+    sent.command = restore_command{{mark.number, false}};
+  }
+}
+
+struct reads_unfinished_restore : shard {
+  struct without_mark : state_view {
+    explicit without_mark(const state_view& all) : all(all) {}
+    [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+      return key == row_key(row_kind::restore) ? std::nullopt : all.get(key);
+    }
+    void scan(std::string_view prefix, std::string_view from,
+              const persistence::key_visitor& visit) const override {
+      all.scan(prefix, from, visit);
+    }
+    const state_view& all;
+  };
+
+  using shard::shard;
+  [[nodiscard]] reply query(std::string_view request, const state_view& view) const override {
+    if (operation_of(request) != operation::query) return shard::query(request, view);
+    return shard::query(request, without_mark(view));
+  }
+};
+
+template <class Shard>
+bool runs_effect_in_unfinished_restore() {
+  auto options = with_limits<Shard>(1, {});
+  options.repeats = false;
+  simulation sim(ring::ring_app().shards(2), options);
+  bool fails = true;
+  sim.stub<ring::job>([&fails](const ring::job& job, const attempt& current) {
+    if (fails) throw std::runtime_error("not yet");
+    return ring::run_job(job, current);
+  });
+  const auto saved = sim.backup();
+  const auto owner = actor_in<ring::member>(sim, 1);
+  REQUIRE(sim.call(owner, ring::step{owner.key()}));
+  sim.restore_in_place(saved, 1);
+  sim.run_for(1s);
+  const auto attempts = sim.effects<ring::job>().at(0).attempts;
+  fails = false;
+  sim.restart(sim.leader(1));
+  sim.run_for(1min);
+  return sim.effects<ring::job>().at(0).attempts != attempts;
+}
+
+struct hides_restore_from_driver : shard {
+  hides_restore_from_driver(std::shared_ptr<const app_definition> app, listener on_commit,
+                            shard_limits limits, std::uint32_t index)
+      : shard(
+            std::move(app),
+            [on_commit = std::move(on_commit)](commit_summary summary) {
+              summary.status.restore.is_unfinished = false;
+              on_commit(summary);
+            },
+            limits, index) {}
+};
+
+/// The commands of the first restore arrive again, after its end and during a second one.
+template <class Shard>
+violations check_delayed_restore_commands() {
+  sharded_bank b(2, with_limits<Shard>(1, {}));
+  const auto saved = b.sim.backup();
+  const auto is_unfinished_after = [&b](const restore_command& delayed) {
+    static_cast<void>(b.sim.leader(0));
+    REQUIRE(b.sim.await(b.sim.shard_group(0).propose(encode(delayed))));
+    return b.sim.status_of(0).restore.is_unfinished;
+  };
+  violations found;
+  b.sim.restore_in_place(saved);
+  if (is_unfinished_after({{1, true}})) found.insert("begun again");
+  b.sim.restore_in_place(saved, 1);
+  if (!is_unfinished_after({{1, false}})) found.insert("finished early");
+  return found;
+}
+
+/// Takes every command that begins a restore, or every one that ends it, for the expected one.
+template <bool IsBeginning>
+void ignore_restore_number(stamped_command& sent, const state_view& view) {
+  auto* const restore = std::get_if<restore_command>(&sent.command);
+  if (restore == nullptr || restore->mark.is_unfinished != IsBeginning) return;
+  restore->mark.number = load_restore_mark(view).number + (IsBeginning ? 1 : 0);
+}
+
+/// Whether a transfer arrives after a rescue has taken shard 0 back before a restore.
+template <class Shard>
+bool delivers_after_rescue(int from) {
+  auto options = with_limits<Shard>(1, {});
+  options.repeats = false;
+  sharded_bank b(2, options);
+  const auto saved = b.sim.backup();
+  b.sim.run_for(1s);
+  b.sim.pause(3);
+  b.sim.restore_in_place(saved);
+  b.sim.start_app();
+  b.sim.rescue(0, 3);
+  b.sim.resume(3);
+  REQUIRE(b.sim.status_of(0).restore.number == 0);
+  REQUIRE(b.transfer(from, 1 - from));
+  return b.sim.drain(30s) && b.balance(1 - from) == 1001 && b.total() == 2000;
+}
+
+void keep_own_history(stamped_command& sent, const state_view& view) {
+  auto* const batch = std::get_if<receive_command>(&sent.command);
+  if (batch != nullptr) batch->restore = std::min(batch->restore, load_restore_mark(view).number);
+}
+
+/// Rejects a batch from an earlier history without telling its sender of the restore.
+struct omits_resync : shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
-    auto sent = decode_command(entry.data.view());
-    auto* const received = sent ? std::get_if<receive_command>(&sent->command) : nullptr;
-    if (received == nullptr) return shard::apply(entry, batch);
-    received->restore = load_restore_mark(batch).number;
-    auto bytes = encode(sent->command);
-    set_stamp(bytes, sent->stamp);
-    auto changed = entry;
-    changed.data = raft::bytes(std::move(bytes));
-    return shard::apply(changed, batch);
+    const auto sent = decode_command(entry.data.view()).value();
+    const auto* const received = std::get_if<receive_command>(&sent.command);
+    if (received != nullptr && received->restore < load_restore_mark(batch).number) {
+      return reply::ok(encode_reply(receive_reply{}));
+    }
+    return shard::apply(entry, batch);
   }
 };
 
@@ -299,86 +448,50 @@ TEST_CASE("a node that slept through a restore delivers nothing from the discard
   CHECK(totals_changed_by_stale_nodes<shard>() == 0);
 }
 
-TEST_CASE("the restore check finds a shard that accepts messages of any history") {
-  CHECK(totals_changed_by_stale_nodes<accepts_any_history>() > 0);
+TEST_CASE("the restore check finds shards that ignore or omit the history of their messages") {
+  CHECK(totals_changed_by_stale_nodes<changes_commands<accept_any_history>>() > 0);
+  CHECK(totals_changed_by_stale_nodes<changes_commands<omit_history>>() > 0);
 }
 
 TEST_CASE("no shard acts on an unfinished restore, and a second restore completes it") {
-  using Catch::Contains;
   const int shards_done = GENERATE(0, 2, 4);
   CAPTURE(shards_done);
-  sharded_bank b(4, with_limits(shards_done, {}));
-  const auto saved = b.sim.backup();
-  for (int i = 0; i < 4; ++i) REQUIRE(b.transfer(i, (i + 1) % 4, 1 + i));
-  b.sim.restore_in_place(saved, shards_done);
-  b.sim.random_faults(2s);
-  b.sim.heal();
-  for (int i = 0; i < 4; ++i) {
-    const auto shard = b.sim.shard_group(i);
-    static_cast<void>(b.sim.leader(i));
-    const auto started = b.sim.await(shard.propose(encode(start_command{})));
-    REQUIRE_FALSE(started);
-    CHECK_THAT(started.error().message, Contains("troupectl restore --replace"));
-    CHECK_FALSE(b.sim.call(b.accounts[i], bank::deposit{1}));
-    CHECK_FALSE(b.sim.call(b.accounts[i], bank::show{}));
-  }
-  CHECK_THROWS_WITH(b.sim.backup(), Contains("unfinished"));
-  b.sim.restore_in_place(saved);
-  b.sim.start_app();
-  REQUIRE(b.transfer(0, 3));
-  REQUIRE(b.sim.drain());
-  CHECK(b.balance(3) == 1001);
-  CHECK(b.total() == 4000);
+  CHECK(check_unfinished_restore<shard>(shards_done) == violations{});
+}
+
+TEST_CASE("the restore check finds a shard that starts or reads or saves an unfinished restore") {
+  CHECK(check_unfinished_restore<changes_commands<finish_restore_at_start>>(2) ==
+        violations{"started", "written", "read", "saved"});
+  CHECK(check_unfinished_restore<reads_unfinished_restore>(2) == violations{"read"});
+  CHECK(check_unfinished_restore<ignores_holds>(4) == violations{"saved"});
 }
 
 TEST_CASE("an unfinished restore runs no effect") {
-  simulation sim(ring::ring_app().shards(2), {.repeats = false});
-  bool fails = true;
-  sim.stub<ring::job>([&fails](const ring::job& job, const attempt& current) {
-    if (fails) throw std::runtime_error("not yet");
-    return ring::run_job(job, current);
-  });
-  const auto saved = sim.backup();
-  const auto owner = actor_in<ring::member>(sim, 1);
-  REQUIRE(sim.call(owner, ring::step{owner.key()}));
-  sim.restore_in_place(saved, 1);
-  sim.run_for(1s);
-  const auto attempts = sim.effects<ring::job>().at(0).attempts;
-  fails = false;
-  sim.restart(sim.leader(1));
-  sim.run_for(1min);
-  CHECK(sim.effects<ring::job>().at(0).attempts == attempts);
+  CHECK_FALSE(runs_effect_in_unfinished_restore<shard>());
+}
+
+TEST_CASE("the restore check finds a driver that ignores an unfinished restore") {
+  CHECK(runs_effect_in_unfinished_restore<hides_restore_from_driver>());
 }
 
 TEST_CASE("delayed commands of a restore neither begin it again nor finish a later one") {
-  sharded_bank b(2, {});
-  const auto saved = b.sim.backup();
-  const auto repeat = [&b](bool is_unfinished) {
-    static_cast<void>(b.sim.leader(0));
-    REQUIRE(b.sim.await(b.sim.shard_group(0).propose(encode(restore_command{{1, is_unfinished}}))));
-    return b.sim.status_of(0).restore.is_unfinished;
-  };
-  b.sim.restore_in_place(saved);
-  CHECK_FALSE(repeat(true));
-  b.sim.restore_in_place(saved, 1);
-  CHECK(repeat(false));
+  CHECK(check_delayed_restore_commands<shard>() == violations{});
+}
+
+TEST_CASE("the restore check finds a shard that ignores which restore a command belongs to") {
+  CHECK(check_delayed_restore_commands<changes_commands<ignore_restore_number<true>>>() ==
+        violations{"begun again"});
+  CHECK(check_delayed_restore_commands<changes_commands<ignore_restore_number<false>>>() ==
+        violations{"finished early"});
 }
 
 TEST_CASE("a shard that a rescue takes back before a restore exchanges messages again") {
-  const bool sends_first = GENERATE(false, true);
-  sharded_bank b(2, {.repeats = false});
-  const auto saved = b.sim.backup();
-  b.sim.run_for(1s);
-  b.sim.pause(3);
-  b.sim.restore_in_place(saved);
-  b.sim.start_app();
-  b.sim.rescue(0, 3);
-  b.sim.resume(3);
-  REQUIRE(b.sim.status_of(0).restore.number == 0);
-  REQUIRE(b.transfer(sends_first ? 0 : 1, sends_first ? 1 : 0));
-  REQUIRE(b.sim.drain());
-  CHECK(b.balance(1) == (sends_first ? 1001 : 999));
-  CHECK(b.total() == 2000);
+  CHECK(delivers_after_rescue<shard>(GENERATE(0, 1)));
+}
+
+TEST_CASE("the restore check finds a rescued shard that never learns of a later restore") {
+  CHECK_FALSE(delivers_after_rescue<changes_commands<keep_own_history>>(0));
+  CHECK_FALSE(delivers_after_rescue<omits_resync>(0));
 }
 
 TEST_CASE("deliveries resume if a backup never releases its hold") {
