@@ -150,6 +150,19 @@ TEST_CASE("erased ranges: scans of batches and of old and new views agree with a
   }
 }
 
+TEST_CASE("erased ranges: a scan of an erased group hides no key from an earlier view") {
+  const job_store jobs;
+  jobs.put(0, 2'000);
+  // A scan that jumps over several ranges and finds no key between them joins them.
+  for (std::uint64_t first = 100; first < 2'000; first += 200) jobs.erase(first, first + 100);
+  jobs.write_back();
+  REQUIRE(first_jobs(*jobs.state->view(), "", 2'000).size() == 1'000);
+  const auto earlier = jobs.state->view();
+  REQUIRE(jobs.store->erase(raft::group_id{7}).ok());
+  CHECK(first_jobs(*jobs.state->view(), "", 1).empty());
+  CHECK(first_jobs(*earlier, "", 2'000).size() == 1'000);
+}
+
 TEST_CASE("erased ranges: their number is bounded, also when many keys split one") {
   const auto count = [](const empty_ranges& ranges) {
     std::size_t found = 0;

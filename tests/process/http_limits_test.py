@@ -142,7 +142,8 @@ class HttpLimitsTest(LimitsCase):
         for method, path in [
                 ("POST", "placement/enable"), ("PUT", "nodes/7"), ("POST", "groups/kv/move"),
                 ("POST", "rescue/pause"), ("POST", "groups/kv/members"), ("POST", "restore"),
-                ("POST", "groups/kv/transfer"), ("POST", "groups/kv/skip")]:
+                ("POST", "groups/kv/transfer"), ("POST", "groups/kv/skip"),
+                ("POST", "rescue/command")]:
             for body, status in (most, 400), (most.replace("[", "[1,"), 413):
                 self.ask(method, "/admin/v1/" + path, body, status=status)
         for size, status in (4 * MIB, 400), (4 * MIB + 1, 413):

@@ -129,6 +129,27 @@ TEST_CASE("resuming an actor that waits for its own sends lets it send as much a
   CHECK(s.status().backlogs.paused(pause_reason::own_sends).count == 1);
 }
 
+TEST_CASE("resuming or deleting an actor clears only the counts that reject its calls") {
+  test_shard s({.message_bytes_soft = 500, .effect_bytes_soft = 500});
+  const auto is_overloaded = [&s](const step& next) {
+    return s.apply(test_shard::call_of("a", {next})).code == error_code::overloaded;
+  };
+  const bool is_effect_large = GENERATE(false, true);
+  const step effect{verb::notify, std::string(is_effect_large ? 600 : 300, 'x')};
+  const auto message = noting(verb::send, "b", std::string(is_effect_large ? 300 : 600, 'x'));
+  const auto large = is_effect_large ? effect : noting(verb::send, "c", "");
+  control(s, actor_action::pause, "b");
+  s.call("a", {message, effect});
+  REQUIRE(is_overloaded(large));
+  control(s, GENERATE(actor_action::resume, actor_action::erase), "a");
+  CHECK_FALSE(is_overloaded(large));
+  // The other count was below its limit, so it still includes the first call.
+  const auto small = is_effect_large ? noting(verb::send, "d", std::string(200, 'x')) : effect;
+  control(s, actor_action::pause, "d");
+  CHECK_FALSE(is_overloaded(small));
+  CHECK(is_overloaded(small));
+}
+
 TEST_CASE("large responses in an inbox do not pause the actor that must handle them") {
   // The responder's turn comes first, so the responses are stored behind the actor's own message.
   test_shard s({.entry_handlers_max = 1, .turn_items_max = 1, .message_bytes_hard = 900});
