@@ -111,7 +111,8 @@ TEST_CASE("who speaks protocol 2 gets no error code that closes its connection")
     CHECK(codec::decode_replies(raft::bytes(to_old))->front().code == told);
     std::string to_new;
     codec::append_reply(r, to_new);
-    CHECK(to_new.find(static_cast<char>(code)) != std::string::npos);
+    // Not decoded, which would replace an unknown code. An array header and the ID precede it.
+    CHECK(to_new.at(2) == static_cast<char>(code));
   }
 }
 

@@ -279,9 +279,15 @@ class ActorRoutesTest(unittest.TestCase):
         routes = re.findall(r"`(GET|POST) (/admin/v1/apps[^`?]*)",
                             (reference / "http.md").read_text())
         self.assertTrue(routes)
+        # A route that needs parameters must name the first one. The others must succeed.
+        needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "pause-actor": "type",
+                 "cancel-timer": "type"}
         for method, path in routes:
             answer = request(self.node, method, path.replace("{app}", "shop"))
-            self.assertIn(answer.status, (200, 400), path)
+            missing = needs.get(path.rpartition("/")[2])
+            self.assertEqual(answer.status, 400 if missing else 200, path)
+            if missing:
+                self.assertRegex(json.loads(answer.body)["message"], rf"\b{missing}\b", path)
 
     def test_only_actor_permissions_admit_a_user_and_a_stream_ends_without_them(self):
         self.start(flags=AUTH)

@@ -88,20 +88,24 @@ TEST_CASE("an archive that exceeds a limit is rejected before it is unpacked") {
   CHECK(refusal_of(three, generous).find("the archive has 3 files") == 0);
 }
 
-TEST_CASE("a truncated or corrupt archive is rejected") {
+TEST_CASE("a truncated or corrupt archive is rejected, unless its contents are intact") {
   const auto good = archive_of({{"G/a", "hello"}, {"G/b", std::string(1'000, 'a')}});
   for (std::size_t cut = 0; cut < good.size(); ++cut) {
     CHECK_FALSE(refusal_of(good.substr(0, cut)).empty());
   }
-  int noticed = 0;
+  // A changed date or attribute is harmless, and no checksum covers a name.
   for (std::size_t at = 0; at < good.size(); ++at) {
     for (const char other : {'\0', '\x7f', '\xff'}) {
       auto bad = good;
       bad[at] = other;
-      noticed += refusal_of(bad).empty() ? 0 : 1;
+      if (!refusal_of(bad).empty()) continue;
+      CAPTURE(at, int{other});
+      const auto opened = zip_reader::open(bad, limits).value();
+      std::vector<std::string> contents;
+      for (const auto& f : opened.files()) contents.push_back(opened.unpack(f).value());
+      CHECK(contents == std::vector<std::string>{"hello", std::string(1'000, 'a')});
     }
   }
-  CHECK(noticed > 100);
 }
 
 TEST_CASE("a file that cannot be unpacked is reported with its name and the cause") {
