@@ -140,13 +140,17 @@ class Cluster:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def wait_ready(self):
+        self.wait_until(lambda: all(map(self.is_ready, self.nodes)), "all nodes are ready")
+
+    def wait_until(self, condition, what):
+        """Fails at once if a process exits."""
         end = time.monotonic() + self.ready_seconds
-        while not all(self.is_ready(node) for node in self.nodes):
+        while not condition():
             for node, process in self.processes.items():
                 if process.poll() is not None:
                     raise SystemExit(f"node {node} exited:\n{self.last_words(node)}")
             if time.monotonic() > end:
-                raise SystemExit(f"not ready within {self.ready_seconds} s:\n{self.last_words(1)}")
+                raise SystemExit(f"not within {self.ready_seconds} s: {what}\n{self.last_words(1)}")
             time.sleep(0.05)
 
     def last_words(self, node):

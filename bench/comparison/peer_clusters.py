@@ -13,7 +13,7 @@ import sys
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from comparison import actor_scenarios, clusters, isolation
@@ -78,16 +78,6 @@ class Disposable(clusters.Cluster):
     def stop(self) -> None:
         for node in self.processes:
             self.kill(node)
-
-    def wait_until(self, condition: Callable[[], bool], what: str) -> None:
-        deadline = time.monotonic() + self.ready_seconds
-        while not condition():
-            for node, process in self.processes.items():
-                if process.poll() is not None:
-                    raise SystemExit(f"node {node} exited:\n{self.last_words(node)}")
-            if time.monotonic() > deadline:
-                raise SystemExit(f"timed out waiting until {what}:\n{self.last_words(1)}")
-            time.sleep(0.1)
 
 
 class Troupe(Disposable, clusters.Troupe):
