@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "actors/callback.hpp"
@@ -27,6 +28,17 @@ class gather {
   auto update(const Change& change) const {
     const std::lock_guard lock(shared_->guard);
     return change(shared_->value);
+  }
+
+  /// The callback for one request. Its first call runs `add(Value&, arguments...)` under the lock
+  /// and releases its copy, so the value does not wait for whoever keeps the callback.
+  template <class Add>
+  [[nodiscard]] auto callback(Add add) const {
+    return [held = std::make_shared<std::optional<gather>>(*this),
+            add = std::move(add)](auto... answer) {
+      const auto all = std::exchange(*held, std::nullopt);
+      if (all) all->update([&](Value& value) { add(value, std::move(answer)...); });
+    };
   }
 
  private:

@@ -1,6 +1,7 @@
 #include "node/node.hpp"
 
 #include "actors/callback.hpp"
+#include "actors/gather.hpp"
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/directory_gate.hpp"
@@ -18,50 +19,22 @@
 namespace troupe {
 namespace {
 
-/// Collects one answer a group; whoever lets go of it last completes it, so that a group that is
-/// being restarted delays nobody.
-class status_collector {
- public:
-  using completed = std::function<void(std::vector<group_status>, std::vector<std::string>)>;
+struct replica_statuses {
+  std::vector<group_status> groups;
+  std::vector<std::string> not_ready;  ///< the reasons
 
-  explicit status_collector(completed done) : done_(std::move(done)) {}
-  ~status_collector() {
-    std::sort(groups_.begin(), groups_.end(),
-              [](const auto& a, const auto& b) { return a.name < b.name; });
-    actors::call_back(done_, std::move(groups_), std::move(reasons_));
+  void add(group_status s, std::string why_not_ready) {
+    groups.push_back(std::move(s));
+    if (!why_not_ready.empty()) not_ready.push_back(std::move(why_not_ready));
   }
-
-  void add(group_status s, std::string not_ready) {
-    std::lock_guard lock(guard_);
-    groups_.push_back(std::move(s));
-    if (!not_ready.empty()) reasons_.push_back(std::move(not_ready));
-  }
-
- private:
-  std::mutex guard_;
-  completed done_;
-  std::vector<group_status> groups_;
-  std::vector<std::string> reasons_;
 };
 
-/// An actor that ends takes its requests along: then whoever waits hears `if_dropped`.
+/// An actor that exits drops its requests: then `done` gets `if_dropped`.
 template <class Answer>
-class answer_once {
- public:
-  answer_once(std::function<void(Answer)> done, Answer if_dropped)
-      : done_(std::move(done)), if_dropped_(std::move(if_dropped)) {}
-  answer_once(const answer_once&) = delete;
-  answer_once& operator=(const answer_once&) = delete;
-  ~answer_once() { answer(std::move(if_dropped_)); }
-
-  void answer(Answer a) {
-    if (const auto done = std::exchange(done_, nullptr)) actors::call_back(done, std::move(a));
-  }
-
- private:
-  std::function<void(Answer)> done_;
-  Answer if_dropped_;
-};
+auto answer_once(std::function<void(Answer)> done, Answer if_dropped) {
+  return actors::gather<Answer>(std::move(done), std::move(if_dropped))
+      .callback([](Answer& kept, Answer given) { kept = std::move(given); });
+}
 
 error no_such_group(const std::string& group) {
   return {error_code::unknown_group, "No corresponding Raft Group found : " + group, {}};
@@ -103,8 +76,8 @@ std::vector<groups::group_entry_ptr> without_directory(std::vector<groups::group
 }
 
 void collect(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
-             status_collector::completed done) {
-  const auto collector = std::make_shared<status_collector>(std::move(done));
+             std::function<void(replica_statuses)> done) {
+  const actors::gather<replica_statuses> all(std::move(done));
   for (const auto& entry : asked) {
     const auto member = entry->actor();
     if (!member) {
@@ -115,13 +88,15 @@ void collect(const node::internals& node, const std::vector<groups::group_entry_
       away.available = false;
       groups::describe_processor(*entry->monitor(), away);
       const auto why = groups::held_up(*entry);
-      collector->add(std::move(away), why.empty() ? entry->name() + ": restarting" : why);
+      all.update([&](replica_statuses& found) {
+        found.add(std::move(away), why.empty() ? entry->name() + ": restarting" : why);
+      });
       continue;
     }
     auto answer = std::make_shared<std::function<void(group_status, std::string)>>(
-        [collector, entry, facts = node.facts](group_status s, std::string why) {
+        [all, entry, facts = node.facts](group_status s, std::string why) {
           if (groups::is_leaderless_shard(*facts, *entry, s)) why.clear();
-          collector->add(std::move(s), std::move(why));
+          all.update([&](replica_statuses& found) { found.add(std::move(s), std::move(why)); });
         });
     actors::send_urgent(*member, groups::status_request{std::move(answer)});
   }
@@ -141,8 +116,9 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   }
   s.unregistered = node.stored->unregistered();
   s.unaccounted = node.replicas->unaccounted();
-  collect(node, asked, [s = std::move(s), done = std::move(done)](auto found, const auto&) mutable {
-    s.groups = std::move(found);
+  collect(node, asked, [s = std::move(s), done = std::move(done)](replica_statuses found) mutable {
+    s.groups = std::move(found.groups);
+    std::ranges::sort(s.groups, {}, &group_status::name);
     done(std::move(s));
   });
 }
@@ -164,8 +140,8 @@ raft::expected<std::unique_ptr<node>, start_failure> node::internals::open(
   actors::log_as_node();
   auto parts = std::make_shared<internals>(std::move(options), simulator);
   if (auto failed = parts->start()) return raft::unexpected(std::move(*failed));
-  parts->stored = std::make_shared<groups::stored_groups>(*parts->log, *parts->states,
-                                                          parts->options.data_directory);
+  parts->stored = std::make_shared<groups::stored_groups>(
+      parts->system(), *parts->log, *parts->states, parts->options.data_directory);
   parts->stored->after_erasing = [&inside = *parts](auto id) { return inside.forget_group(id); };
   groups::serve_removals(removal_parts_of(*parts));
   std::unique_ptr<node> opened(new node(std::move(parts)));
@@ -244,11 +220,10 @@ void node::snapshot(const std::string& group, std::function<void(error)> done) {
   if (!entry) return done(no_such_group(group));
   const auto member = entry->actor();
   if (!member) return done({error_code::no_leader, "the group is being loaded", {}});
-  const auto once = std::make_shared<answer_once<error>>(
-      std::move(done), error{error_code::outcome_unknown, "the member was restarted", {}});
-  actors::send(*member,
-               groups::snapshot_request{std::make_shared<std::function<void(const error&)>>(
-                   [once](const error& e) { once->answer(e); })});
+  auto once = answer_once<error>(std::move(done),
+                                 {error_code::outcome_unknown, "the member was restarted", {}});
+  actors::send(*member, groups::snapshot_request{
+                            std::make_shared<std::function<void(const error&)>>(std::move(once))});
 }
 
 void node::content(const std::string& group, std::function<void(content_result)> done) {
@@ -259,11 +234,11 @@ void node::content(const std::string& group, std::function<void(content_result)>
                                      ? error{error_code::shutting_down, "the node is stopping", {}}
                                      : no_such_group(group)));
   }
-  const auto once = std::make_shared<answer_once<content_result>>(
+  const auto once = answer_once<content_result>(
       std::move(done),
       raft::unexpected(error{error_code::read_timed_out, "the node's snapshotter exited", {}}));
   actors::send(*snapshotter, actors::content_job{entry->id(), [once](const auto& found) {
-                                                   once->answer(to_result(found));
+                                                   once(to_result(found));
                                                  }});
 }
 
@@ -271,7 +246,8 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
   auto scope = groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted());
   collect(*internals_, scope.replicas,
           [done = std::move(done), missing = std::move(scope.missing),
-           without = internals_->dispensable](const auto&, auto reasons) {
+           without = internals_->dispensable](replica_statuses found) {
+            auto& reasons = found.not_ready;
             reasons.insert(reasons.end(), missing.begin(), missing.end());
             std::erase_if(reasons, [&](const std::string& why) {
               return std::any_of(without.begin(), without.end(),

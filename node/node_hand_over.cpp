@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "actors/deadline.hpp"
+#include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
@@ -70,14 +70,7 @@ void node::internals::finish_requests(std::chrono::milliseconds patience) {
 /// Tells `done` how many groups this node leads and is about to hand over.
 void node::internals::ask_to_hand_over(const std::shared_ptr<std::set<std::string>>& asked,
                                        std::function<void(std::size_t)> done) {
-  struct tally {
-    std::function<void(std::size_t)> done;
-    std::mutex guard;
-    std::size_t led = 0;
-    ~tally() { done(led); }  // by whoever answers last
-  };
-  const auto count = std::make_shared<tally>();
-  count->done = std::move(done);
+  const actors::gather<std::size_t> count(std::move(done));
   for (const auto& entry : groups->all()) {
     const auto member = entry->actor();
     if (!member) continue;
@@ -85,11 +78,12 @@ void node::internals::ask_to_hand_over(const std::shared_ptr<std::set<std::strin
                                                          const std::string&) {
       const auto to = successor(s.core);
       if (to.is_none()) return;
-      std::lock_guard lock(count->guard);
-      const bool first = asked->insert(s.name).second;
-      if (!first && s.core.transferee.is_none()) return;  // it came back: keep it
-      ++count->led;
-      if (!first) return;
+      const bool is_first = count.update([&](std::size_t& led) {
+        const bool is_new = asked->insert(s.name).second;
+        if (is_new || !s.core.transferee.is_none()) ++led;  // otherwise it came back: keep it
+        return is_new;
+      });
+      if (!is_first) return;
       self->backend->transfer(s.name, to_string(to), std::chrono::milliseconds{500}, false,
                               [](const result&) {});
     };

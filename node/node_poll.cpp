@@ -1,12 +1,11 @@
 #include "node/node_poll.hpp"
 
 #include <algorithm>
-#include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "codec/group_name.hpp"
+#include "groups/requests/ask_all.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/big_endian.hpp"
 
@@ -47,30 +46,18 @@ void serve_polls(node& running) {
 
 void poll_nodes(const neighbours& peers, std::chrono::milliseconds timeout,
                 std::function<void(std::vector<polled_node>)> done) {
-  struct tally {
-    std::mutex guard;
-    std::size_t awaited = 0;
+  auto conclude = [done = std::move(done)](const node_replies& replies) {
     std::vector<polled_node> responding;
-    std::function<void(std::vector<polled_node>)> done;
-  };
-  const auto others = peers.others();
-  if (others.empty()) return done({});
-  const auto shared = std::make_shared<tally>();
-  shared->awaited = others.size();
-  shared->done = std::move(done);
-  for (const auto& other : others) {
-    peers.ask(other.node, poll_part, {}, timeout, [shared, id = other.node](const auto& reply) {
-      std::unique_lock lock(shared->guard);
+    for (const auto& [id, reply] : replies) {
       if (reply) {
-        shared->responding.push_back({id, polled_groups_in(reply->data.view())});
+        responding.push_back({id, polled_groups_in(reply->data.view())});
       } else if (reply.error().code == error_code::unknown_group) {
-        shared->responding.push_back({id});
+        responding.push_back({id});
       }
-      if (--shared->awaited > 0) return;
-      lock.unlock();
-      shared->done(std::move(shared->responding));
-    });
-  }
+    }
+    done(std::move(responding));
+  };
+  ask_all(peers, {}, asked_nodes::all, poll_part, {}, timeout, std::move(conclude));
 }
 
 }  // namespace troupe::groups

@@ -1,9 +1,8 @@
 #include "cluster/founding/legacy_probe.hpp"
 
-#include <memory>
-#include <mutex>
 #include <utility>
 
+#include "actors/gather.hpp"
 #include "cluster/founding/address_finder.hpp"
 #include "codec/request_codec.hpp"
 #include "groups/requests/neighbours.hpp"
@@ -12,23 +11,17 @@ namespace troupe::groups {
 namespace {
 
 struct legacy_answers {
-  std::mutex guard;
   std::size_t missing = 0;
   legacy_report report;
   bool was_added = false;
-  std::function<void(legacy_report)> done;
 };
 
 /// `take` returns false if the response is inconclusive.
 template <class Take>
-completion collect_into(const std::shared_ptr<legacy_answers>& all, Take take) {
-  return [all, take](const result& response) {
-    const std::lock_guard lock(all->guard);
-    if (!take(*all, response) || --all->missing > 0) return;
-    // A node that was added is not an initial member, whatever the flags say.
-    if (all->was_added) all->report.members.clear();
-    all->done(std::move(all->report));
-  };
+completion collect_into(const actors::gather<legacy_answers>& all, Take take) {
+  return all.callback([take](legacy_answers& answers, const result& response) {
+    if (take(answers, response)) --answers.missing;
+  });
 }
 
 bool take_legacy_members(legacy_answers& all, const result& response) {
@@ -47,10 +40,14 @@ bool take_legacy_members(legacy_answers& all, const result& response) {
 void probe_legacy_peer(const actors::peer_links& links, raft::node_id self, raft::node_id peer,
                        const std::vector<group_entry_ptr>& groups,
                        std::chrono::milliseconds timeout, std::function<void(legacy_report)> done) {
-  const auto all = std::make_shared<legacy_answers>();
-  all->missing = 2 + groups.size();
-  all->report.peer = peer;
-  all->done = std::move(done);
+  auto conclude = [peer, done = std::move(done)](legacy_answers answers) {
+    if (answers.missing > 0) return;
+    answers.report.peer = peer;
+    // A node that was added is not an initial member, whatever the flags say.
+    if (answers.was_added) answers.report.members.clear();
+    done(std::move(answers.report));
+  };
+  const actors::gather<legacy_answers> all(std::move(conclude), {2 + groups.size(), {}, false});
   const auto ask = [&](codec::request_kind kind, std::string_view group, completion answered) {
     codec::request request;
     request.kind = kind;

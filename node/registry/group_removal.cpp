@@ -1,11 +1,10 @@
 #include "node/registry/group_removal.hpp"
 
 #include <algorithm>
-#include <map>
-#include <mutex>
 #include <utility>
 
 #include "codec/unnamed_group.hpp"
+#include "groups/requests/ask_all.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::groups {
@@ -20,14 +19,14 @@ constexpr std::string_view stores_group = "s";
 constexpr std::chrono::seconds removal_check_timeout{3};
 constexpr std::chrono::seconds removal_erase_timeout{60};
 
-using removal_results = std::map<raft::node_id, result>;
+result removal_while_stopping() {
+  return raft::unexpected(error{error_code::shutting_down, "it is stopping", {}});
+}
 
 void take_removal_step(const removal_parts& node, std::string_view request, completion done) {
   const auto stored = node.stored.lock();
   const auto others = node.others.lock();
-  if (!stored || !others) {
-    return done(raft::unexpected(error{error_code::shutting_down, "it is stopping", {}}));
-  }
+  if (!stored || !others) return done(removal_while_stopping());
   const bool is_whole = request.size() == 1 + sizeof(std::uint64_t);
   const raft::group_id group{is_whole ? persistence::read_big_endian<std::uint64_t>(request, 1)
                                       : 0};
@@ -40,9 +39,7 @@ void take_removal_step(const removal_parts& node, std::string_view request, comp
   if (step != static_cast<char>(removal_step::erase)) {
     return done(raft::unexpected(error{error_code::invalid_argument, "malformed request", {}}));
   }
-  std::vector<raft::node_id> nodes{node.self};
-  for (const auto& other : others->others()) nodes.push_back(other.node);
-  stored->erase(group, raft::make_configuration(std::move(nodes)),
+  stored->erase(group, raft::make_configuration(nodes_to_ask(*others, node.self, asked_nodes::all)),
                 [done = std::move(done), monitors = node.monitors, group](const error& e) {
                   if (e.code == error_code::ok) monitors->faults().forget(group);
                   done(e.code == error_code::ok ? result(response{}) : raft::unexpected(e));
@@ -51,39 +48,18 @@ void take_removal_step(const removal_parts& node, std::string_view request, comp
 
 /// Calls `done` once every node, this one included, has responded or timed out.
 void run_removal_round(const removal_parts& node, removal_step step, raft::group_id group,
-                       std::function<void(const removal_results&)> done) {
-  struct round {
-    std::size_t expected = 0;
-    std::function<void(const removal_results&)> done;
-    std::mutex guard;
-    removal_results results;
-  };
+                       std::function<void(node_replies)> done) {
   const auto others = node.others.lock();
-  const auto peers = others ? others->others() : std::vector<neighbours::other>{};
-  const auto all = std::make_shared<round>();
-  all->expected = peers.size() + 1;
-  all->done = std::move(done);
-  const auto collect = [&all](raft::node_id from) {
-    return [all, from](result r) {
-      std::unique_lock lock(all->guard);
-      all->results.emplace(from, std::move(r));
-      if (all->results.size() < all->expected) return;
-      lock.unlock();
-      all->done(all->results);
-    };
-  };
+  if (!others) return done({{node.self, removal_while_stopping()}});
   std::string request(1, static_cast<char>(step));
   persistence::append_big_endian(request, group.value());
   const auto timeout = step == removal_step::check ? removal_check_timeout : removal_erase_timeout;
-  for (const auto& peer : peers) {
-    others->ask(peer.node, removal_part, raft::bytes(std::string(request)), timeout,
-                collect(peer.node));
-  }
-  take_removal_step(node, request, collect(node.self));
+  ask_all(*others, node.self, asked_nodes::all, removal_part, raft::bytes(std::move(request)),
+          timeout, std::move(done));
 }
 
 /// "node 2: it still registers the group; node 3: it does not respond"; empty if none failed.
-std::string removal_failures(const removal_results& results) {
+std::string removal_failures(const node_replies& results) {
   std::string text;
   for (const auto& [node, outcome] : results) {
     if (outcome) continue;
@@ -104,7 +80,7 @@ std::string removal_failures(const removal_results& results) {
   return text;
 }
 
-error objection_to_removal(const std::string& name, const removal_results& checks) {
+error objection_to_removal(const std::string& name, const node_replies& checks) {
   if (const auto failures = removal_failures(checks); !failures.empty()) {
     return {error_code::refused,
             "group " + name + " was not removed (" + failures +
@@ -114,13 +90,12 @@ error objection_to_removal(const std::string& name, const removal_results& check
   return {};
 }
 
-bool is_stored_anywhere(const removal_results& checks) {
+bool is_stored_anywhere(const node_replies& checks) {
   return std::any_of(checks.begin(), checks.end(),
                      [](const auto& check) { return check.second->data.view() == stores_group; });
 }
 
-error outcome_of_removal(const std::string& name, bool was_stored,
-                         const removal_results& erasures) {
+error outcome_of_removal(const std::string& name, bool was_stored, const node_replies& erasures) {
   const auto failures = removal_failures(erasures);
   if (failures.empty()) {
     return was_stored ? error{}
@@ -146,7 +121,7 @@ void remove_everywhere(const removal_parts& node, const std::string& group,
     return done({error_code::invalid_argument, "'" + group + "' is not a valid group name", {}});
   }
   const auto id = codec::stored_id_of(group);
-  auto erase = [node, group, id, done = std::move(done)](const removal_results& checks) {
+  auto erase = [node, group, id, done = std::move(done)](const node_replies& checks) {
     if (auto why = objection_to_removal(group, checks); why.code != error_code::ok) {
       return done(std::move(why));
     }

@@ -8,7 +8,6 @@
 #include "actors/logging.hpp"
 #include "codec/unnamed_group.hpp"
 #include "persistence/replica_record.hpp"
-#include "persistence/thread_name.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -40,30 +39,30 @@ group_problem unregistered_shard_problem(const std::string& app) {
               app};
 }
 
+error stopping_error() {
+  return {error_code::shutting_down, "it is stopping", {}};
+}
+
 }  // namespace
 
-stored_groups::stored_groups(persistence::log_store& log, persistence::state_store& states,
-                             const std::string& data_directory,
+stored_groups::stored_groups(caf::actor_system& system, persistence::log_store& log,
+                             persistence::state_store& states, const std::string& data_directory,
                              std::chrono::steady_clock::duration grace)
     : log_(log),
       states_(states),
       grace_(grace),
       names_(data_directory + "/group-names"),
-      registered_{placement::directory_group},
-      adding_until_(std::chrono::steady_clock::now() + grace),
-      worker_([this] { run(); }) {}
+      registered_{placement::directory_group} {
+  loop_.start(system, [this](time_point now) { return step(now); });
+}
 
 stored_groups::~stored_groups() {
   stop();
 }
 
 void stored_groups::stop() {
-  {
-    const std::lock_guard lock(guard_);
-    stopping_ = true;
-  }
-  woken_.notify_all();
-  std::call_once(stopped_, [this] { worker_.join(); });
+  loop_.stop_and_wait();
+  if (const auto left = inbox_.take().to_erase) actors::call_back(left->done, stopping_error());
 }
 
 void stored_groups::claim(const std::string& name) {
@@ -77,7 +76,7 @@ void stored_groups::claim(const std::string& name) {
   registered_.insert(group);
   if (unregistered_.erase(group) > 0) actors::log_info("group {} is registered again", name);
   std::erase_if(unregistered_, [&](const auto& each) { return each.second.stored.app == name; });
-  if (adding_until_) adding_until_ = std::chrono::steady_clock::now() + grace_;
+  if (is_adding_) inbox_.post([](mail& m) { m.has_claim = true; });
 }
 
 unregistered_group stored_groups::describe(raft::group_id group) {
@@ -117,7 +116,7 @@ void stored_groups::finish_adding() {
   auto unclaimed = log_.groups_with_history();
   {
     const std::lock_guard lock(guard_);
-    if (!adding_until_) return;
+    if (!is_adding_) return;
     std::erase_if(unclaimed, [this](raft::group_id id) {
       const auto shard = log_.replica(id);
       return registered_.contains(shard ? codec::group_id_of(shard->app) : id);
@@ -130,12 +129,12 @@ void stored_groups::finish_adding() {
   }
   const std::lock_guard lock(guard_);
   unregistered_ = std::move(found);
-  adding_until_.reset();
+  is_adding_ = false;
 }
 
 bool stored_groups::is_adding() const {
   const std::lock_guard lock(guard_);
-  return adding_until_.has_value();
+  return is_adding_;
 }
 
 std::vector<unregistered_group> stored_groups::unregistered() const {
@@ -156,14 +155,14 @@ std::vector<unregistered_group> stored_groups::unregistered() const {
 
 raft::expected<bool, error> stored_groups::check(raft::group_id group) const {
   const std::lock_guard lock(guard_);
-  if (stopping_) return raft::unexpected(error{error_code::shutting_down, "it is stopping", {}});
+  if (loop_.is_stopped()) return raft::unexpected(stopping_error());
   if (registered_.contains(group)) {
     return raft::unexpected(error{error_code::refused, "it still registers the group", {}});
   }
   if (log_.replica(group)) {
     return raft::unexpected(error{error_code::refused, "the group is a shard of an app", {}});
   }
-  if (adding_until_) {
+  if (is_adding_) {
     return raft::unexpected(
         error{error_code::change_pending, "it is starting and may still register the group", {}});
   }
@@ -172,15 +171,14 @@ raft::expected<bool, error> stored_groups::check(raft::group_id group) const {
 
 void stored_groups::erase(raft::group_id group, raft::configuration voters,
                           std::function<void(error)> done) {
-  std::unique_lock lock(guard_);
-  if (stopping_ || erasure_) {
-    const error why = stopping_ ? error{error_code::shutting_down, "it is stopping", {}}
-                                : error{error_code::overloaded, "it is busy erasing a group", {}};
-    lock.unlock();
-    return done(why);
-  }
-  erasure_ = {group, std::move(voters), std::move(done)};
-  woken_.notify_all();
+  const bool is_accepted = inbox_.post([&](mail& m) {
+    if (m.to_erase) return false;
+    m.to_erase = {group, std::move(voters), done};
+    return true;
+  });
+  if (is_accepted) return;
+  done(loop_.is_stopped() ? stopping_error()
+                          : error{error_code::overloaded, "it is busy erasing a group", {}});
 }
 
 error stored_groups::erase_now(const erasure& job) {
@@ -208,32 +206,16 @@ error stored_groups::erase_now(const erasure& job) {
   return {};
 }
 
-void stored_groups::run() {
-  persistence::name_this_thread("stored_groups");
-  std::unique_lock lock(guard_);
-  while (erasure_ || !stopping_) {
-    if (erasure_) {
-      lock.unlock();
-      // Only this thread changes erasure_ while it has a value.
-      error outcome{error_code::storage_failed, "erasing failed; see its log", {}};
-      actors::contained("erasing a group", [&] { outcome = erase_now(*erasure_); });
-      lock.lock();
-      const auto done = std::move(erasure_->done);
-      erasure_.reset();
-      lock.unlock();
-      actors::call_back(done, std::move(outcome));
-      lock.lock();
-    } else if (!adding_until_) {
-      woken_.wait(lock);
-    } else if (const auto until = *adding_until_; std::chrono::steady_clock::now() < until) {
-      woken_.wait_until(lock, until);
-    } else {
-      adding_until_ = until + grace_;  // the next attempt, should this one throw
-      lock.unlock();
-      actors::contained("listing the stored groups", [this] { finish_adding(); });
-      lock.lock();
-    }
+stored_groups::time_point stored_groups::step(time_point now) {
+  const auto taken = inbox_.take();
+  if (taken.has_claim || !grace_ends_) grace_ends_ = now + grace_;
+  if (const auto& job = taken.to_erase) {
+    error outcome{error_code::storage_failed, "erasing failed; see its log", {}};
+    actors::contained("erasing a group", [&] { outcome = erase_now(*job); });
+    actors::call_back(job->done, std::move(outcome));
   }
+  if (is_adding() && now >= *grace_ends_) finish_adding();
+  return is_adding() ? *grace_ends_ : actors::loop_actor::idle;
 }
 
 }  // namespace troupe::groups

@@ -2,20 +2,19 @@
 // reports the unregistered ones, and erases them on request. Independent of other nodes.
 //
 // Thread-safe. Disk work runs on the calling thread where a method says that it blocks, and
-// otherwise on a thread of its own. One erasure at a time; a second one fails with overloaded.
+// otherwise on a detached loop. One erasure runs and one waits; a third fails with overloaded.
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "actors/loop_actor.hpp"
 #include "groups/cluster_view.hpp"
 #include "persistence/group_names.hpp"
 #include "persistence/log_store.hpp"
@@ -28,9 +27,9 @@ class stored_groups {
   /// A program that does not call finish_adding() has so long after its last claim().
   static constexpr std::chrono::seconds default_grace{10};
 
-  /// The stores must live until stop().
-  stored_groups(persistence::log_store& log, persistence::state_store& states,
-                const std::string& data_directory,
+  /// The system and the stores must live until stop().
+  stored_groups(caf::actor_system& system, persistence::log_store& log,
+                persistence::state_store& states, const std::string& data_directory,
                 std::chrono::steady_clock::duration grace = default_grace);
   ~stored_groups();
   stored_groups(const stored_groups&) = delete;
@@ -66,8 +65,13 @@ class stored_groups {
     raft::configuration voters;
     std::function<void(error)> done;
   };
+  struct mail {
+    std::optional<erasure> to_erase;
+    bool has_claim;
+  };
+  using time_point = actors::loop_actor::time_point;
 
-  void run();
+  time_point step(time_point now);
   [[nodiscard]] error erase_now(const erasure& job);
   [[nodiscard]] unregistered_group describe(raft::group_id group);
 
@@ -79,16 +83,13 @@ class stored_groups {
   persistence::group_names names_;
 
   mutable std::mutex guard_;  ///< guards the fields below; never held during disk work
-  std::condition_variable woken_;
   std::set<raft::group_id> registered_;
   std::map<raft::group_id, unregistered_group> unregistered_;
-  /// Until when the program is expected to add groups; none once that is over.
-  std::optional<std::chrono::steady_clock::time_point> adding_until_;
-  std::optional<erasure> erasure_;  ///< waiting or in progress
-  bool stopping_ = false;
+  bool is_adding_ = true;
 
-  std::once_flag stopped_;
-  std::thread worker_;
+  std::optional<time_point> grace_ends_;  ///< only the loop uses it
+  actors::loop_actor loop_{"stored_groups", actors::loop_actor::runs::detached};
+  actors::inbox<mail> inbox_{loop_};
 };
 
 }  // namespace troupe::groups

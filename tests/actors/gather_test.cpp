@@ -22,6 +22,15 @@ TEST_CASE("gather delivers when the last request is answered or dropped") {
   CHECK(delivered == std::vector<std::vector<int>>{{1, 2}});
 }
 
+TEST_CASE("gather does not wait for a callback that is kept after its call") {
+  std::optional<int> sum;
+  const std::function<void(int)> kept =
+      gather<int>([&](int n) { sum = n; }).callback([](int& total, int n) { total += n; });
+  CHECK_FALSE(sum);
+  kept(3);
+  CHECK(sum == 3);
+}
+
 TEST_CASE("gather loses no answer from concurrent threads") {
   std::optional<int> sum;
   std::vector<std::jthread> threads;

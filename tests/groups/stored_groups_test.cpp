@@ -2,17 +2,19 @@
 #include "node/registry/stored_groups.hpp"
 
 #include "codec/group_name.hpp"
-#include "tests/groups/cluster_fixture.hpp"
+#include "tests/actors/actor_fixture.hpp"
 #include "tests/persistence/log_fixture.hpp"
+#include "tests/persistence/scratch_directory.hpp"
 
 namespace troupe::groups::stored_groups_test {
 namespace {
 
-constexpr std::chrono::hours never{24};
+using namespace std::chrono_literals;
 
 /// The log has two commands of `orders`, of which the state has applied the first.
 struct stored_orders {
   const raft::group_id id = codec::group_id_of("orders");
+  testing::test_system t;
   persistence::scratch_directory scratch;
   std::unique_ptr<persistence::log_store> log =
       *persistence::log_store::open({scratch.path() + "/log"});
@@ -29,13 +31,12 @@ struct stored_orders {
     REQUIRE(state->begin()->commit({raft::log_index{1}, raft::term{1}, {}}).ok());
   }
 
-  [[nodiscard]] stored_groups start(std::chrono::steady_clock::duration grace = never) const {
-    return {*log, *states, scratch.path(), grace};
-  }
-  [[nodiscard]] error_code erase(stored_groups& on) const {
-    std::promise<error> done;
-    on.erase(id, {}, [&done](const error& e) { done.set_value(e); });
-    return done.get_future().get().code;
+  [[nodiscard]] stored_groups start() const { return {*t.system, *log, *states, scratch.path()}; }
+  [[nodiscard]] std::optional<error_code> erase(stored_groups& on) {
+    std::optional<error_code> outcome;
+    on.erase(id, {}, [&outcome](const error& e) { outcome = e.code; });
+    t.run();
+    return outcome;
   }
 };
 
@@ -54,8 +55,13 @@ TEST_CASE_METHOD(stored_orders, "a group is neither reported nor erased while gr
 
 TEST_CASE_METHOD(stored_orders, "an unclaimed group is reported after the grace period") {
   start().claim("orders");
-  auto stored = start(std::chrono::milliseconds{1});
-  REQUIRE(testing::eventually([&] { return !stored.unregistered().empty(); }));
+  auto stored = start();
+  t.pass(stored_groups::default_grace - 1s);
+  stored.claim("users");
+  t.pass(stored_groups::default_grace - 1s);
+  CHECK(stored.is_adding());
+  t.pass(1s);
+  REQUIRE(stored.unregistered().size() == 1);
   const auto found = stored.unregistered().front();
   CHECK(found.stored.name == "orders");
   CHECK(found.stored.problems.at(0).kind == problem_kind::unregistered);
@@ -74,6 +80,20 @@ TEST_CASE_METHOD(stored_orders, "an erasure that a crash interrupted is reported
   CHECK(stored.unregistered().empty());
   CHECK_FALSE(log->has_history());
   CHECK(erase(stored) == error_code::ok);
+}
+
+TEST_CASE_METHOD(stored_orders, "an erasure that cannot wait, or waits at a stop, is answered") {
+  std::vector<error_code> heard;
+  const auto hear = [&heard](const error& e) { heard.push_back(e.code); };
+  auto stored = start();
+  stored.finish_adding();
+  stored.erase(id, {}, hear);
+  stored.erase(id, {}, hear);
+  stored.stop();
+  stored.erase(id, {}, hear);
+  CHECK(heard ==
+        std::vector{error_code::overloaded, error_code::shutting_down, error_code::shutting_down});
+  CHECK(log->has_history());
 }
 
 }  // namespace troupe::groups::stored_groups_test
