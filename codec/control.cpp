@@ -1,62 +1,44 @@
 #include "codec/control.hpp"
 
-#include "codec/packing.hpp"
-#include "codec/tape.hpp"
+#include "codec/fields.hpp"
 
 namespace troupe::codec {
-namespace {
 
-constexpr std::uint32_t control_fields = 3;
-
-void pack_control(string_packer& p, const control& c) {
-  p.pack_array(control_fields);
-  p.pack_uint8(static_cast<std::uint8_t>(c.kind));
-  p.pack_uint64(c.number);
-  pack(p, c.term);
+void fields(auto& f, is<control> auto& m) {
+  f.tuple("control", 3);
+  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::keep)});
+  f.require(m.kind >= control_kind::activate, "control.kind: must not be 0");
+  const bool is_version = m.kind == control_kind::activate || m.kind == control_kind::pin;
+  f("control.number", m.number, as::at_most{is_version ? UINT32_MAX : UINT64_MAX});
+  f("control.term", m.term);
 }
 
-control take_control(cursor& c) {
-  c.array("control", control_fields, control_fields);
-  const auto kind = c.number("control.kind", static_cast<std::uint64_t>(control_kind::keep));
-  if (c.ok() && kind == 0) c.refuse("control.kind", "must not be 0");
-  control found;
-  if (c.ok()) found.kind = static_cast<control_kind>(kind);
-  const bool is_version = found.kind == control_kind::activate || found.kind == control_kind::pin;
-  found.number = c.number("control.number", is_version ? UINT32_MAX : UINT64_MAX);
-  found.term = raft::term{c.number("control.term")};
-  return found;
+void fields(auto& f, is<group_control> auto& m) {
+  f.tuple("group control", 2);
+  f("group control.group", m.group);
+  f("group control.wanted", m.wanted);
 }
-
-}  // namespace
 
 std::string encode_control(const control& c) {
-  std::string out;
-  string_sink sink{out};
-  string_packer p(sink);
-  pack_control(p, c);
-  return out;
+  field_writer out;
+  fields(out, c);
+  return std::move(out).take();
 }
 
 raft::expected<control, decode_error> decode_control(std::string_view record) {
-  return decode_whole(record, "control", 1 + control_fields, take_control);
+  field_reader in(record);
+  return in.finish(in.read<control>());
 }
 
 std::string encode_group_control(const group_control& c) {
-  std::string out;
-  string_sink sink{out};
-  string_packer p(sink);
-  p.pack_array(2);
-  pack(p, c.group);
-  pack_control(p, c.wanted);
-  return out;
+  field_writer out;
+  fields(out, c);
+  return std::move(out).take();
 }
 
 raft::expected<group_control, decode_error> decode_group_control(std::string_view record) {
-  return decode_whole(record, "group control", 3 + control_fields, [](cursor& c) {
-    c.array("group control", 2, 2);
-    const raft::group_id group{c.number("group control.group")};
-    return group_control{group, take_control(c)};
-  });
+  field_reader in(record);
+  return in.finish(in.read<group_control>());
 }
 
 }  // namespace troupe::codec

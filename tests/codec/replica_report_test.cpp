@@ -16,6 +16,10 @@ TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized versio
   CHECK(samples::to_hex(codec::encode_control(skip.wanted)) == "93030702");
   CHECK(samples::to_hex(codec::encode_group_control(skip)) == "920993030702");
   CHECK(*codec::decode_group_control(codec::encode_group_control(skip)) == skip);
+  const auto whole = codec::encode_control(skip.wanted);
+  CHECK_FALSE(codec::decode_control(whole + '\1'));
+  CHECK_FALSE(codec::decode_control(whole.substr(0, 3)));
+  CHECK_FALSE(codec::decode_control(codec::encode_control({codec::control_kind{}})));
   CHECK_FALSE(codec::decode_control("\x93\x05\x07\x02"));
   CHECK_FALSE(
       codec::decode_control(codec::encode_control({codec::control_kind::pin, 1ULL << 32U})));
