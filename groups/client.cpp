@@ -13,7 +13,7 @@
 #include "codec/frame.hpp"
 #include "groups/address.hpp"
 #include "groups/requests/client_router.hpp"
-#include "groups/requests/pauses.hpp"
+#include "groups/requests/timed_backend.hpp"
 
 namespace troupe {
 
@@ -22,7 +22,7 @@ using groups::clock;
 namespace {
 
 /// Sends every request to the router. Outlives the client: then requests fail.
-class remote_backend : public group_backend {
+class remote_backend : public groups::timed_backend {
  public:
   explicit remote_backend(groups::client_router_actor router) : router_(std::move(router)) {}
 
@@ -112,6 +112,7 @@ class client::internals {
         {options_.endpoints,
          [this](std::size_t node, const std::string& address) { return make_link(node, address); },
          *ticker_, [refusals = refusals_] { return refusals->get(); }}));
+    backend->start_timer(*system_);
   }
 
   ~internals() {
@@ -123,8 +124,8 @@ class client::internals {
     actors::kill(*ticker_);
     ticker_.reset();
     for (const auto& link : links()) actors::kill(link);
+    backend->stop_timer();
     system_->await_all_actors_done();
-    groups::pauses::of_process().cut_short(backend.get());
     work_.reset();
     io_.stop();
     for (auto& t : io_threads_) t.join();

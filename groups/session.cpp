@@ -6,7 +6,7 @@
 #include "actors/deadline.hpp"
 #include "actors/links/backoff.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/requests/pauses.hpp"
+#include "groups/requests/timed_backend.hpp"
 
 namespace troupe {
 namespace {
@@ -60,7 +60,7 @@ void attempted(const std::shared_ptr<attempts>& a, result r) {
   const bool is_over = code == error_code::shutting_down || !may_have_been_lost(code);
   const auto pause = is_over ? std::chrono::milliseconds{0} : a->wait.next();
   if (is_over || a->deadline - clock::now() <= pause) return finish(*a, std::move(r));
-  groups::pauses::of_process().after(pause, a->where.backend(), [a] { attempt(a); });
+  groups::call_after(*a->where.backend(), pause, [a] { attempt(a); });
 }
 
 void attempt(const std::shared_ptr<attempts>& a) {

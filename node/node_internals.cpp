@@ -121,6 +121,7 @@ std::optional<start_failure> node::internals::start() {
     actors::run_on(config_, io, threads);
   }
   system_ = std::make_unique<caf::actor_system>(config_);
+  backend->start_timer(*system_);
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
   groups::serve_reports(*others, *this, *system_, options.data_directory);
@@ -336,6 +337,7 @@ void node::internals::stop() {
   }
   if (backend) backend->stop();
   planner_.stop_and_wait();
+  if (backend) backend->stop_timer();
   if (replicas) replicas->stop();
   end_registry();
   listener.reset();

@@ -8,7 +8,7 @@
 
 #include "durable/api/app_client.hpp"
 #include "durable/api/shard_map.hpp"
-#include "groups/requests/pauses.hpp"
+#include "groups/requests/timed_backend.hpp"
 #include "troupe/client.hpp"
 #include "troupe/node.hpp"
 
@@ -23,19 +23,19 @@ std::uint64_t system_random() {
 
 class system_scheduler final : public scheduler {
  public:
-  explicit system_scheduler(const group_backend* owner) : owner_(owner) {}
+  explicit system_scheduler(group app) : app_(std::move(app)) {}
 
   [[nodiscard]] std::chrono::milliseconds now() const override {
     return std::chrono::duration_cast<std::chrono::milliseconds>(
         std::chrono::steady_clock::now().time_since_epoch());
   }
   void after(std::chrono::milliseconds delay, std::function<void()> task) override {
-    groups::pauses::of_process().after(delay, owner_, std::move(task));
+    groups::call_after(*app_.backend(), delay, std::move(task));
   }
   std::uint64_t random() override { return system_random(); }
 
  private:
-  const group_backend* owner_;
+  group app_;
 };
 
 /// Programs create a ref for a single call, so lanes and shard counts must outlive refs. Any lane
@@ -58,7 +58,7 @@ std::shared_ptr<shard_map> shared_shard_map(const group& app) {
 }
 
 std::shared_ptr<app_client> connect_to_app(const group& app) {
-  return std::make_shared<app_client>(app, std::make_shared<system_scheduler>(app.backend()),
+  return std::make_shared<app_client>(app, std::make_shared<system_scheduler>(app),
                                       shared_shard_map(app));
 }
 

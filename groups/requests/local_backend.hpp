@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "groups/group.hpp"
+#include "groups/requests/timed_backend.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -18,7 +18,7 @@ namespace troupe::groups {
 
 class shard_router;
 
-class local_backend : public group_backend {
+class local_backend : public timed_backend {
  public:
   local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
                 std::function<clock::time_point()> now = clock::now)
