@@ -1,5 +1,5 @@
 // gated_processor: an additional base class for a processor that needs more of its node than a
-// group, such as a gate (requests/request_gate.hpp). Independent of what it needs.
+// group, such as a gate (request_gate.hpp). Independent of what it needs.
 #pragma once
 
 #include <optional>

@@ -15,7 +15,7 @@
 #include "groups/cluster_view.hpp"
 #include "groups/processor.hpp"
 #include "groups/replica_start.hpp"
-#include "groups/requests/request_gate.hpp"
+#include "groups/request_gate.hpp"
 #include "groups/rescue_view.hpp"
 
 namespace troupe::groups {
@@ -135,10 +135,25 @@ struct leader_changed {
   bool former_is_gone = false;  ///< nothing is heard from its node any more
 };
 
+/// See groups/requests/forwarder.hpp.
+struct routed_request;
+
+struct route {
+  std::shared_ptr<routed_request> request;
+};
+
+/// The node that was asked has responded, or cannot.
+struct hop_ended {
+  std::shared_ptr<routed_request> request;
+  error why;
+  bool is_repeated = false;  ///< otherwise the caller has its result
+};
+
 using forwarder_actor =
     caf::typed_actor<caf::reacts_to<forward_proposal>, caf::reacts_to<retry_query>,
                      caf::reacts_to<forward_transfer>, caf::reacts_to<forward_change>,
-                     caf::reacts_to<leader_changed>, caf::reacts_to<actors::woken>>;
+                     caf::reacts_to<leader_changed>, caf::reacts_to<route>,
+                     caf::reacts_to<hop_ended>, caf::reacts_to<actors::woken>>;
 
 // ---- query pool --------------------------------------------------------------------------------
 
@@ -298,6 +313,8 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::change_request)   \
   X(troupe::groups::forward_change)   \
   X(troupe::groups::leader_changed)   \
+  X(troupe::groups::route)            \
+  X(troupe::groups::hop_ended)        \
   X(troupe::groups::answer_next)      \
   X(troupe::groups::add_group)        \
   X(troupe::groups::added)            \

@@ -348,6 +348,7 @@ void node::internals::stop() {
   links->clear();
   keeper->set(std::nullopt);
   intake->set(std::nullopt);
+  router->set(std::nullopt);
   snapshotter->set(std::nullopt);
   if (queries) queries->stop();
   for (const auto& entry : groups->all()) {

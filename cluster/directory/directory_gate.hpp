@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "groups/directory/cluster_directory.hpp"
-#include "groups/requests/request_gate.hpp"
+#include "groups/request_gate.hpp"
 
 namespace troupe::groups {
 

@@ -8,7 +8,6 @@
 #include "codec/group_name.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
-#include "groups/requests/shard_router.hpp"
 #include "placement/planner/app_plan.hpp"
 #include "placement/wording.hpp"
 

@@ -17,7 +17,7 @@
 #include "durable/host/node_clock.hpp"
 #include "durable/host/voter_clocks.hpp"
 #include "durable/host/waiting_polls.hpp"
-#include "groups/requests/request_gate.hpp"
+#include "groups/request_gate.hpp"
 
 namespace troupe::durable {
 

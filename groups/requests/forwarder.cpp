@@ -1,14 +1,21 @@
 #include "groups/requests/forwarder.hpp"
 
+#include <algorithm>
+#include <charconv>
 #include <map>
+#include <optional>
 #include <type_traits>
-#include <variant>
+#include <unordered_map>
+#include <utility>
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
+#include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/asked_leaders.hpp"
-#include "groups/requests/shard_router.hpp"
+#include "groups/requests/level_check.hpp"
+#include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "groups/tables/app_table.hpp"
 
 namespace troupe::groups {
 
@@ -16,10 +23,22 @@ using actors::send;
 
 namespace {
 
-/// Long enough not to spin while a group elects, short against an election.
-constexpr std::chrono::milliseconds pause{20};
+using routed_ptr = std::shared_ptr<routed_request>;
+using source = routed_request::source;
 
-using held = std::variant<forward_proposal, retry_query, forward_transfer, forward_change>;
+/// Between two pauses, because stale hints may lead in a circle.
+constexpr std::uint32_t hops_max = 4;
+
+/// Short against an election, and longer for a shard that seems to have no quorum.
+constexpr std::chrono::milliseconds pause_after(std::uint32_t pauses) {
+  return std::chrono::milliseconds{pauses < 50 ? 20 : 200};
+}
+
+/// A node accepts 16,384 pending requests on a connection. Queries that wait must leave room for
+/// writes, messages between shards and clock samples.
+std::uint32_t waits_per_node_max(const node_facts& facts) {
+  return std::clamp(facts.requests_max / 8, 1U, 8'192U);
+}
 
 /// Writes up to `newest` that another node than `leader` was asked for.
 struct doubt {
@@ -28,11 +47,20 @@ struct doubt {
   std::uint64_t newest;
 };
 
+struct known_group {
+  raft::node_id leader;  ///< or a follower that has served a query; none after a failure
+  std::size_t turn = 0;  ///< rises with each node that is chosen
+  std::optional<clock::time_point> leaderless_since;  ///< as the local replica sees it
+};
+
 struct forwarder_state {
   static inline const char* name = "forwarder";
   forwarder_state() = default;
   forwarder_options options;
-  std::multimap<clock::time_point, held> waiting;
+  std::multimap<clock::time_point, routed_ptr> waiting;
+  std::unordered_map<std::string, known_group> known;  ///< only names of groups that existed
+  /// Each query that waits on a node holds a copy, so the use count is their number.
+  std::map<raft::node_id, std::shared_ptr<void>> waits;
   std::shared_ptr<asked_leaders> asked = std::make_shared<asked_leaders>();
   std::multimap<clock::time_point, doubt> doubts;
   actors::alarm next;
@@ -40,53 +68,61 @@ struct forwarder_state {
 
 using self_pointer = forwarder_actor::stateful_pointer<forwarder_state>;
 
-clock::time_point deadline_of(const held& h) {
-  return std::visit([](const auto& f) { return f.request.deadline; }, h);
+bool is_proposal(const codec::request& r) {
+  return r.kind == codec::request_kind::propose || r.kind == codec::request_kind::propose_session;
 }
 
-void give_up(const held& h) {
-  std::visit(
-      [](const auto& f) {
-        f.request.done->fail(error_code::no_leader, "group '" + f.group + "' has no leader");
-      },
-      h);
+/// A transfer is over when another node leads, so it is as safe to repeat as a query.
+bool changes_state(const codec::request& r) {
+  return is_proposal(r) || r.kind == codec::request_kind::change;
 }
+
+raft::node_id other_node_at(const node_facts& facts, const std::string& wanted) {
+  if (wanted.empty()) return {};
+  for (const auto& [node, address] : facts.nodes->addresses()) {
+    if (address == wanted && node != facts.self) return node;
+  }
+  return {};
+}
+
+void send_over_link(const actors::peer_links& links, hop next, codec::request r,
+                    clock::time_point now, clock::time_point deadline, completion done) {
+  // A link that is restarted may have sent the request.
+  static const auto lost_write = std::make_shared<const error>(
+      error{error_code::outcome_unknown, "the link to the leader was restarted", {}});
+  static const auto lost_read = std::make_shared<const error>(
+      error{error_code::read_timed_out, "the link to the leader was restarted", {}});
+  r.timeout_ms = milliseconds_left(now, deadline);
+  r.forwarded = !next.is_relay;
+  const auto link = links.find(next.to);
+  if (!link || r.timeout_ms == 0) {
+    return done(raft::unexpected(error{
+        error_code::unreachable, "node " + to_string(next.to) + " was not reached in time", {}}));
+  }
+  auto promised =
+      std::make_shared<actors::promise>(std::move(done), changes_state(r) ? lost_write : lost_read);
+  send(*link, actors::forward_request{std::move(r), deadline, std::move(promised)});
+}
+
+// ---- waiting -----------------------------------------------------------------------------------
 
 void wake_by(self_pointer self, clock::time_point when) {
   self->state.next.set(self, self->state.options.ticker, when);
 }
 
-/// Puts the request aside and asks the local member again after a pause: it then knows more.
-void wait(self_pointer self, held h) {
-  auto& state = self->state;
-  const auto again = self->clock().now() + pause;
-  if (deadline_of(h) <= again) return give_up(h);
-  state.waiting.emplace(again, std::move(h));
+void give_up(const routed_request& p, const std::string& why = {}) {
+  const bool has_cause = p.from != source::replica && !why.empty();
+  p.done->fail(error_code::no_leader,
+               "group '" + p.group + "' has no leader" + (has_cause ? ": " + why : ""));
+}
+
+/// Puts the request aside. After a pause, the local replica or the directory knows more.
+void wait(self_pointer self, routed_ptr p, const std::string& why = {}) {
+  const auto again = self->clock().now() + pause_after(p->pauses++);
+  if (p->deadline <= again) return give_up(*p, why);
+  p->hops = 0;
+  self->state.waiting.emplace(again, std::move(p));
   wake_by(self, again);
-}
-
-/// The backend then gives the request to the shard_router.
-bool is_for_other_nodes(const group_entry_ptr& entry, const held& h) {
-  if (const auto* query = std::get_if<retry_query>(&h)) {
-    return !is_served(entry, service_for(query->request.consistency));
-  }
-  return std::holds_alternative<forward_proposal>(h) ? !is_served(entry, group_entry::service::all)
-                                                     : !entry;
-}
-
-void ask_member(self_pointer self, held h) {
-  std::visit(
-      [&](auto& f) {
-        const auto entry = self->state.options.groups->find(f.group);
-        if (is_for_other_nodes(entry, h)) return give_up(h);
-        const auto member = entry ? entry->actor() : std::nullopt;
-        if (member) {
-          send(*member, std::move(f.request));
-        } else {
-          wait(self, std::move(f));
-        }
-      },
-      h);
 }
 
 void give_up(const forwarder_state& state, const doubt& d) {
@@ -97,16 +133,268 @@ void give_up(const forwarder_state& state, const doubt& d) {
   }
 }
 
+clock::duration election_timeout_of(const node_facts& facts) {
+  return facts.tick * facts.election_timeout_ticks;
+}
+
 void follow(self_pointer self, const leader_changed& news) {
   auto& state = self->state;
+  state.known.erase(news.group);
   const doubt d{news.group, news.leader, state.asked->newest(news.group)};
   if (d.newest == 0) return;
   if (news.former_is_gone) return give_up(state, d);
-  const auto& facts = *state.options.facts;
-  const auto patience = facts.tick * facts.election_timeout_ticks;
-  const auto until = self->clock().now() + patience;
+  const auto until = self->clock().now() + election_timeout_of(*state.options.facts);
   state.doubts.emplace(until, d);
   wake_by(self, until);
+}
+
+// ---- asking another node -----------------------------------------------------------------------
+
+hop choose(forwarder_state& state, const std::string& group, known_way way) {
+  if (!way.is_direct()) {
+    const auto& o = state.options;
+    const auto& nodes = *o.facts->nodes;
+    // Their replicas have another history, and so another leader.
+    const auto entry = o.groups->find(group);
+    const auto apart = entry ? nodes.other_foundings_of(entry->id()) : std::vector<raft::node_id>{};
+    for (const auto& [node, address] : nodes.addresses()) {
+      const bool is_other = node != o.facts->self && std::ranges::count(apart, node) == 0;
+      if (is_other && nodes.is_connected(node)) way.connected.push_back(node);
+    }
+    if (auto placed = o.cluster ? o.cluster->route(group) : std::nullopt) {
+      way.holders = std::move(placed->nodes);
+    }
+    way.turn = state.known[group].turn++;
+  }
+  return next_hop(std::move(way));
+}
+
+/// Lets the leader continue the trace of a write, if it has one and the group's level allows it.
+codec::request addressed(const forwarder_state& state, routed_request& p) {
+  auto r = p.request;
+  if (r.group.empty()) r.group = p.group;
+  if (!p.trace) return r;
+  p.trace->reached("forwarded to node " + to_string(p.last.to));
+  const auto entry = state.options.groups->find(p.group);
+  if (p.from != source::replica || (entry && entry->level() >= codec::group_level::second)) {
+    r.group = codec::encode_traced_group({p.trace->context(), p.group});
+  }
+  return r;
+}
+
+/// The reply arrives on the link's turn, and in the usual case goes straight to the caller.
+void ask(self_pointer self, const routed_ptr& p, known_way way) {
+  auto& state = self->state;
+  const bool is_expected = way.is_direct();
+  p->last = choose(state, p->group, std::move(way));
+  const auto to = p->last.to;
+  if (to.is_none()) return wait(self, p, "no node that holds it is connected");
+  const auto& facts = *state.options.facts;
+  if (p->from == source::redirected) {
+    return p->done->fail(error_code::not_leader,
+                         "this node does not serve group '" + p->group + "'", facts.address_of(to));
+  }
+  std::shared_ptr<void> place;
+  if (p->may_wait) {
+    auto& waits = state.waits[to];
+    if (!waits) waits = std::make_shared<char>();
+    if (std::cmp_greater(waits.use_count(), waits_per_node_max(facts))) {
+      return p->done->fail(error_code::overloaded, "this node forwards at most " +
+                                                       std::to_string(waits_per_node_max(facts)) +
+                                                       " watches to node " + to_string(to));
+    }
+    place = waits;
+  }
+  ++p->hops;
+  // A change of the leader says nothing about a relay, which reports the fate of its own hop.
+  const bool is_named = p->from == source::replica && !p->last.is_relay;
+  const auto name =
+      is_named && changes_state(p->request) ? state.asked->add(p->group, to, p->done) : 0;
+  auto replied = [me = forwarder_actor(self), p, is_expected, is_named, name,
+                  place = std::move(place),
+                  asked = name == 0 ? nullptr : state.asked](result outcome) mutable {
+    place.reset();
+    if (asked && !asked->take(p->group, name)) return;
+    const auto code = outcome ? error_code::ok : outcome.error().code;
+    if (may_repeat(code, !is_named || p->trace)) {
+      return send(me, hop_ended{p, std::move(outcome).error(), true});
+    }
+    // First, so that the caller's next request finds the forwarder up to date. An exception must
+    // not drop the request here, which would report it as not applied.
+    if (!is_expected || code == error_code::outcome_unknown) {
+      actors::call_back([&] { send(me, hop_ended{p, {code, {}, {}}}); });
+    }
+    p->done->answer(std::move(outcome));
+  };
+  send_over_link(*state.options.links, p->last, addressed(state, *p), self->clock().now(),
+                 p->deadline, std::move(replied));
+}
+
+// ---- requests of local replicas ----------------------------------------------------------------
+
+template <class Request>
+struct replica_request final : routed_request {
+  replica_request(std::string name, Request given) : original(std::move(given)) {
+    group = std::move(name);
+    deadline = original.deadline;
+    done = original.done;
+  }
+  bool serve_here(const group_entry& entry, std::chrono::milliseconds /*left*/) override {
+    const auto member = entry.actor();
+    if (!member) return false;
+    if constexpr (std::is_same_v<Request, propose_request>) original.trace = std::move(trace);
+    send(*member, std::move(original));
+    return true;
+  }
+
+  Request original;
+};
+
+/// A replica that is cut off from its leader alone forgets it, and cannot win an election. So this
+/// is the likely cause if no leader has appeared in the time of an election, while a link is down.
+bool seems_cut_off(self_pointer self, const std::string& group) {
+  const auto& facts = *self->state.options.facts;
+  const auto now = self->clock().now();
+  auto& since = self->state.known[group].leaderless_since;
+  if (!since) since = now;
+  return now - *since >= election_timeout_of(facts) &&
+         std::ranges::any_of(facts.nodes->addresses(), [&facts](const auto& node) {
+           return node.first != facts.self && !facts.nodes->is_connected(node.first);
+         });
+}
+
+void forward(self_pointer self, routed_ptr p, raft::node_id leader) {
+  auto& state = self->state;
+  if (leader.is_none() && seems_cut_off(self, p->group)) return ask(self, p, {.is_cut_off = true});
+  if (leader.is_none() || leader == state.options.facts->self) return wait(self, std::move(p));
+  const auto known = state.known.find(p->group);
+  if (known != state.known.end()) known->second.leaderless_since.reset();
+  ask(self, p, {leader});
+}
+
+void forward(self_pointer self, forward_proposal& f) {
+  using kind = codec::request_kind;
+  auto p =
+      std::make_shared<replica_request<propose_request>>(std::move(f.group), std::move(f.request));
+  p->request.kind = p->original.in_session ? kind::propose_session : kind::propose;
+  p->request.expected_term = p->original.expected_term;
+  p->request.data = p->original.command;
+  p->trace = std::move(p->original.trace);
+  forward(self, std::move(p), f.leader);
+}
+
+template <class Forward>
+void forward(self_pointer self, Forward& f, codec::request_kind kind, std::string data) {
+  auto p = std::make_shared<replica_request<decltype(f.request)>>(std::move(f.group),
+                                                                  std::move(f.request));
+  p->request.kind = kind;
+  p->request.data = raft::bytes(std::move(data));
+  p->needs = group_entry::service::none;
+  forward(self, std::move(p), f.leader);
+}
+
+/// Never sent to another node: callers use a query to make sure that this replica is up to date.
+void retry(self_pointer self, retry_query& q) {
+  auto p =
+      std::make_shared<replica_request<query_request>>(std::move(q.group), std::move(q.request));
+  p->needs = service_for(p->original.consistency);
+  wait(self, std::move(p));
+}
+
+// ---- shards that this node does not serve ------------------------------------------------------
+
+bool names_a_shard(const std::string& group, const std::string& app, std::uint32_t shard_count) {
+  std::uint32_t shard = 0;
+  const auto digits = std::min(group.size(), app.size() + 1);
+  std::from_chars(group.data() + digits, group.data() + group.size(), shard);
+  return shard < shard_count && group == codec::shard_group_name(app, shard, shard_count);
+}
+
+/// The name is unknown here, but the local replica of the directory may be behind.
+void look_again(self_pointer self, const routed_ptr& p) {
+  p->has_current_directory = true;
+  self->state.options.cluster->catch_up([me = forwarder_actor(self), p](const error& why) {
+    if (why.code == error_code::ok) return send(me, route{p});
+    p->done->fail(error_code::no_leader, "this node knows no group '" + p->group +
+                                             "', and cannot read the directory: " + why.message);
+  });
+}
+
+/// True if the name is that of a shard. Otherwise the request was completed or is in progress.
+bool check_name(self_pointer self, const routed_ptr& p) {
+  const auto& o = self->state.options;
+  const std::string app(app_named_by(p->group));
+  std::uint32_t shard_count = 0;
+  bool may_be_new = false;
+  o.cluster->read([&](const placement::directory& known) {
+    if (const auto* record = placement::lookup(known.apps, app)) shard_count = record->shard_count;
+    may_be_new = !known.nodes.empty() && !known.group_ids.contains(app);
+  });
+  if (const auto added = shard_count == 0 ? o.apps->find(app) : nullptr) {
+    shard_count = added->shard_count;
+    if (auto why = below_level_2(*o.facts, "app '" + app + "'"); why.code == error_code::refused) {
+      p->done->fail(why.code, std::move(why.message));
+      return false;
+    }
+  }
+  if (names_a_shard(p->group, app, shard_count)) return true;
+  if (shard_count != 0 && p->group == shard_count_name(app)) {
+    p->done->answer(response{raft::bytes(std::to_string(shard_count)), {}, {}});
+  } else if (shard_count == 0 && may_be_new && codec::is_valid_group_name(app) &&
+             !p->has_current_directory) {
+    look_again(self, p);
+  } else {
+    p->done->fail(error_code::unknown_group, "No corresponding Raft Group found : " + p->group);
+  }
+  return false;
+}
+
+// ---- every request -----------------------------------------------------------------------------
+
+/// For a new request, and after each pause.
+void attempt(self_pointer self, const routed_ptr& p) {
+  auto& state = self->state;
+  if (p->from != source::redirected) {
+    const auto entry = state.options.groups->find(p->group);
+    if (p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs)) {
+      const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
+      if (!p->serve_here(*entry, left)) wait(self, p);
+      return;
+    }
+  }
+  // It may be another node's, and must not go on. The backend routes those of this program.
+  if (p->from == source::replica) return give_up(*p);
+  // A remembered node may be gone. Only a request that goes there would find out.
+  const auto known = p->from == source::program ? state.known.find(p->group) : state.known.end();
+  const auto leader = known == state.known.end() ? raft::node_id{} : known->second.leader;
+  if (!leader.is_none() || check_name(self, p)) ask(self, p, {leader});
+}
+
+void after_hop(self_pointer self, const hop_ended& ended) {
+  const auto& [p, why, is_repeated] = ended;
+  auto& state = self->state;
+  const auto asked = p->last;
+  raft::node_id hint;
+  if (p->from == source::program && !asked.is_relay) {
+    auto& leader = state.known[p->group].leader;
+    if (is_repeated) hint = other_node_at(*state.options.facts, why.leader);
+    if (!is_repeated && why.code != error_code::outcome_unknown) {
+      leader = asked.to;
+    } else if (leader == asked.to || !hint.is_none()) {
+      leader = hint;
+    }
+  }
+  if (!is_repeated) return;
+  if (why.code == error_code::unknown_group && p->from == source::replica && p->trace) {
+    // The other node's program does not know traces.
+    std::exchange(p->trace, nullptr)->reached("forwarded again without the trace");
+    if (!asked.is_relay) return ask(self, p, {asked.to});
+  }
+  if (p->hops < hops_max && !asked.is_relay) {
+    if (why.code == error_code::unreachable) return ask(self, p, {asked.to, true});
+    if (!hint.is_none()) return ask(self, p, {hint});
+  }
+  wait(self, p, why.message);
 }
 
 void wake(self_pointer self) {
@@ -114,8 +402,7 @@ void wake(self_pointer self) {
   state.next.rang();
   const auto now = self->clock().now();
   while (!state.waiting.empty() && state.waiting.begin()->first <= now) {
-    auto due = state.waiting.extract(state.waiting.begin());
-    ask_member(self, std::move(due.mapped()));
+    attempt(self, state.waiting.extract(state.waiting.begin()).mapped());
   }
   for (auto& doubts = state.doubts; !doubts.empty() && doubts.begin()->first <= now;) {
     give_up(state, doubts.begin()->second);
@@ -125,92 +412,18 @@ void wake(self_pointer self) {
   if (!state.doubts.empty()) wake_by(self, state.doubts.begin()->first);
 }
 
-/// Lets the leader continue the trace of a write, if it has one and the group's level allows it.
-void pass_trace_on(const forwarder_state& state, const forward_proposal& f, codec::request& r) {
-  const auto& trace = f.request.trace;
-  if (!trace) return;
-  trace->reached("forwarded to node " + to_string(f.leader));
-  const auto entry = state.options.groups->find(f.group);
-  if (entry && entry->level() >= codec::group_level::second) {
-    r.group = codec::encode_traced_group({trace->context(), f.group});
-  }
-}
-
-/// Asks `leader`; what it answers reaches the caller, unless it surely did nothing and time is
-/// left.
-template <class Forward>
-void ask_leader(self_pointer self, codec::request r, Forward f) {
-  auto& state = self->state;
-  if (f.leader == state.options.facts->self) return wait(self, std::move(f));
-  const auto link = state.options.links->find(f.leader);
-  r.timeout_ms = milliseconds_left(self->clock().now(), f.request.deadline);
-  if (!link || r.timeout_ms == 0) return wait(self, std::move(f));
-  r.group = f.group;
-  r.forwarded = true;
-  constexpr bool is_write = std::is_same_v<Forward, forward_proposal>;
-  if constexpr (is_write) pass_trace_on(state, f, r);
-  const auto deadline = f.request.deadline;
-  const auto me = forwarder_actor(self);
-  auto shared = std::make_shared<Forward>(std::move(f));
-  // A transfer is over when another leads; its answer says no more than that.
-  constexpr bool changes_state = !std::is_same_v<Forward, forward_transfer>;
-  const auto& asked = state.asked;
-  const auto name =
-      changes_state ? asked->add(shared->group, shared->leader, shared->request.done) : 0;
-  auto done = [me, shared, asked, name](result answered) {
-    if (changes_state && !asked->take(shared->group, name)) return;
-    if constexpr (is_write) {
-      // The leader's program does not know traces, and has done nothing.
-      if (shared->request.trace && !answered &&
-          answered.error().code == error_code::unknown_group) {
-        std::exchange(shared->request.trace, nullptr)->reached("forwarded again without the trace");
-        return send(me, std::move(*shared));
-      }
-    }
-    const bool again =
-        !answered && is_retriable(answered.error().code) && !is_full(answered.error().code);
-    if (!again) return shared->request.done->answer(std::move(answered));
-    shared->leader = {};  // whoever it is now, the local member learns first
-    send(me, std::move(*shared));
-  };
-  const error lost{error_code::outcome_unknown, "the link to the leader was restarted", {}};
-  send(*link, actors::forward_request{std::move(r), deadline,
-                                      std::make_shared<actors::promise>(std::move(done), lost)});
-}
-
-void forward(self_pointer self, forward_proposal& f) {
-  if (f.leader.is_none()) return wait(self, std::move(f));
-  codec::request r;
-  r.kind =
-      f.request.in_session ? codec::request_kind::propose_session : codec::request_kind::propose;
-  r.expected_term = f.request.expected_term;
-  r.data = f.request.command;
-  ask_leader(self, std::move(r), std::move(f));
-}
-
-void forward(self_pointer self, forward_transfer& f) {
-  if (f.leader.is_none()) return wait(self, std::move(f));
-  codec::request r;
-  r.kind = codec::request_kind::transfer;
-  r.data = raft::bytes(f.request.peer);
-  ask_leader(self, std::move(r), std::move(f));
-}
-
-void forward(self_pointer self, forward_change& f) {
-  if (f.leader.is_none()) return wait(self, std::move(f));
-  codec::request r;
-  r.kind = codec::request_kind::change;
-  r.data = raft::bytes(codec::encode_change(f.request.wanted));
-  ask_leader(self, std::move(r), std::move(f));
-}
-
 forwarder_actor::behavior_type make_forwarder(self_pointer self, forwarder_options options) {
+  using kind = codec::request_kind;
   self->state.options = std::move(options);
   return {
       [=](forward_proposal& f) { forward(self, f); },
-      [=](retry_query& q) { wait(self, std::move(q)); },
-      [=](forward_transfer& f) { forward(self, f); },
-      [=](forward_change& f) { forward(self, f); },
+      [=](const route& r) { attempt(self, r.request); },
+      [=](const hop_ended& ended) { after_hop(self, ended); },
+      [=](retry_query& q) { retry(self, q); },
+      [=](forward_transfer& f) { forward(self, f, kind::transfer, f.request.peer); },
+      [=](forward_change& f) {
+        forward(self, f, kind::change, codec::encode_change(f.request.wanted));
+      },
       [=](const leader_changed& news) { follow(self, news); },
       [=](actors::woken) { wake(self); },
   };
@@ -220,6 +433,14 @@ forwarder_actor::behavior_type make_forwarder(self_pointer self, forwarder_optio
 
 forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_options options) {
   return system.spawn(make_forwarder, std::move(options));
+}
+
+void relay_to_leader(const node_facts& facts, const actors::peer_links& links, const error& hint,
+                     codec::request r, clock::time_point now, clock::time_point deadline,
+                     completion done) {
+  const auto leader = other_node_at(facts, hint.leader);
+  if (leader.is_none()) return done(raft::unexpected(hint));
+  send_over_link(links, {leader}, std::move(r), now, deadline, std::move(done));
 }
 
 }  // namespace troupe::groups

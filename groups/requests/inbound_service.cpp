@@ -135,6 +135,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         done = checked_again(check_, *user, r, std::move(done));
       }
     }
+    if (user == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
     const std::chrono::milliseconds timeout{r.timeout_ms};
     switch (r.kind) {
       case codec::request_kind::propose_session:

@@ -4,10 +4,13 @@
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
+#include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
-#include "groups/requests/shard_router.hpp"
+#include "groups/requests/forwarder.hpp"
+#include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "groups/tables/app_table.hpp"
 #include "groups/tables/peer_names.hpp"
 
 namespace troupe::groups {
@@ -24,6 +27,12 @@ codec::request request_of(codec::request_kind kind, raft::bytes data) {
 
 void fail(const completion& done, error why) {
   done(raft::unexpected(std::move(why)));
+}
+
+template <class Decoded>
+bool is_valid(const Decoded& sent, const completion& done) {
+  if (!sent) fail(done, {error_code::invalid_argument, sent.error().what, {}});
+  return sent.has_value();
 }
 
 /// A promise that frees the request's place in the group once it is answered. `done` keeps its
@@ -96,13 +105,93 @@ void hand_over(const group_entry_ptr& entry, Request request) {
 
 }  // namespace
 
+/// Requests may outlive the backend, so they share this with it.
+struct local_backend::routing {
+  explicit routing(const node_parts& node)
+      : facts(node.facts),
+        links(node.links),
+        router(node.router),
+        cluster(node.cluster),
+        apps(node.apps) {}
+
+  const std::shared_ptr<const node_facts> facts;
+  const std::shared_ptr<const actors::peer_links> links;
+  const std::shared_ptr<const actors::published<forwarder_actor>> router;
+  const std::shared_ptr<const cluster_directory> cluster;
+  const std::shared_ptr<const app_table> apps;
+  std::atomic<std::uint32_t> waiting{0};
+  std::atomic<std::uint64_t> waiting_bytes{0};
+  std::atomic<bool> is_stopping{false};
+};
+
+/// Counts against the limits for as long as it lives.
+struct local_backend::shard_request final : routed_request {
+  shard_request(local_backend& of, codec::request sent) : backend(of), shared(of.routing_) {
+    from = source::program;
+    request = std::move(sent);
+    count = ++shared->waiting;
+    bytes = shared->waiting_bytes += request.data.size();
+  }
+  shard_request(const shard_request&) = delete;
+  shard_request& operator=(const shard_request&) = delete;
+  ~shard_request() override {
+    --shared->waiting;
+    shared->waiting_bytes -= request.data.size();
+    if (done && shared->is_stopping) done->fail(error_code::shutting_down, "the node is stopping");
+  }
+
+  static void submit(std::shared_ptr<shard_request> p, completion then) {
+    static const auto not_taken = std::make_shared<const error>(
+        error{error_code::no_leader, "the forwarder of this node was restarted", {}});
+    const auto& facts = *p->shared->facts;
+    const auto count_max = facts.requests_max - (p->may_wait ? facts.requests_max / 2 : 0);
+    p->done = std::make_shared<actors::promise>(std::move(then), not_taken);
+    if (p->count > count_max || p->bytes > facts.request_bytes_max) {
+      return p->done->fail(error_code::overloaded,
+                           "this node forwards at most " + std::to_string(facts.requests_max) +
+                               " requests and " + std::to_string(facts.request_bytes_max) +
+                               " bytes at once, and half as many watches");
+    }
+    if (const auto to = p->shared->router->get()) actors::send(*to, groups::route{std::move(p)});
+  }
+
+  bool serve_here(const group_entry& /*entry*/, std::chrono::milliseconds left) override {
+    using kind = codec::request_kind;
+    completion then = [promised = std::move(done)](result r) { promised->answer(std::move(r)); };
+    const auto data = request.data.view();
+    if (request.group == control_question) {
+      const auto sent = codec::decode_group_control(data);
+      if (is_valid(sent, then)) backend.control(group, sent->wanted, std::move(then));
+    } else if (request.kind == kind::transfer) {
+      backend.transfer(group, std::string(data), left, true, std::move(then));
+    } else if (request.kind == kind::change) {
+      const auto sent = codec::decode_change(data);
+      if (is_valid(sent, then)) backend.change(group, *sent, left, true, std::move(then));
+    } else if (request.kind == kind::query || request.kind == kind::query_local) {
+      const auto wanted =
+          request.kind == kind::query ? consistency::linearizable : consistency::local;
+      backend.query(group, request.data, {left, wanted}, std::move(then));
+    } else {
+      const bool in_session = request.kind == kind::propose_session;
+      backend.propose(group, request.data, {left, request.expected_term, in_session, trace.get()},
+                      true, std::move(then));
+    }
+    return true;
+  }
+
+  local_backend& backend;
+  const std::shared_ptr<routing> shared;
+  std::uint32_t count = 0;  ///< of the requests when this one came, and their bytes
+  std::uint64_t bytes = 0;
+};
+
 void local_backend::route_to_shards(const node_parts& node) {
-  router_ = std::make_shared<shard_router>(node, this);
+  routing_ = std::make_shared<routing>(node);
 }
 
 void local_backend::stop() {
   is_stopping_ = true;
-  if (router_) router_->stop();
+  if (routing_) routing_->is_stopping = true;
 }
 
 bool local_backend::admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
@@ -132,30 +221,44 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
 
 bool local_backend::is_routed(const group_entry_ptr& entry, service needs,
                               std::size_t bytes) const {
-  return !is_served(entry, needs) && router_ && !is_stopping_ && bytes <= codec::payload_bytes_max;
+  return !is_served(entry, needs) && routing_ && routing_->cluster && !is_stopping_ &&
+         bytes <= codec::payload_bytes_max;
 }
 
 bool local_backend::redirects(const group_entry_ptr& entry, const std::string& group,
-                              completion& done) const {
+                              completion& done) {
   if (entry || !is_routed(entry, service::all, 0)) return false;
-  router_->redirect(group, std::move(done));
+  redirect(group, std::move(done));
   return true;
+}
+
+void local_backend::redirect(const std::string& group, completion done) {
+  auto p = routed(group, {}, service::all, {});
+  p->from = routed_request::source::redirected;
+  shard_request::submit(std::move(p), std::move(done));
+}
+
+std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::string& group,
+                                                                    codec::request sent,
+                                                                    service needs,
+                                                                    clock::time_point deadline) {
+  auto p = std::make_shared<shard_request>(*this, std::move(sent));
+  p->group = group;
+  p->needs = needs;
+  p->deadline = deadline;
+  return p;
 }
 
 void local_backend::route(const std::string& group, raft::bytes command,
                           const propose_options& options, clock::time_point deadline,
                           completion done) {
   using kind = codec::request_kind;
-  auto sent = request_of(options.in_session ? kind::propose_session : kind::propose, command);
+  auto sent =
+      request_of(options.in_session ? kind::propose_session : kind::propose, std::move(command));
   sent.expected_term = options.expected_term;
-  auto here = [this, group, command = std::move(command), options](std::chrono::milliseconds left,
-                                                                   completion then) {
-    propose(group, command, {left, options.expected_term, options.in_session, options.trace}, true,
-            std::move(then));
-  };
-  router_->forward({group, std::move(sent), deadline, service::all, std::move(here),
-                    options.trace == nullptr ? nullptr : options.trace->shared_from_this()},
-                   std::move(done));
+  auto p = routed(group, std::move(sent), service::all, deadline);
+  if (options.trace != nullptr) p->trace = options.trace->shared_from_this();
+  shard_request::submit(std::move(p), std::move(done));
 }
 
 void local_backend::route(const std::string& group, raft::bytes request,
@@ -163,17 +266,26 @@ void local_backend::route(const std::string& group, raft::bytes request,
                           completion done) {
   using kind = codec::request_kind;
   const auto wanted = options.consistency;
-  auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query, request);
-  auto here = [this, group, request = std::move(request), wanted](std::chrono::milliseconds left,
-                                                                  completion then) {
-    query(group, request, {left, wanted}, std::move(then));
+  auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query,
+                         std::move(request));
+  auto p = routed(group, std::move(sent), service_for(wanted), deadline);
+  const auto app = routing_->apps->find(app_named_by(group));
+  p->may_wait = app && app->may_wait(p->request.data.view());
+  shard_request::submit(std::move(p), std::move(done));
+}
+
+bool local_backend::relay(const codec::request& r, completion& done) const {
+  if (!routing_) return false;
+  const auto deadline = deadline_after(now_(), std::chrono::milliseconds{r.timeout_ms});
+  done = [shared = routing_, now = now_, r, deadline, then = std::move(done)](result here) {
+    if (here || here.error().code != error_code::not_leader) return then(std::move(here));
+    relay_to_leader(*shared->facts, *shared->links, here.error(), r, now(), deadline, then);
   };
-  router_->forward({group, std::move(sent), deadline, service_for(wanted), std::move(here)},
-                   std::move(done));
+  return true;
 }
 
 /// A shard's replica may lose its leader, restart or leave while it holds a request. The request
-/// then goes to the router, if it was surely not applied.
+/// then goes to the forwarder, if it was surely not applied.
 template <class Options>
 auto local_backend::or_routed(const group_entry_ptr& entry, service needs, const raft::bytes& data,
                               const Options& options, clock::time_point now, completion done) {
@@ -245,12 +357,9 @@ void local_backend::transfer(const std::string& group, const std::string& peer,
   const auto entry = groups_->find(group);
   const auto deadline = deadline_after(now_(), timeout);
   if (may_forward && is_routed(entry, service::local_reads, 0)) {
-    auto here = [this, group, peer](std::chrono::milliseconds left, completion then) {
-      transfer(group, peer, left, true, std::move(then));
-    };
-    return router_->forward({group, request_of(codec::request_kind::transfer, raft::bytes(peer)),
-                             deadline, service::local_reads, std::move(here)},
-                            std::move(done));
+    auto sent = request_of(codec::request_kind::transfer, raft::bytes(peer));
+    return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
+                                 std::move(done));
   }
   if (redirects(entry, group, done)) return;
   const auto to = resolve(*facts_, *groups_, group, peer);
@@ -266,11 +375,8 @@ void local_backend::change(const std::string& group, codec::membership_request w
   const auto deadline = deadline_after(now_(), timeout);
   if (may_forward && is_routed(entry, service::local_reads, 0)) {
     auto sent = request_of(codec::request_kind::change, raft::bytes(codec::encode_change(wanted)));
-    auto here = [this, group, wanted](std::chrono::milliseconds left, completion then) {
-      change(group, wanted, left, true, std::move(then));
-    };
-    return router_->forward(
-        {group, std::move(sent), deadline, service::local_reads, std::move(here)}, std::move(done));
+    return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
+                                 std::move(done));
   }
   if (redirects(entry, group, done) || !admit(entry, group, 0, done)) return;
   hand_over(entry, change_request{std::move(wanted), deadline, may_forward,
@@ -280,16 +386,14 @@ void local_backend::change(const std::string& group, codec::membership_request w
 void local_backend::control(const std::string& group, const codec::control& wanted,
                             completion done) {
   const auto entry = groups_->find(group);
-  const auto id = !entry && router_ ? router_->id_of(group) : raft::group_id{};
-  if (id.is_none()) return send_control(entry, wanted, true, std::move(done));
+  const bool may_be_elsewhere = !entry && routing_ && routing_->cluster;
+  const auto placed = may_be_elsewhere ? routing_->cluster->route(group) : std::nullopt;
+  if (!placed) return send_control(entry, wanted, true, std::move(done));
   auto sent = request_of(codec::request_kind::query_local,
-                         raft::bytes(codec::encode_group_control({id, wanted})));
+                         raft::bytes(codec::encode_group_control({placed->id, wanted})));
   sent.group = control_question;
-  auto here = [this, group, wanted](std::chrono::milliseconds /*left*/, completion then) {
-    control(group, wanted, std::move(then));
-  };
-  router_->forward(
-      {group, std::move(sent), now_() + control_timeout, service::local_reads, std::move(here)},
+  shard_request::submit(
+      routed(group, std::move(sent), service::local_reads, now_() + control_timeout),
       std::move(done));
 }
 
@@ -303,7 +407,7 @@ gathered_requests::part* gathered_requests::admit(const std::string& group, std:
   if (newest_ == nullptr || newest_->to->name() != group) {
     const auto entry = backend_.groups_->find(group);
     if (backend_.is_routed(entry, service::local_reads, bytes)) {
-      backend_.router_->redirect(group, std::move(done));
+      backend_.redirect(group, std::move(done));
       return nullptr;
     }
     if (!backend_.admit(entry, group, bytes, done)) return nullptr;

@@ -1,7 +1,10 @@
 // local_backend: requests from inside a node: straight to the group's actor on this node, which
-// forwards what only the leader can do; to the shard_router if this node does not serve the group.
+// forwards what only the leader can do; to the forwarder if this node does not serve the group.
 // Safe from every thread. gathered_requests is the same for requests that came together, on one
 // thread.
+//
+//   bound   for shards that this node does not serve: node_facts.requests_max requests of
+//           request_bytes_max in total, and half as many queries that may wait; more are overloaded
 #pragma once
 
 #include <atomic>
@@ -16,7 +19,7 @@
 
 namespace troupe::groups {
 
-class shard_router;
+struct routed_request;
 
 class local_backend : public timed_backend {
  public:
@@ -44,16 +47,27 @@ class local_backend : public timed_backend {
               std::chrono::milliseconds timeout, bool may_forward, completion done);
   /// See groups/replicas/control.hpp.
   void control(const std::string& group, const codec::control& wanted, completion done);
+  /// For a request of a node that cannot reach the leader. Handle it as a forwarded one: if that
+  /// ends with not_leader, `done` now sends it to the leader. False without route_to_shards().
+  bool relay(const codec::request& r, completion& done) const;
 
  private:
   friend class gathered_requests;
+  struct routing;
+  struct shard_request;
 
-  /// Whether a request goes to the router. Those that admit() rejects anyway do not.
+  /// Whether a request goes to the forwarder. Those that admit() rejects anyway do not.
   [[nodiscard]] bool is_routed(const group_entry_ptr& entry, group_entry::service needs,
                                std::size_t bytes) const;
   /// A request that may not be forwarded stays with any replica on this node. If there is none,
   /// `done` gets a hint and the result is true.
-  bool redirects(const group_entry_ptr& entry, const std::string& group, completion& done) const;
+  bool redirects(const group_entry_ptr& entry, const std::string& group, completion& done);
+  /// For clients and other nodes, which follow hints themselves: fails with not_leader and the
+  /// address of a node that holds the shard. So a command is screened where its shard is.
+  void redirect(const std::string& group, completion done);
+  [[nodiscard]] std::shared_ptr<shard_request> routed(const std::string& group, codec::request sent,
+                                                      group_entry::service needs,
+                                                      clock::time_point deadline);
   void route(const std::string& group, raft::bytes command, const propose_options& options,
              clock::time_point deadline, completion done);
   void route(const std::string& group, raft::bytes request, const query_options& options,
@@ -69,7 +83,7 @@ class local_backend : public timed_backend {
   std::shared_ptr<const node_facts> facts_;
   std::shared_ptr<local_groups> groups_;
   std::function<clock::time_point()> now_;  ///< what deadlines are counted from
-  std::shared_ptr<shard_router> router_;
+  std::shared_ptr<routing> routing_;        ///< null without route_to_shards()
   std::atomic<bool> is_stopping_{false};
 };
 

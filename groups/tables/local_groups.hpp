@@ -54,7 +54,7 @@ class group_entry {
     actor_.set(std::move(a));
   }
   [[nodiscard]] clock::time_point added_at() const { return added_at_; }
-  /// Which requests to a shard stay on this node; see groups/requests/shard_router.hpp.
+  /// Which requests to a shard stay on this node; see is_served().
   enum class service : std::uint8_t { none, local_reads, all };
   [[nodiscard]] service serves() const { return serves_.load(); }
   void set_serves(service s) { serves_.store(s); }
@@ -165,6 +165,16 @@ inline std::string held_up(const group_entry& g) {
 }
 
 using group_entry_ptr = std::shared_ptr<group_entry>;
+
+/// Whether a request that `needs` this much stays on this node. `entry` may be null.
+inline bool is_served(const group_entry_ptr& entry, group_entry::service needs) {
+  return entry && (!entry->is_shard() || (entry->serves() >= needs && entry->takes_part()));
+}
+
+constexpr group_entry::service service_for(consistency wanted) {
+  return wanted == consistency::local ? group_entry::service::local_reads
+                                      : group_entry::service::all;
+}
 
 /// Entries under distinct, evenly spread keys. Reads take no lock; one thread writes at a time.
 class entry_index {

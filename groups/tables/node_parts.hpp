@@ -64,6 +64,9 @@ struct node_parts {
   /// None while it starts.
   std::shared_ptr<actors::published<cluster_keeper_actor>> keeper =
       std::make_shared<actors::published<cluster_keeper_actor>>();
+  /// For the backend. None while the registry starts.
+  std::shared_ptr<actors::published<forwarder_actor>> router =
+      std::make_shared<actors::published<forwarder_actor>>();
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();

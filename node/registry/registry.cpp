@@ -226,9 +226,11 @@ void start_intake(self_pointer self) {
 
 void start_forwarder(self_pointer self) {
   auto& o = self->state.options;
-  self->state.shared.forwarder = adopt(
+  auto& s = self->state.shared;
+  s.forwarder = adopt(
       self, "forwarder",
-      spawn_forwarder(self->system(), {o.facts, o.groups, o.links, self->state.shared.ticker}));
+      spawn_forwarder(self->system(), {o.facts, o.groups, o.links, s.ticker, o.cluster, o.apps}));
+  o.router->set(s.forwarder);
 }
 
 void start_roster_keeper(self_pointer self) {

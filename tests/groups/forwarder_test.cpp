@@ -3,8 +3,11 @@
 #include "groups/requests/forwarder.hpp"
 
 #include "codec/group_name.hpp"
+#include "groups/requests/local_backend.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "groups/tables/app_table.hpp"
 #include "tests/actors/actor_fixture.hpp"
+#include "tests/groups/told_directory.hpp"
 
 namespace forwarder_test {
 
@@ -57,6 +60,8 @@ struct forwarder_rig {
   forwarder_rig() {
     auto known = std::make_shared<groups::node_facts>();
     known->self = raft::node_id{1};
+    known->nodes = std::make_shared<groups::peer_table>(std::map<raft::node_id, std::string>{},
+                                                        codec::known_nodes{});
     patience = known->tick * known->election_timeout_ticks;
     for (std::uint64_t n : {1, 2, 3}) links->put(raft::node_id{n}, spawn_link(t, link));
     entry->set_actor(spawn_told_group(t, local));
@@ -94,6 +99,67 @@ struct forwarder_rig {
       std::make_shared<groups::group_entry>("g", codec::group_id_of("g"));
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
   std::optional<groups::forwarder_actor> forwarder;
+};
+
+/// Nodes 2, 3 and 4 hold the shard `app:0`.
+struct shard_directory : told_directory {
+  shard_directory() { state.apps["app"] = {"app", 2}; }
+  [[nodiscard]] std::optional<groups::group_route> route(const std::string&) const override {
+    return groups::group_route{raft::group_id{7},
+                               {raft::node_id{2}, raft::node_id{3}, raft::node_id{4}}};
+  }
+};
+
+/// Node 1 of five, with its backend.
+struct shard_rig {
+  shard_rig() {
+    std::map<raft::node_id, std::string> addresses;
+    for (std::uint64_t n = 1; n <= 5; ++n) addresses[raft::node_id{n}] = address_of(n);
+    auto facts = std::make_shared<groups::node_facts>();
+    facts->self = raft::node_id{1};
+    facts->requests_max = 16;
+    facts->nodes = std::make_shared<groups::peer_table>(addresses, codec::known_nodes{});
+    for (std::uint64_t n = 2; n <= 5; ++n) {
+      node.links->put(raft::node_id{n}, spawn_link(t, links[n] = std::make_shared<told_link>()));
+      facts->nodes->connected(raft::node_id{n}, codec::newest_group_level);
+    }
+    node.facts = facts;
+    node.cluster = std::make_shared<shard_directory>();
+    node.apps = std::make_shared<groups::app_table>();
+    node.router->set(t.keep(groups::spawn_forwarder(
+        *t.system, {facts, node.groups, node.links, *t.ticker, node.cluster, node.apps})));
+    backend =
+        std::make_shared<groups::local_backend>(facts, node.groups, [this] { return t.now(); });
+    backend->route_to_shards(node);
+  }
+
+  static std::string address_of(std::uint64_t n) { return "node:" + std::to_string(n); }
+  completion hear() {
+    return [into = heard](const result& r) {
+      into->emplace_back(name_of(r ? error_code::ok : r.error().code));
+    };
+  }
+  void propose() { backend->propose("app:0", raft::bytes("a"), {1s, {}}, hear()); }
+  /// Responds to the one request in flight. Returns its node, as "2" or "via 2"; or "none".
+  std::string respond(error_code code, std::uint64_t hint = 0) {
+    t.run();
+    for (const auto& [n, link] : links) {
+      if (link->requests.empty()) continue;
+      REQUIRE(link->requests.size() == 1);
+      const auto sent = std::exchange(link->requests, {}).front();
+      if (code == error_code::ok) sent.done->answer(response{});
+      sent.done->fail(code, "says the other node", hint == 0 ? "" : address_of(hint));
+      t.run();
+      return (sent.request.forwarded ? "" : "via ") + std::to_string(n);
+    }
+    return "none";
+  }
+
+  std::shared_ptr<answers> heard = std::make_shared<answers>();
+  test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
+  std::map<std::uint64_t, std::shared_ptr<told_link>> links;
+  groups::node_parts node;
+  std::shared_ptr<groups::local_backend> backend;
 };
 
 }  // namespace
@@ -279,6 +345,144 @@ TEST_CASE("a trace is passed on from level 1, and left out for a leader that doe
   r.answer_link(1, error_code::unknown_group);
   CHECK(r.link->requests.size() == 2);
   CHECK(r.heard->size() == 1);
+}
+
+TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
+  shard_rig r;
+  r.propose();
+  CHECK(r.respond(error_code::not_leader, 4) == "2");
+  CHECK(r.respond(error_code::ok) == "4");
+  r.propose();
+  CHECK(r.respond(error_code::outcome_unknown) == "4");
+  for (int i = 0; i < 2; ++i) {
+    r.propose();
+    CHECK(r.respond(error_code::ok) == "3");
+  }
+  CHECK(*r.heard == answers{"ok", "outcome_unknown", "ok", "ok"});
+}
+
+TEST_CASE("a write to a shard is repeated only if it was not applied, also through a relay") {
+  const auto [code, is_repeated] = GENERATE(table<error_code, bool>({
+      {error_code::no_leader, true},
+      {error_code::unreachable, true},
+      {error_code::shutting_down, true},
+      {error_code::unknown_group, true},
+      {error_code::outcome_unknown, false},
+      {error_code::overloaded, false},
+      {error_code::term_mismatch, false},
+      {error_code::refused, false},
+  }));
+  shard_rig r;
+  r.propose();
+  const bool is_relayed = GENERATE(false, true);
+  if (is_relayed) r.respond(error_code::unreachable);
+  CHECK(r.respond(code).starts_with("via") == is_relayed);
+  r.t.pass(30ms);
+  CHECK((r.respond(error_code::ok) != "none") == is_repeated);
+  CHECK(*r.heard == answers{std::string(name_of(is_repeated ? error_code::ok : code))});
+}
+
+TEST_CASE("a write to a shard has an unknown outcome only if it is lost on its way") {
+  shard_rig r;
+  r.propose();
+  r.t.run();
+  std::string expected = "outcome_unknown";
+  SECTION("the link is restarted") {
+    r.links[2]->requests.clear();
+  }
+  SECTION("the forwarder is restarted while the link has the write") {
+    test_system::end(*r.node.router->get());
+    r.respond(error_code::ok);
+    expected = "ok";
+  }
+  SECTION("the forwarder is restarted during a pause") {
+    r.respond(error_code::no_leader);
+    test_system::end(*r.node.router->get());
+    expected = "no_leader";
+  }
+  SECTION("the node stops during a pause") {
+    r.respond(error_code::no_leader);
+    r.backend->stop();
+    test_system::end(*r.node.router->get());
+    expected = "shutting_down";
+  }
+  r.t.pass(100ms);
+  CHECK(r.respond(error_code::ok) == "none");
+  CHECK(*r.heard == answers{expected});
+}
+
+TEST_CASE("a holder relays while the leader is unreachable, and any node if no holder is left") {
+  shard_rig r;
+  const auto others = GENERATE(true, false);
+  r.propose();
+  r.t.run();
+  for (const std::uint64_t n : {2, 3, 4}) {
+    if (n == 4 || !others) r.node.facts->nodes->disconnected(raft::node_id{n});
+  }
+  r.respond(error_code::not_leader, 4);
+  CHECK(r.respond(error_code::unreachable) == "4");
+  CHECK(r.respond(error_code::ok) == (others ? "via 3" : "via 5"));
+  // A relay is not remembered, so the detour ends with its cause.
+  r.propose();
+  CHECK_FALSE(r.respond(error_code::ok).starts_with("via"));
+}
+
+TEST_CASE("hints that lead in a circle are followed a few times between pauses") {
+  shard_rig r;
+  r.propose();
+  std::uint64_t hops = 0;
+  while (hops < 100 && r.respond(error_code::not_leader, 3 - hops % 2) != "none") ++hops;
+  CHECK(hops == 4);
+  for (int i = 0; i < 100; ++i) {
+    r.t.pass(10ms);
+    r.respond(error_code::no_leader);
+  }
+  CHECK(*r.heard == answers{"no_leader"});
+}
+
+TEST_CASE("a relay passes a request on once, and reports what became of it") {
+  const auto code = GENERATE(error_code::ok, error_code::not_leader, error_code::unreachable,
+                             error_code::outcome_unknown);
+  shard_rig r;
+  codec::request sent;
+  sent.group = "app:0";
+  sent.timeout_ms = 1'000;
+  auto done = r.hear();
+  REQUIRE(r.backend->relay(sent, done));
+  done(raft::unexpected(error{error_code::not_leader, "", shard_rig::address_of(3)}));
+  CHECK(r.respond(code, 4) == "3");
+  r.t.pass(100ms);
+  CHECK(r.respond(error_code::ok) == "none");
+  CHECK(*r.heard == answers{std::string(name_of(code))});
+}
+
+TEST_CASE("requests to shards on other nodes are limited, and free their places") {
+  shard_rig r;
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 17; ++i) r.propose();
+    CHECK(std::exchange(*r.heard, {}) == answers{"overloaded"});
+    r.t.run();
+    for (const auto& [n, link] : r.links) link->requests.clear();
+    r.t.run();
+    CHECK(std::exchange(*r.heard, {}).size() == 16);
+  }
+}
+
+TEST_CASE("a paused request goes to the local replica once that serves the shard") {
+  shard_rig r;
+  r.backend->query("app:0", raft::bytes("q"), {1s, consistency::local}, r.hear());
+  r.respond(error_code::no_leader);
+  const auto local = std::make_shared<told_group>();
+  const auto entry = std::make_shared<groups::group_entry>("app:0", raft::group_id{7}, "app");
+  entry->set_actor(spawn_told_group(r.t, local));
+  entry->set_serves(groups::group_entry::service::local_reads);
+  r.node.groups->put(entry);
+  r.t.pass(30ms);
+  REQUIRE(local->queries.size() == 1);
+  CHECK(local->queries[0].request.view() == "q");
+  CHECK(local->queries[0].consistency == consistency::local);
+  std::exchange(local->queries, {}).front().done->answer(response{});
+  CHECK(*r.heard == answers{"ok"});
 }
 
 }  // namespace forwarder_test

@@ -57,6 +57,8 @@ inline groups::forwarder_actor spawn_told_forwarder(test_system& t,
                 [=](groups::forward_transfer& f) { hear->transfers.push_back(std::move(f)); },
                 [=](groups::forward_change& f) { hear->changes.push_back(std::move(f)); },
                 [=](const groups::leader_changed& c) { hear->leaders.push_back(c); },
+                [](const groups::route&) {},
+                [](const groups::hop_ended&) {},
                 [](actors::woken) {}};
       },
       std::move(told)));
