@@ -1,9 +1,9 @@
 #include "durable/host/node_clock.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "actors/contained.hpp"
 #include "durable/host/clock_exchange.hpp"
 
 namespace troupe::durable {
@@ -30,19 +30,19 @@ node_clock::node_clock(const host_services& node)
 void node_clock::subscribe(const void* who, caf::actor_system& system, std::function<void()> tick) {
   const std::lock_guard lock(mutex_);
   subscribers_[who] = std::move(tick);
-  if (actor_) return;
-  actor_ = std::make_shared<driver_actor>();
-  actor_->start(system, [self = shared_from_this()] {
-    std::chrono::milliseconds pause{voter_clocks::sample_interval_ms};
-    actors::contained("the node's clock", [&] { pause = self->take_turn(); });
-    return pause;
+  if (loop_) return;
+  loop_ =
+      std::make_shared<actors::loop_actor>("node_clock", actors::loop_actor::runs::on_io_threads);
+  // The step keeps its loop alive, so that unsubscribe() need not wait for it.
+  loop_->start(system, [self = shared_from_this(), loop = loop_](time_point now) {
+    return self->step(now);
   });
 }
 
 void node_clock::unsubscribe(const void* who) {
   const std::lock_guard lock(mutex_);
   subscribers_.erase(who);
-  if (subscribers_.empty() && actor_) std::exchange(actor_, nullptr)->stop();
+  if (subscribers_.empty() && loop_) std::exchange(loop_, nullptr)->stop();
 }
 
 void node_clock::want_samples(bool is_urgent) {
@@ -50,26 +50,23 @@ void node_clock::want_samples(bool is_urgent) {
   is_wanted_ = true;
   if (is_urgent_.exchange(true)) return;
   const std::lock_guard lock(mutex_);
-  if (actor_) actor_->wake();
+  if (loop_) loop_->wake();
 }
 
-std::chrono::milliseconds node_clock::take_turn() {
-  constexpr auto interval_ms = voter_clocks::sample_interval_ms;
-  const auto now_ms = read_local_time().monotonic_ms;
+node_clock::time_point node_clock::step(time_point now) {
   std::vector<std::function<void()>> ticks;
   std::unique_lock lock(mutex_);
-  const bool is_tick = now_ms >= ticked_ms_ + interval_ms;
+  const bool is_tick = now >= tick_at_;
   if (is_tick) {
-    ticked_ms_ = now_ms;
+    tick_at_ = now + std::chrono::milliseconds(voter_clocks::sample_interval_ms);
     for (const auto& [who, tick] : subscribers_) ticks.push_back(tick);
   }
-  const bool takes_samples =
-      is_wanted_ && (is_tick || (is_urgent_ && now_ms >= sampled_ms_ + recheck_ms));
+  const bool takes_samples = is_wanted_ && (is_tick || (is_urgent_ && now >= recheck_at_));
   if (takes_samples) {
-    sampled_ms_ = now_ms;
+    recheck_at_ = now + std::chrono::milliseconds(recheck_ms);
     is_urgent_ = false;
   }
-  const auto pause_ms = is_urgent_ ? recheck_ms : ticked_ms_ + interval_ms - now_ms;
+  const auto next = is_urgent_ ? std::min(tick_at_, recheck_at_) : tick_at_;
   lock.unlock();
 
   if (takes_samples) {
@@ -79,7 +76,7 @@ std::chrono::milliseconds node_clock::take_turn() {
     sample_clocks(*nodes_, all_nodes_);
   }
   for (const auto& tick : ticks) tick();
-  return std::chrono::milliseconds(pause_ms);
+  return next;
 }
 
 }  // namespace troupe::durable

@@ -1,7 +1,7 @@
 // node_clock: the only periodic work of a node's shards. Once a second it samples the clocks of the
 // other nodes for all of them, and gives each a tick. Independent of what a tick does. Thread-safe.
 //
-//   blocks   no; it runs on a driver_actor while it has subscribers
+//   blocks   no; it runs on a loop_actor while it has subscribers
 #pragma once
 
 #include <atomic>
@@ -10,7 +10,7 @@
 #include <memory>
 #include <mutex>
 
-#include "durable/host/driver_actor.hpp"
+#include "actors/loop_actor.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/voter_clocks.hpp"
 
@@ -34,7 +34,9 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   void want_samples(bool is_urgent);
 
  private:
-  std::chrono::milliseconds take_turn();
+  using time_point = actors::loop_actor::time_point;
+
+  time_point step(time_point now);
 
   const std::shared_ptr<const groups::node_facts> facts_;
   const std::shared_ptr<const groups::neighbours> nodes_;
@@ -45,9 +47,9 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
 
   std::mutex mutex_;
   std::map<const void*, std::function<void()>> subscribers_;
-  std::shared_ptr<driver_actor> actor_;  ///< null without subscribers
-  std::uint64_t sampled_ms_ = 0;
-  std::uint64_t ticked_ms_ = 0;
+  std::shared_ptr<actors::loop_actor> loop_;  ///< null without subscribers
+  time_point recheck_at_;
+  time_point tick_at_;
 };
 
 }  // namespace troupe::durable
