@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <tuple>
 #include <utility>
+
+#include "actors/gather.hpp"
 
 namespace troupe::http {
 namespace {
@@ -16,34 +17,28 @@ namespace {
 template <class Reply, class Send, class Merge>
 void gather_replies(std::uint32_t shard_count, const Send& send, Merge merge, completion done) {
   if (shard_count == 1) return send(0, std::move(done));
-  struct gathering {
-    std::mutex guard;
-    std::uint32_t missing = 0;
+  struct merged {
+    std::uint32_t replies = 0;
     std::optional<Reply> total;
-    error failure;
-    completion done;
+    error failure{error_code::outcome_unknown, "a shard did not reply", {}};
   };
-  const auto all = std::make_shared<gathering>();
-  all->missing = shard_count;
-  all->done = std::move(done);
-  const completion add = [all, merge](const result& r) {
+  const actors::gather<merged> all([shard_count, done = std::move(done)](const merged& found) {
+    if (found.replies < shard_count) return done(raft::unexpected(found.failure));
+    done(troupe::response{raft::bytes(durable::encode_reply(*found.total)), {}, {}});
+  });
+  const auto add = [merge](merged& found, const result& r) {
     using decoded = raft::expected<Reply, error>;
     auto reply =
         r ? durable::decode_reply<Reply>(r->data.view()) : decoded(raft::unexpected(r.error()));
-    std::unique_lock lock(all->guard);
     if (!reply) {
-      all->failure = std::move(reply).error();
-    } else if (all->total) {
-      merge(*all->total, *std::move(reply));
+      found.failure = std::move(reply).error();
+    } else if (found.replies++ == 0) {
+      found.total = *std::move(reply);
     } else {
-      all->total = *std::move(reply);
+      merge(*found.total, *std::move(reply));
     }
-    if (--all->missing != 0) return;
-    lock.unlock();
-    if (all->failure.code != error_code::ok) return all->done(raft::unexpected(all->failure));
-    all->done(troupe::response{raft::bytes(durable::encode_reply(*all->total)), {}, {}});
   };
-  for (std::uint32_t shard = 0; shard < shard_count; ++shard) send(shard, add);
+  for (std::uint32_t shard = 0; shard < shard_count; ++shard) send(shard, all.callback(add));
 }
 
 template <class Reply, class Merge>
