@@ -93,7 +93,6 @@ class RescueTest(unittest.TestCase):
             node.start()
         for node in (behind, ahead):
             wait_until(lambda: (node.get_json(RESCUE) or {}).get("reached") == [1, 2], "a link")
-        self.assertRegex(self.rescue(at=behind, code=3, timeout="2"), "node 2: .*--endpoints")
         self.rescue()
         self.assert_has("late", behind, ahead)
         self.assert_voters(behind, ahead)

@@ -8,6 +8,7 @@ from concurrent import futures
 
 import bank
 from cluster import KV, Cluster
+from port_forward import port_forward
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -100,8 +101,9 @@ class ShardedRescueTest(unittest.TestCase):
         behind.start()
         wait_until(lambda: rescue_view(behind, DIRECTORY).get("reached") == [1, 2, 3], "links")
 
-        self.assertIn(b"add it to --endpoints",
-                      cluster.try_ctl("rescue", "--yes", at=first.http_address, timeout="1").stderr)
+        with port_forward(first) as only_first:
+            self.assertIn(b"add it to --endpoints",
+                          cluster.try_ctl("rescue", "--yes", at=only_first, timeout="1").stderr)
         done = cluster.try_ctl("rescue", "--yes")
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertRegex(done.stderr.decode(), "except bank:2.*--recreate-empty")

@@ -9,6 +9,7 @@ from backup_schedule_test import AUTH
 from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
 from metrics_test import scraped
+from port_forward import port_forward
 from programs import program
 from waiting import wait_until
 
@@ -99,7 +100,8 @@ class UnregisteredTest(unittest.TestCase):
         saved = ctl_json(cluster.endpoints(), "backup", self.file)
         self.assertEqual(saved["unregistered"], [GROUP])
         self.assertNotIn("incomplete", saved)
-        partial = ctl_json(cluster.nodes[0].http_address, "backup", f"{self.file}-partial")
+        with port_forward(cluster.nodes[0]) as only_first:
+            partial = ctl_json(only_first, "backup", f"{self.file}-partial")
         self.assertEqual(partial["incomplete"], [GROUP])
 
         new = self.start(1, has_processor=False)

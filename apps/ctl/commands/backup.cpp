@@ -6,6 +6,7 @@
 
 #include "apps/ctl/backup/saving.hpp"
 #include "apps/ctl/backup/series.hpp"
+#include "apps/ctl/discovery.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "server/options_values.hpp"
 
@@ -59,7 +60,10 @@ outcome back_up(session& s, const backup_arguments& given) {
       const auto token = log_in_as(s, given.user, *password);
       if (!token) return raft::unexpected(token.error());
     }
-    return given.keep == 0 ? back_up_to_file(s, given) : series.add(s, given.groups);
+    // For each backup, because nodes join and leave during a schedule.
+    auto all = s;
+    discover_nodes(all.client);
+    return given.keep == 0 ? back_up_to_file(all, given) : series.add(all, given.groups);
   };
   if (given.keep == 0) return save();
   if (given.path == "-") return backup_fails(exit_usage, "--keep needs a directory, not -");

@@ -9,8 +9,10 @@
 #include <span>
 #include <thread>
 
+#include "apps/ctl/discovery.hpp"
 #include "apps/ctl/group_change.hpp"
 #include "apps/ctl/rescue_placement.hpp"
+#include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
@@ -179,7 +181,9 @@ class rescue_run {
     return {};
   }
 
+  /// Discovery only adds nodes to ask. Which nodes are lost is decided by the survivors' own links.
   raft::expected<rescue_plan, failure> survey() {
+    nodes_ = discover_nodes(session_.client);
     const auto groups = groups_meant(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     auto endpoints = session_.client.endpoints();
@@ -258,13 +262,20 @@ class rescue_run {
         {exit_refused, group + ": no endpoint is a member with data; see troupectl restore"});
   }
 
-  static void warn(const rescue_plan& plan) {
+  void warn(const rescue_plan& plan) const {
     table lines({"GROUP", "KEEPS NODES", "REMOVES NODES", "LOG OF NODE", "LAST ENTRY"});
     for (const auto& each : plan.groups) {
       lines.add({each.group, nodes_text(each.reached), nodes_text(each.lost),
                  std::to_string(each.node), std::to_string(each.log_end.second)});
     }
     lines.print(std::cerr);
+    const auto lost = plan.lost();
+    for (const auto& node : nodes_) {
+      if (!lost.contains(node.id)) continue;
+      const auto state = node.endpoint.empty() ? node.problem : "it responds at " + node.endpoint;
+      std::cerr << "Gives up node " << node.id << " at "
+                << printable(node.peer_address + " (" + state + ")") << '\n';
+    }
     if (plan.placement.is_enabled) {
       std::cerr << "\nPlacement will be paused, and these nodes removed from the cluster: "
                 << nodes_text(plan.lost()) << ".\n";
@@ -323,6 +334,7 @@ class rescue_run {
 
   session& session_;
   const rescue_arguments& given_;
+  std::vector<discovered_node> nodes_;  ///< as of the last survey
 };
 
 outcome rescue_cluster(session& s, const rescue_arguments& given) {
