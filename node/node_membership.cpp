@@ -5,7 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "codec/same_address.hpp"
 #include "groups/directory/cluster_directory.hpp"
+#include "groups/peers/next_book.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -49,12 +51,13 @@ class node_change : public std::enable_shared_from_this<node_change> {
     }
     if (!record_) {
       if (is_in_a_plain_group()) return fail(error_code::change_pending, "is still being removed");
+      if (rejects_address()) return;
       return propose(placement::register_node{id_, {}}, &node_change::join_directory);
     }
     if (!nodes().configuration_of(placement::directory_group).contains(id_)) {
       return join_directory();
     }
-    if (nodes().address_of(id_) == address_) return done_({});
+    if (codec::is_same_address(nodes().address_of(id_), address_)) return done_({});
     fail(error_code::invalid_argument,
          "is known at " + nodes().address_of(id_) + ", not at " + address_);
   }
@@ -72,11 +75,18 @@ class node_change : public std::enable_shared_from_this<node_change> {
         id_ == facts_->self || (nodes().is_connected(id_) &&
                                 nodes().remembered()[id_].birth == record_->description.storage_id);
     if (is_running) return add();
-    remove_record();
+    if (!rejects_address()) remove_record();
   }
 
  private:
   [[nodiscard]] const peer_table& nodes() const { return *facts_->nodes; }
+
+  /// The directory's leader checks this too, but only after the node's record has changed.
+  [[nodiscard]] bool rejects_address() const {
+    const auto why = address_objection(id_, address_, nodes());
+    if (!why.empty()) done_({error_code::invalid_argument, why, {}});
+    return !why.empty();
+  }
 
   void note(const placement::directory& state) {
     if (const auto* found = placement::lookup(state.nodes, id_)) record_ = *found;

@@ -1,9 +1,11 @@
 #include "server/options.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 
 #include "codec/address.hpp"
+#include "codec/same_address.hpp"
 #include "server/options_sources.hpp"
 #include "server/options_table.hpp"
 
@@ -133,6 +135,20 @@ std::optional<early_exit> check_auth(const program& p, const trouped_options& op
   return std::nullopt;
 }
 
+/// Exact duplicates are errors. These only warn, since such a node may be running in a cluster.
+void warn_of_shared_addresses(trouped_options& options) {
+  const auto& all = options.members;
+  for (auto one = all.begin(); one != all.end(); ++one) {
+    const auto other = std::find_if(all.begin(), one, [&one](const auto& earlier) {
+      return codec::is_same_address(earlier.address, one->address);
+    });
+    if (other == one) continue;
+    options.warnings.push_back("--members: " + other->address + " of node " + to_string(other->id) +
+                               " and " + one->address + " of node " + to_string(one->id) +
+                               " are the same address; give each member its own");
+  }
+}
+
 /// What no setting can tell alone.
 std::optional<early_exit> check_together(const program& p, trouped_options& options,
                                          const givens& found) {
@@ -142,6 +158,7 @@ std::optional<early_exit> check_together(const program& p, trouped_options& opti
         named(found, "members", ""),
         "must include this node, " + to_string(options.node_id) + "; add it or correct --node-id");
   }
+  warn_of_shared_addresses(options);
   if (options.listen.empty()) options.listen = own->address;
   if (options.http_advertise.empty()) options.http_advertise = reached_at(options.http, *own);
   if (options.listen == options.http) {

@@ -3,7 +3,9 @@
 #include <iostream>
 #include <thread>
 
+#include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/group_problems.hpp"
+#include "codec/same_address.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -93,6 +95,19 @@ outcome check_all_groups(session& s, const member_changes& changes, const std::s
     failed.message = "no group was changed: " + failed.message;
     return raft::unexpected<failure>(std::move(failed));
   }
+}
+
+outcome check_peer_address(const session& s, const std::string& address) {
+  for (const auto& endpoint : s.client.endpoints()) {
+    const auto http = endpoint.substr(endpoint.starts_with(tls_scheme) ? tls_scheme.size() : 0);
+    if (!codec::is_same_address(http, address)) continue;
+    const auto node = ask_for_json(s, endpoint, "/admin/v1/node");
+    if (!node.contains("id")) continue;
+    return raft::unexpected<failure>(
+        {exit_usage, address + " is the HTTP address of node " + cell(node.at("id")) +
+                         "; pass the peer address that the node has in its --members"});
+  }
+  return {};
 }
 
 std::optional<failure> rejection_of(const session& s, std::uint64_t id) {

@@ -36,6 +36,9 @@ evidence is_done_already(session& s, const std::string& group, const member_chan
 /// Whether the leader's rejection is the one that it gives for a change that has been made.
 bool may_mean_done(const failure& failed);
 
+/// Fails if `address` is an endpoint at which a node serves HTTP.
+outcome check_peer_address(const session& s, const std::string& address);
+
 /// Asks a node whether every group would keep a responding majority. Changes nothing.
 outcome check_all_groups(session& s, const member_changes& changes, const std::string& transition);
 

@@ -18,6 +18,11 @@ namespace troupe::groups {
 /// there is none).
 std::uint64_t time_of_addition(std::uint64_t clock_us, std::uint64_t last_known);
 
+/// Why node `id` cannot be added at `address`; empty if it can. Nodes that are `leaving` in the
+/// same change give up their addresses.
+std::string address_objection(raft::node_id id, const std::string& address, const peer_table& nodes,
+                              const std::vector<raft::node_id>& leaving = {});
+
 /// The records of `members`, the membership that results from `wanted`.
 raft::expected<codec::address_book, std::string> book_after(
     const codec::membership_request& wanted, const std::vector<raft::node_id>& members,

@@ -64,6 +64,9 @@ outcome change_placed_members(session& s, const wanted_members& wanted) {
 /// Checks all groups first. Goes on with the other groups when one fails, unless a new node is
 /// rejected, and ends with the first failure's code.
 outcome change_members(session& s, const wanted_members& wanted) {
+  for (const auto& change : wanted.steps.front()) {
+    if (auto checked = check_peer_address(s, change.address); !checked) return checked;
+  }
   const auto groups = member_groups(s, wanted.group);
   if (!groups) return raft::unexpected<failure>(groups.error());
   if (groups->is_placed) return change_placed_members(s, wanted);

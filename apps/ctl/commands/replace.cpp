@@ -7,6 +7,8 @@
 
 #include "apps/ctl/group_change.hpp"
 #include "apps/ctl/placement/node_changes.hpp"
+#include "codec/address.hpp"
+#include "codec/same_address.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -32,6 +34,11 @@ class replacement {
       : session_(s), given_(std::move(given)), node_name_("node " + std::to_string(given_.id)) {}
 
   outcome run() {
+    // The node is removed first, so its address must not turn out to be wrong afterwards.
+    if (!given_.address.empty() && !codec::split_address(given_.address)) {
+      return fail(exit_usage, "the address " + given_.address + " is not HOST:PORT");
+    }
+    if (auto checked = check_peer_address(session_, given_.address); !checked) return checked;
     const auto groups = member_groups(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
     if (groups->is_placed) return replace_placed_node(session_, given_.id, given_.address);
@@ -41,6 +48,11 @@ class replacement {
     if (given_.address.empty()) {
       return fail(exit_usage,
                   node_name_ + " is no longer in any group: pass its address as HOST:PORT");
+    }
+    for (const auto& [id, address] : others_) {
+      if (!codec::is_same_address(address, given_.address)) continue;
+      return fail(exit_refused, given_.address + " is the address of node " + std::to_string(id) +
+                                    "; give each node its own. Nothing was changed");
     }
     // Remove it from all groups first: until then, peers expect its old data directory.
     if (!is_admitted(*found)) {
@@ -121,6 +133,7 @@ class replacement {
       for (const auto& member : view->at("members")) {
         const bool is_it = member.at("id") == given_.id;
         if (is_it && given_.address.empty()) given_.address = member.at("address");
+        if (!is_it) others_[member.at("id").get<std::uint64_t>()] = cell(member.at("address"));
       }
     }
     return found;
@@ -237,6 +250,7 @@ class replacement {
   session& session_;
   replace_arguments given_;
   std::string node_name_;
+  std::map<std::uint64_t, std::string> others_;  ///< the peer addresses of the other members
 };
 
 }  // namespace
