@@ -13,6 +13,7 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
+#include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
 #include "node/registry/group_removal.hpp"
 
@@ -61,13 +62,17 @@ error start_directory(node::internals& node) {
                                                              const auto alive = stored.lock();
                                                              return !alive || alive->is_adding();
                                                            });
-  if (node.facts->level_max < codec::group_level::third) return {};
-  node.upkeep->start(node.system());
-  return node.add(
-      {.name = std::string(codec::directory_group_name),
-       .id = placement::directory_group,
-       .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
-       .gate = groups::make_directory_gate(node.cluster)});
+  const std::function<error()> start = [&node] {
+    node.upkeep->start(node.system());
+    return node.add(
+        {.name = std::string(codec::directory_group_name),
+         .id = placement::directory_group,
+         .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
+         .gate = groups::make_directory_gate(node.cluster)});
+  };
+  const bool waits_for_level = node.facts->level_max < codec::group_level::third;
+  groups::serve_levels(node, waits_for_level ? start : nullptr);
+  return waits_for_level ? error{} : start();
 }
 
 std::vector<groups::group_entry_ptr> without_directory(std::vector<groups::group_entry_ptr> all) {

@@ -5,6 +5,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
 #include "codec/cluster_name.hpp"
+#include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/memory_share.hpp"
 
@@ -29,6 +30,7 @@ std::optional<start_failure> node::internals::listen() {
   l.identity.incarnation = incarnation;
   l.identity.birth = directory_->birth();
   l.identity.level = options.level_max;
+  l.level = [known = facts] { return std::max(known->level_max, known->nodes->agreed()); };
   l.connections_max = options.clients_max + actors::listener_options::members_room_max;
   l.clients_max = options.clients_max;
   l.tls = options.tls;
@@ -82,6 +84,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.hello.address = facts->address_of(options.id);
   l.hello.birth = directory_->birth();
   l.hello.level = options.level_max;
+  l.level = [known = facts] { return std::max(known->level_max, known->nodes->agreed()); };
   l.cluster_id = [nodes = nodes_] { return nodes->cluster_id(); };
   l.io = &io;
   if (simulator_ != nullptr) l.dial = std::bind_front(&node_simulator::dial, simulator_);
@@ -128,6 +131,7 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
   };
   link.refused = [this, has_responded, peer](const codec::hello_reply& reply) {
     *has_responded = true;
+    groups::adopt_level_of(*this, peer, reply);
     refused_by(peer, reply);
   };
   link.opened = [nodes = nodes_, peer](const codec::hello_reply& reply) {

@@ -44,8 +44,12 @@ std::optional<start_failure> node::internals::open_stores() {
   lineage_path = directory_->lineage_path();
   foundings_path = directory_->foundings_path();
   snapshots_path = directory_->snapshots_path();
-  // A feature level that is in use is never lowered.
-  options.level_max = std::max(options.level_max, directory_->level());
+  if (options.level_max < directory_->level()) {
+    actors::log_warning("level-max = {} has no effect: the data is at feature level {} already",
+                        static_cast<std::uint32_t>(options.level_max),
+                        static_cast<std::uint32_t>(directory_->level()));
+    options.level_max = directory_->level();
+  }
   raise_level = [this](codec::group_level level) {
     auto raised = directory_->raise_level(level);
     if (raised.ok() && level >= codec::group_level::second) log->salt_segments();

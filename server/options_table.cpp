@@ -82,7 +82,7 @@ const setting settings[] = {
      "level-max",
      "N",
      "3",
-     "highest feature level that groups may use; keep the old one while a rollback must work",
+     "keeps a rollback possible: the feature level stays at N until troupectl finish-upgrade",
      number<&o::level_max>,
      {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},
     {node,

@@ -149,6 +149,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     auto hello = options_.hello;
     hello.protocol = protocol_;
     if (options_.cluster_id) hello.lineage = options_.cluster_id();
+    if (options_.level) hello.level = options_.level();
     to.send(
         codec::encode_frame(codec::frame_kind::hello, codec::encode(hello, options_.credentials)));
   }

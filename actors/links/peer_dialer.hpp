@@ -40,6 +40,7 @@ struct dialer_options {
   name_lookup_options names{1, 1, 1, std::chrono::milliseconds{0}, {}};
   /// Asked for each hello, as a node learns it while it runs; empty: that of `hello`.
   std::function<codec::lineage()> cluster_id{};
+  std::function<codec::group_level()> level{};  ///< likewise
   tls_ptr tls{};  ///< the certificate of the other side has to name the host; null: no TLS
   /// Whether the node is known to be at `host` and `port`. While it is, `or_at` is not used: a
   /// process there is a copy of the node.

@@ -221,6 +221,7 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   dial.silence_max = o.silence_max;
   dial.tls = o.tls;
   dial.cluster_id = o.cluster_id;
+  dial.level = o.level;
   dial.line = o.line;
   state.socket = o.dial ? o.dial(std::move(dial), events_for(self))
                         : std::make_unique<peer_dialer>(*o.io, std::move(dial), events_for(self));

@@ -56,6 +56,7 @@ struct peer_link_options {
   std::function<void(const std::string& why)> tls_failed{};
   std::shared_ptr<queue_table> queues = std::make_shared<queue_table>();
   std::function<codec::lineage()> cluster_id{};  ///< see peer_dialer
+  std::function<codec::group_level()> level{};   ///< see peer_dialer
   /// An attempt to connect has ended, or the connection has. From an I/O thread, after `refused`,
   /// `accept`, `tls_failed` or `closed`, if one of them applies.
   std::function<void()> attempt_ended = [] {};

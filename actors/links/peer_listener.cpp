@@ -197,6 +197,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   /// Answers a hello: with `refused`, unless that has code ok and nobody else objects.
   void greet(const codec::hello& said, const error& refused) {
     auto answer = options_.identity;
+    const auto level = options_.level ? options_.level() : answer.level;
+    answer.level = level;
     answer.protocol = protocol_;
     answer.lineage = service_->cluster_id().value_or(answer.lineage);
     const auto objection =
@@ -204,7 +206,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (said.node.is_none()) answer = without_identity();
     if (objection.code == error_code::ok) {
       answer.incarnation = options_.identity.incarnation;
-      answer.level = options_.identity.level;
+      answer.level = level;
     }
     answer.code = objection.code;
     answer.message = objection.message;
@@ -605,7 +607,9 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
     for (const auto& [node, last] : members) {
       const auto connection = last.connection.lock();
       if (!connection) continue;
-      const auto refused = service_->welcome(last.said);
+      auto said = last.said;
+      said.level = codec::newest_group_level;  // it may have risen since the hello
+      const auto refused = service_->welcome(said);
       if (refused.code != error_code::ok) connection->close(refused.message);
     }
   }

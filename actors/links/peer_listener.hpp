@@ -75,6 +75,8 @@ struct listener_options {
   std::string host;
   std::uint16_t port = 0;
   codec::hello_reply identity;  ///< what we answer a hello with
+  /// Asked for each hello, as it may rise while a node runs; empty: that of `identity`.
+  std::function<codec::group_level()> level{};
   /// Of nodes and clients; never more than persistence/descriptor_share.hpp allows.
   std::size_t connections_max = 4096;
   /// Of clients alone.

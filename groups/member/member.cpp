@@ -320,9 +320,8 @@ void member::raise_level(clock::time_point now) {
   // asked.
   auto known = facts.nodes->agreed();
   if (spec_.is_shard()) known = std::max(known, codec::group_level::third);
-  const auto wanted = level_.wanted(term, now, [&] {
-    return std::max(facts.nodes->common_level(facts.level_max), std::min(known, facts.level_max));
-  });
+  const auto wanted = level_.wanted(
+      term, now, [&] { return std::max(facts.nodes->common_level(facts.level_max), known); });
   if (!wanted) return;
   const codec::agreement on{*wanted, draw_lineage(facts, spec_.id, term)};
   const std::vector<raft::bytes> entry{raft::bytes(codec::encode_agreement(on))};

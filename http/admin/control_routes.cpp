@@ -6,6 +6,7 @@
 
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
+#include "node/level_raising.hpp"
 
 namespace troupe::http {
 namespace {
@@ -43,9 +44,26 @@ std::optional<codec::control> control_in(std::string_view body, const control_ro
                         raft::term{needs_term ? read["term"].get<std::uint64_t>() : 0}};
 }
 
+void raise_level(const exchange_ptr& call, node& running) {
+  // A caller that names a level must not get another one.
+  const auto body = parse_json(call->request().body);
+  const bool has_no_body = call->request().body.empty() || (body.is_object() && body.empty());
+  if (!has_no_body || !call->request().query.empty()) {
+    return call->respond(
+        invalid_argument("this route takes no parameters: it enables the newest feature level"));
+  }
+  groups::raise_cluster_level(running, [call](const error& e) {
+    const auto level = static_cast<std::uint32_t>(codec::newest_group_level);
+    call->respond(e.code == error_code::ok ? json_answer({{"level", level}}) : answer_of(e));
+  });
+}
+
 }  // namespace
 
 void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
+  routes.add("POST", "/admin/v1/level", [running](const exchange_ptr& call, const std::string&) {
+    raise_level(call, *running);
+  });
   for (const auto& route : control_route_table) {
     routes.add(
         "POST", route.path, [running, &route](const exchange_ptr& call, const std::string& group) {

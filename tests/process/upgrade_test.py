@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster
+from ctl import ctl, ctl_json
 from load import Puts
 from programs import released_programs, released_server
 from snapshot_test import contents_agree
@@ -33,6 +34,67 @@ def has_adopted(node):
     shown = node.get_json("/admin/v1/placement") or {"groups": []}
     recorded = {group["name"]: group["voters"] for group in shown["groups"]}
     return all(recorded.get(name) == [1, 2, 3] for name in listed)
+
+
+class FinishUpgradeTest(unittest.TestCase):
+    def begin(self, level, size=3):
+        cluster = self.enterContext(Cluster(size, ["--level-max", str(level)]))
+        cluster.start()
+        self.await_level(cluster.nodes, level)
+        return cluster
+
+    def await_level(self, nodes, level):
+        for node in nodes:
+            wait_until(lambda at=node: levels_on(at) == {level}, f"level {level} in all groups")
+
+    def test_the_level_rises_without_a_restart_and_outlasts_the_old_setting(self):
+        for level in range(NEWEST_LEVEL):
+            with self.subTest(level=level):
+                cluster = self.begin(level)
+                first = cluster.nodes[0]
+                for _ in range(2):
+                    self.assertEqual(ctl_json(first.http_address, "finish-upgrade"),
+                                     {"level": NEWEST_LEVEL})
+                self.await_level(cluster.nodes, NEWEST_LEVEL)
+                wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
+                first.kill()
+                first.start()
+                cluster.wait_ready()
+                self.assertIn(f"level-max = {level} has no effect", first.log.read_text())
+                cluster.kill_all()
+
+    def test_nothing_changes_while_a_node_is_down_or_a_level_is_named(self):
+        cluster = self.begin(2)
+        first, second, third = cluster.nodes
+        client = first.client()
+        self.addCleanup(client.close)
+        for query, body in (("?level=2", ""), ("", '{"level":2}')):
+            self.assertEqual(client.request("POST", "/admin/v1/level" + query, body).status, 400)
+        third.kill()
+        done = ctl(first.http_address, "finish-upgrade", timeout="3")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertIn(b"no response from node 3", done.stderr)
+        third.start()
+        cluster.wait_ready()
+        for node in (first, second, third):
+            self.assertEqual(levels_on(node), {2})
+
+    def test_a_node_with_a_new_disk_and_the_old_setting_joins(self):
+        cluster = self.begin(1)
+        ctl_json(cluster.endpoints(), "finish-upgrade")
+        replaced = cluster.nodes[2]
+        replaced.kill()
+        replaced.lose_data()
+        ctl(cluster.endpoints(), "member", "remove", "3")
+        replaced.start("--join")
+        ctl_json(cluster.endpoints(), "member", "add", "3", replaced.peer_address, "--promote")
+        self.await_level([replaced], NEWEST_LEVEL)
+        wait_until(lambda: has_adopted(replaced), "node 3 has the directory")
+
+    def test_a_single_node_raises_its_level(self):
+        cluster = self.begin(2, size=1)
+        ctl_json(cluster.endpoints(), "finish-upgrade")
+        self.assertEqual(levels_on(cluster.nodes[0]), {NEWEST_LEVEL})
 
 
 @unittest.skipUnless(RELEASED, "there are no programs of released versions")
@@ -67,8 +129,12 @@ class UpgradeTest(unittest.TestCase):
                 self.replace(node, None, held, puts)
             self.wait_for_level(cluster, old_level)
             self.replace(third, released, [], puts)
-            for node in (third, first, second):
-                self.replace(node, None, [], puts)
+            for node, why in ((first, b"on node 3"), (third, b"at the endpoint")):
+                self.assertIn(b"an older release runs " + why,
+                              ctl(node.http_address, "finish-upgrade").stderr)
+            self.replace(third, None, held, puts)
+            self.wait_for_level(cluster, old_level)
+            ctl_json(first.http_address, "finish-upgrade")
             self.wait_for_level(cluster, NEWEST_LEVEL)
             wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
             self.wait_for_writes(puts)
