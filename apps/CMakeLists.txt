@@ -22,7 +22,6 @@ if(TROUPE_NACOS)
 endif()
 
 add_executable(troupectl troupectl.cpp)
-target_compile_definitions(troupectl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
 # troupectl gains nothing from more optimization. No part of the server goes below -O1: the linker
@@ -32,7 +31,6 @@ foreach(target troupectl_commands troupectl)
 endforeach()
 
 add_executable(trouped trouped_main.cpp)
-target_compile_definitions(trouped PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(trouped PRIVATE troupe::server troupe_allocator)
 # The loader reads all relocations at start, and they stay resident: 440 KiB unless packed.
 # Some versions of mold accept the flag, but write a program that glibc does not load.

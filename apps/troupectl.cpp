@@ -12,6 +12,7 @@
 #include "apps/ctl/nacos_module.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/standard_output.hpp"
+#include "codec/release.hpp"
 #include "codec/saved_text.hpp"
 
 namespace {
@@ -35,7 +36,8 @@ void describe(CLI::App& app, arguments& given) {
   app.name("troupectl");
   app.description(
       "Inspect and manage a cluster of Troupe, an actor server that can also replace Nacos.");
-  app.set_version_flag("--version", std::string("troupectl ") + TROUPE_VERSION);
+  app.set_version_flag("--version", "troupectl " + troupe::codec::release_version() + " (commit " +
+                                        troupe::codec::release_commit() + ")");
   app.add_option("--endpoints", given.endpoints,
                  "HTTP addresses of nodes, host:port,https://host:port; tried in turn\n"
                  "(default 127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103)")
@@ -101,6 +103,7 @@ void add_commands(CLI::App& app, command& selected) {
   add_backup_command(app, selected);
   add_restore_command(app, selected);
   add_rescue_command(app, selected);
+  add_finish_upgrade_command(app, selected);
   add_user_commands(app, selected);
   add_role_commands(app, selected);
   add_page_commands(app, selected);

@@ -48,8 +48,9 @@ install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir
 configure_package_config_file(cmake/troupeConfig.cmake.in
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   INSTALL_DESTINATION ${troupe_package_dir})
+# Every release builds the programs of earlier ones, so find_package(troupe 0.1) accepts 0.2.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
   cmake/FindCAF.cmake

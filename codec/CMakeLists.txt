@@ -1,7 +1,8 @@
 troupe_folder(codec DEPENDS troupe::raft PRIVATE_DEPENDS msgpackc-cxx PkgConfig::XXHASH)
 
 # Runs in every build, because no file tells reliably that the commit has changed.
-set(TROUPE_COMMIT "" CACHE STRING "The commit to report, for sources without a git history")
+set(TROUPE_COMMIT "$ENV{TROUPE_COMMIT}"
+    CACHE STRING "The commit to report, for sources without a git history")
 if(NOT TROUPE_COMMIT MATCHES "^[0-9a-f]*$")
   message(FATAL_ERROR "TROUPE_COMMIT must be lower-case hexadecimal, not ${TROUPE_COMMIT}")
 endif()

@@ -15,7 +15,6 @@ troupe_folder(http DEPENDS troupe::processors troupe::durable nlohmann_json::nlo
               WITHOUT ${client_source})
 target_sources(troupe_http PRIVATE $<TARGET_OBJECTS:troupe_http_client>)
 troupe_use_precompiled(json troupe_http)
-target_compile_definitions(troupe_http PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
 # The console's files become part of the program.
 file(GLOB_RECURSE web_files CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/web/*")

@@ -11,4 +11,3 @@ troupe_folder(nacos DEPENDS troupe::http troupe::naming
                               PkgConfig::LIBYAML PkgConfig::LIBZIP
               WITHOUT ${other_sources})
 troupe_use_precompiled(json troupe_nacos)
-target_compile_definitions(troupe_nacos PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

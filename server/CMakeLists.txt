@@ -6,7 +6,6 @@ function(troupe_app_part name)
   troupe_compile_together(${name} ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC ${arg_DEPENDS})
   target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-  target_compile_definitions(${name} PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
   target_compile_options(${name} PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
 endfunction()
 

@@ -11,6 +11,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "codec/release.hpp"
 #include "codec/saved_text.hpp"
 #include "server/nearest_name.hpp"
 #include "server/options_file.hpp"
@@ -73,9 +74,10 @@ void add_option(CLI::App& app, const setting& s, std::string& text) {
 void describe(const program& p, CLI::App& app) {
   app.name(p.name);
   app.description(p.description.empty() ? "A node of a Troupe cluster." : p.description);
-  const std::string own = TROUPE_VERSION;
-  app.set_version_flag("--version", p.name + (p.version.empty() ? "" : " " + p.version) +
-                                        (p.version == own ? "" : " (Troupe " + own + ")"));
+  const auto own = codec::release_version();
+  app.set_version_flag("--version", p.name + (p.version.empty() ? "" : " " + p.version) + " (" +
+                                        (p.version == own ? "" : "Troupe " + own + ", ") +
+                                        "commit " + codec::release_commit() + ")");
   app.footer(
       "Each setting can also be an environment variable (--log-level as TROUPE_LOG_LEVEL) or a\n"
       "line in the --config file (log-level = \"info\"). Flags override the environment, which\n"

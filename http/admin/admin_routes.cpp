@@ -2,6 +2,7 @@
 #include <array>
 #include <cstdio>
 
+#include "codec/release.hpp"
 #include "codec/unnamed_group.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "http/admin/group_description.hpp"
@@ -27,7 +28,8 @@ response describe_node(const node_status& node) {
   return json_answer({{"id", node.id.value()},
                       {"cluster", node.cluster},
                       {"incarnation", node.incarnation},
-                      {"version", TROUPE_VERSION},
+                      {"version", codec::release_version()},
+                      {"commit", codec::release_commit()},
                       {"members", members}});
 }
 

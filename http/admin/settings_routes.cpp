@@ -1,4 +1,5 @@
 // How this node is set up: for the console's start and for troupectl doctor.
+#include "codec/release.hpp"
 #include "http/access/access_services.hpp"
 #include "http/dialect/nacos_version.hpp"
 #include "http/routes.hpp"
@@ -18,7 +19,7 @@ json state_of(const node_status& node, const access_services& access,
   const auto* mode = node.members.size() > 1 ? "cluster" : "standalone";
   json out = json::object();
   out["version"] = nacos_version;
-  out["troupe_version"] = TROUPE_VERSION;
+  out["troupe_version"] = codec::release_version();
   out["server_port"] = std::to_string(options.port);
   out["standalone_mode"] = mode;
   out["startup_mode"] = mode;

@@ -9,6 +9,7 @@
 #include "actors/links/memory_budget.hpp"
 #include "actors/system_clock.hpp"
 #include "actors/tls/context.hpp"
+#include "codec/release.hpp"
 #include "http/metrics/families.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
@@ -166,7 +167,9 @@ constexpr metric_of<process_figures> figures_of_process[] = {
 
 void add_machine(std::vector<MetricFamily>& all, const server_options& options) {
   add_table(all, figures_of_process, read_process_figures());
-  all.push_back(one_gauge("troupe_build_info", "Always 1", 1, {{"version", TROUPE_VERSION}}));
+  all.push_back(
+      one_gauge("troupe_build_info", "Always 1", 1,
+                {{"version", codec::release_version()}, {"commit", codec::release_commit()}}));
   all.push_back(one_gauge("troupe_time_seconds", "The clock of this node, since the epoch",
                           number(system_now_ms()) / 1'000));
   if (options.tls) {

@@ -75,7 +75,6 @@ add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
 target_link_libraries(fuzz_targets PUBLIC troupe::placement msgpackc-cxx CLI11::CLI11
                       nlohmann_json::nlohmann_json ZLIB::ZLIB PkgConfig::ARCHIVE_READERS)
-target_compile_definitions(fuzz_targets PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_compile_options(fuzz_targets PRIVATE -Wall -Wextra)
 
 add_library(fuzz_demands STATIC demands.cpp memory_meter.cpp mending.cpp)

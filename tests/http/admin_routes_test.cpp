@@ -1,3 +1,4 @@
+#include "codec/release.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace admin_routes_test {
@@ -96,8 +97,11 @@ TEST_CASE("a node tells who it is and whom it knows") {
   const auto r = s.get("/admin/v1/node");
   CHECK(r.status == 200);
   CHECK(r.header("Content-Type") == "application/json");
-  CHECK(r.body == R"({"id":1,"cluster":"troupe","incarnation":3,"version":"0.1.0","members":[)"
-                  R"({"id":1,"address":"127.0.0.1:7101"},{"id":2,"address":"127.0.0.1:7102"}]})");
+  CHECK(r.body ==
+        R"({"id":1,"cluster":"troupe","incarnation":3,"version":")" +
+            troupe::codec::release_version() + R"(","commit":")" + troupe::codec::release_commit() +
+            R"(","members":[)"
+            R"({"id":1,"address":"127.0.0.1:7101"},{"id":2,"address":"127.0.0.1:7102"}]})");
 }
 
 TEST_CASE("groups are described, one or all") {

@@ -48,7 +48,7 @@ link_server_with_pkg_config() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
-  g++ -std=c++20 -DTROUPE_VERSION='"0"' "$2" -o "$WORK/server_pc" \
+  g++ -std=c++20 "$2" -o "$WORK/server_pc" \
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs "$1") && "$WORK/server_pc" --version
 }
 

@@ -24,7 +24,7 @@ nacos_settings nacos;  ///< of the latest parse
 raft::expected<trouped_options, early_exit> parse_all(std::vector<std::string> arguments) {
   std::vector<const char*> argv = {"trouped"};
   for (const auto& argument : arguments) argv.push_back(argument.c_str());
-  program p{"trouped", "0.1.0"};
+  program p{"trouped", "0.2.0"};
   nacos = {};
   for (auto& s : nacos.table()) p.settings.push_back(std::move(s));
   return parse(static_cast<int>(argv.size()), argv.data(), p);

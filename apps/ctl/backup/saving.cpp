@@ -10,6 +10,7 @@
 #include "codec/big_endian.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
+#include "codec/release.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -429,7 +430,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   head.made_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                             milliseconds{1});
   head.cluster = node->at("cluster").get<std::string>();
-  head.program = TROUPE_VERSION;
+  head.program = codec::release_version();
   head.level = level_to_record(listings);
   for (const auto& [name, planned] : plan.groups) {
     if (planned.is_empty) continue;

@@ -5,6 +5,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/completion.hpp"
 #include "apps/ctl/manual.hpp"
+#include "codec/release.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -34,8 +35,9 @@ void add_page_commands(CLI::App& app, command& selected) {
       ->check(CLI::IsMember({"troupectl", "trouped"}));
   man->callback([&app, &selected, page] {
     selected = [&app, page](session&) -> outcome {
-      std::cout << (*page == "trouped" ? server_manual_page(TROUPE_VERSION)
-                                       : manual_page(describe_commands(app), TROUPE_VERSION));
+      const auto version = codec::release_version();
+      std::cout << (*page == "trouped" ? server_manual_page(version)
+                                       : manual_page(describe_commands(app), version));
       return {};
     };
   });
