@@ -23,6 +23,7 @@ if(TARGET trouped)
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/troupe.logrotate\" DESTINATION /etc/logrotate.d
            RENAME troupe)
       file(INSTALL \"${PROJECT_SOURCE_DIR}/deploy/troupe.service\"
+           \"${PROJECT_SOURCE_DIR}/deploy/troupe-restart.service\"
            \"${PROJECT_SOURCE_DIR}/deploy/troupe-backup.service\"
            \"${PROJECT_SOURCE_DIR}/deploy/troupe-backup.timer\"
            DESTINATION /lib/systemd/system)

@@ -1,7 +1,7 @@
 # A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
 # kubectl apply -f troupe.yml
 # Clients use troupe:8101. Every pod has full access until you enable TLS (tls.yml) and --auth.
-# Scaling down deletes volumes. Read README.md before you scale.
+# Read README.md before you scale.
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
@@ -46,11 +46,12 @@ kind: StatefulSet
 metadata: {name: troupe}
 spec:
   serviceName: troupe-nodes
+  # Scale here. Applying this file undoes any other change of the number.
   replicas: 3
   # The second pod must not wait for the first to be ready.
   podManagementPolicy: Parallel
-  # A removed node cannot rejoin with its old data.
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  # A wrong number of replicas then stops pods, but loses no data.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector: {matchLabels: {app: troupe}}
   template:
     metadata: {labels: {app: troupe}}
@@ -58,6 +59,8 @@ spec:
       # Service links would set variables such as TROUPE_PORT, which look like misspelt settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
+      # The preStop hook's 2 minutes, and 30 s to stop.
+      terminationGracePeriodSeconds: 150
       securityContext: {runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -70,7 +73,7 @@ spec:
           labelSelector: {matchLabels: {app: troupe}}
       containers:
         - name: troupe
-          image: registry.example.com/troupe:0.1.0
+          image: registry.example.com/troupe:0.2.0
           command:
             - sh
             - -c
@@ -91,6 +94,9 @@ spec:
             # For: kubectl exec troupe-0 -- troupectl status
             - name: TROUPE_ENDPOINTS
               value: troupe-0.troupe-nodes:8101,troupe-1.troupe-nodes:8101,troupe-2.troupe-nodes:8101
+          # A pod is ready before all its replicas have caught up. So the next one waits with its stop.
+          lifecycle:
+            preStop: {exec: {command: [sh, -c, 'troupectl node can-stop $((${POD##*-} + 1)) --wait 2m']}}
           # With TLS, these need scheme: HTTPS, which tls.yml sets.
           startupProbe: {httpGet: {path: /health/live, port: 8101}, periodSeconds: 2, failureThreshold: 300}
           livenessProbe: {httpGet: {path: /health/live, port: 8101}, timeoutSeconds: 5}

@@ -115,7 +115,7 @@ check "cpack builds both packages" pack || exit 1
 check "they can be unpacked" unpack || exit 1
 check "troupe has the programs, services, settings, log rotation and documentation" \
   has_files usr/bin/trouped usr/bin/troupectl lib/systemd/system/troupe.service \
-  lib/systemd/system/troupe-backup.{service,timer} etc/troupe/backup.env \
+  lib/systemd/system/troupe-{backup.service,backup.timer,restart.service} etc/troupe/backup.env \
   etc/troupe/node.toml etc/logrotate.d/troupe usr/share/doc/troupe/README.md \
   usr/share/troupe/prometheus/alerts.yml usr/share/troupe/grafana/troupe.json \
   usr/share/man/man1/troupectl.1 usr/share/man/man1/trouped.1 \

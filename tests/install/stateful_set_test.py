@@ -44,20 +44,40 @@ def start_pods(cluster, variables=()):
     cluster.start()
 
 
-def kubectl(cluster, verb, *arguments):
-    """Scaling down deletes the volume, as the manifest asks."""
-    if verb == "exec":
-        subprocess.run([*arguments[2:], "--endpoints", cluster.nodes[0].http_address], check=True,
+def run_documented(cluster, command):
+    """A command of the README. `troupe.yml` is a copy in the cluster's directory."""
+    words = command.split()
+    manifest = pathlib.Path(cluster.directory) / "troupe.yml"
+    if words[0] != "kubectl":
+        subprocess.run(command, shell=True, cwd=cluster.directory, check=True)
+    elif words[1] == "exec":
+        subprocess.run([*words[4:], "--endpoints", cluster.nodes[0].http_address], check=True,
                        env={"PATH": search_path()}, stdout=subprocess.DEVNULL)
-        return
-    while len(cluster.nodes) > int(arguments[-1]):
+    elif words[1:3] == ["delete", "pvc"]:
+        Node(int(words[3].removeprefix("data-troupe-")) + 1, cluster.directory).lose_data()
+    else:
+        assert words[1:] == ["apply", "-f", manifest.name], command
+        apply(cluster, manifest.read_text())
+
+
+def apply(cluster, manifest):
+    replicas = int(re.search(r"^  replicas: (\d+)$", manifest, re.M)[1])
+    while len(cluster.nodes) > replicas:
         node = cluster.nodes.pop()
         node.terminate()
-        node.lose_data()
-    while len(cluster.nodes) < int(arguments[-1]):
+        if "whenScaled: Delete" in manifest:
+            node.lose_data()
+    while len(cluster.nodes) < replicas:
         cluster.nodes.append(Node(len(cluster.nodes) + 1, cluster.directory))
         define_pods(cluster, ["ZONE=b"])
         cluster.nodes[-1].start()
+
+
+def start_pre_stop_hook(node):
+    script = re.search(r"preStop: {exec: {command: \[sh, -c, '(.*)'\]}}", MANIFEST)[1]
+    return subprocess.Popen(["sh", "-c", script], stdout=subprocess.DEVNULL,
+                            env={"PATH": search_path(), "POD": f"troupe-{node.id - 1}",
+                                 "TROUPE_ENDPOINTS": node.http_address})
 
 
 def unverified():
@@ -97,21 +117,42 @@ class StatefulSetTest(unittest.TestCase):
         self.assertIn("\n  publishNotReadyAddresses: true\n", service)
         self.assertIn("{name: tcp-grpc, port: 9101}", service)
 
-    def test_the_documented_commands_scale_up_and_down_and_a_deleted_pod_can_return(self):
-        self.assertIn("{whenScaled: Delete, whenDeleted: Retain}", MANIFEST)
+    def await_members(self, cluster, size):
+        self.assertEqual(len(cluster.nodes), size)
+        for node in cluster.nodes:
+            wait_until(node.is_ready, f"node {node.id} is ready")
+            wait_until(lambda: len(node.get_json("/admin/v1/node")["members"]) == size,
+                       f"node {node.id} has {size} members")
+
+    def test_the_documented_commands_scale_and_an_outdated_manifest_loses_no_volume(self):
         section = re.search(r"## Scale.*?(?=\n## )", (FOLDER / "README.md").read_text(), re.S)[0]
-        commands = [line.split() for line in re.findall(r"^kubectl (.*)", section, re.M)]
+        up, down = (block.splitlines() for block in re.findall(r"```sh\n(.*?)```", section, re.S))
+        with Cluster(3) as cluster:
+            manifest = pathlib.Path(cluster.directory) / "troupe.yml"
+            manifest.write_text(MANIFEST)
+            start_pods(cluster)
+            # The last round adds node 5 again, with an empty volume.
+            for commands, size in ((up, 5), (down, 4), (up, 5)):
+                for command in commands:
+                    run_documented(cluster, command)
+                self.await_members(cluster, size)
+            apply(cluster, MANIFEST)
+            apply(cluster, manifest.read_text())
+            self.await_members(cluster, 5)
+
+    def test_a_pod_delays_its_stop_until_the_previous_one_is_back_and_within_its_grace_period(self):
+        minutes = int(re.search(r"--wait (\d+)m", MANIFEST)[1])
+        grace_s = int(re.search(r"terminationGracePeriodSeconds: (\d+)", MANIFEST)[1])
+        self.assertGreaterEqual(grace_s, 60 * minutes + 10)
         with Cluster(3) as cluster:
             start_pods(cluster)
-            # The second round scales up to five again, and adds node 5 with an empty volume.
-            for round_commands, size in ((commands, 4), ([commands[1], commands[3]], 5)):
-                for command in round_commands:
-                    kubectl(cluster, *command)
-                self.assertEqual(len(cluster.nodes), size)
-                for node in cluster.nodes:
-                    wait_until(node.is_ready, f"node {node.id} is ready")
-                    wait_until(lambda: len(node.get_json("/admin/v1/node")["members"]) == size,
-                               f"node {node.id} has {size} members")
+            _, following, previous = cluster.nodes
+            previous.terminate()
+            hook = self.enterContext(start_pre_stop_hook(following))
+            self.addCleanup(hook.kill)
+            self.assertRaises(subprocess.TimeoutExpired, hook.wait, 2)
+            previous.start()
+            self.assertEqual(hook.wait(PATIENCE_S), 0)
 
     def test_the_documented_certificates_and_the_tls_patch_pass_all_probes(self):
         commands = re.search(r"NAMESPACE=.*?(?=kubectl)", (FOLDER / "README.md").read_text(), re.S)
