@@ -6,6 +6,7 @@
 #include <system_error>
 #include <typeinfo>
 
+#include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
@@ -41,6 +42,8 @@ reply apply_plain(const command& c, persistence::state_write& write, const comma
       call.emplace(monitored->monitor(), activity::apply, entry_id{c.index, c.term});
     }
     r = apply(c, write);
+  } catch (const incompatible_program&) {
+    throw;
   } catch (const std::exception& e) {
     if (is_of_machine(e)) throw;
     note_exception(e.what());
@@ -110,13 +113,15 @@ reply apply_command(const command& c, persistence::state_write& write,
                     const command_applier& apply) {
   try {
     return decide(c, write, apply);
+  } catch (const incompatible_program& e) {
+    write.fail({persistence::status_code::held, e.what()});
   } catch (const std::exception& e) {
     if (!is_of_machine(e)) throw;
     // Other replicas may well apply it: whatever we answered now, they would disagree.
     write.fail(
         {persistence::status_code::lacking, "entry " + to_string(c.index) + ": " + e.what()});
-    return reply::refused("not applied yet");
   }
+  return reply::refused("not applied yet");
 }
 
 }  // namespace troupe::actors

@@ -15,6 +15,7 @@ using command_applier = std::function<reply(const command&, persistence::state_b
 /// What `apply` throws becomes a refusal, the same on every node. Not so what tells only of this
 /// node: std::bad_alloc, and std::system_error for want of memory or descriptors. Then the whole
 /// batch can no longer be committed: commit() answers `lacking`, and the commands come again.
+/// incompatible_program (apply_hold.hpp) does the same with `held`.
 reply apply_command(const command& c, persistence::state_write& write,
                     const command_applier& apply);
 

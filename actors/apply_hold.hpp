@@ -1,16 +1,24 @@
-// apply_hold: the entry that a node temporarily cannot apply to a group's state, and the resource
-// that is missing. Outlives restarts of the replica. Independent of how the entry is retried.
+// apply_hold: the entry that a node temporarily cannot apply to a group's state, and what it
+// waits for. Outlives restarts of the replica. Independent of how the entry is retried.
 #pragma once
 
 #include <atomic>
 #include <mutex>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
 #include "raft/types.hpp"
 
 namespace troupe::actors {
+
+/// Thrown by `apply` if this program must neither apply nor reject an entry, because other replicas
+/// may do the opposite. The node holds the entry back, and reports what().
+class incompatible_program final : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
 
 struct held_entry {
   raft::log_index index;

@@ -7,6 +7,7 @@
 #include "actors/alarm.hpp"
 #include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
+#include "actors/links/backoff.hpp"
 #include "actors/logging.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/group_foundings.hpp"
@@ -18,9 +19,8 @@ namespace {
 
 constexpr std::chrono::milliseconds sweep_interval{100};
 constexpr std::chrono::milliseconds stall_pause{5};
-/// Between two attempts where something is short: doubled from one to the next.
-constexpr std::chrono::milliseconds hold_pause_min{20};
-constexpr std::chrono::milliseconds hold_pause_max{1'000};
+/// Between two attempts at an entry that is held back.
+constexpr backoff_limits hold_pauses{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
 /// Enough that the way to the processor costs little for each, few enough that others have a turn.
 constexpr std::size_t job_queries_max = 64;
 
@@ -46,7 +46,7 @@ struct caller_state {
   alarm next_sweep;
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
-  std::chrono::milliseconds hold_pause = hold_pause_min;
+  backoff hold_pause{hold_pauses};
 };
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
@@ -136,8 +136,9 @@ void try_again_after(self_pointer self, std::chrono::milliseconds pause) {
   self->delayed_send(fsm_caller_actor(self), pause, flush{});
 }
 
-std::string_view lacked(persistence::status_code code) {
-  return code == persistence::status_code::no_space ? "disk space" : "memory or open files";
+std::string lacked(const persistence::status& why) {
+  if (why.code() == persistence::status_code::held) return "a compatible program: " + why.message();
+  return why.code() == persistence::status_code::no_space ? "disk space" : "memory or open files";
 }
 
 /// Others may have applied these entries by now, so none is passed over.
@@ -149,15 +150,14 @@ void hold(self_pointer self, const apply_done& done) {
     log_error("group {}: cannot apply entry {} yet; retrying: {}", state.options.group,
               to_string(first), done.status.message());
   }
-  state.options.hold->begin({first, std::string(lacked(done.status.code())),
-                             done.status.code() != persistence::status_code::no_space});
+  state.options.hold->begin(
+      {first, lacked(done.status), done.status.code() != persistence::status_code::no_space});
   // A processor that does not know of second attempts starts with the member, from what is stored.
   if (!done.takes_it_again)
     return self->quit(
         caf::make_error(caf::sec::runtime_error, "out of memory, files or disk space"));
   state.one_by_one_to = std::max(state.one_by_one_to, state.applying.back()->index);
-  try_again_after(self, state.hold_pause);
-  state.hold_pause = std::min(state.hold_pause * 2, hold_pause_max);
+  try_again_after(self, state.hold_pause.next());
 }
 
 void batch_applied(self_pointer self, apply_done& done) {
@@ -166,7 +166,8 @@ void batch_applied(self_pointer self, apply_done& done) {
     // This member was started again and the new one owns the group's data.
     return self->quit(caf::exit_reason::user_shutdown);
   }
-  if (persistence::is_shortage(done.status.code())) return hold(self, done);
+  const bool is_held = done.status.code() == persistence::status_code::held;
+  if (is_held || persistence::is_shortage(done.status.code())) return hold(self, done);
   if (!done.status.ok()) {
     state.options.fatal("applying failed: " + persistence::with_remedy(done.status));
     return;
@@ -174,7 +175,7 @@ void batch_applied(self_pointer self, apply_done& done) {
   if (state.options.hold->pass(done.applied)) {
     log_info("group {}: entry {} has now been applied", state.options.group,
              to_string(done.applied));
-    state.hold_pause = hold_pause_min;
+    state.hold_pause.reset();
   }
   // Before the callers hear of it: what they ask next finds a member that knows.
   send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over});

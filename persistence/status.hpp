@@ -19,6 +19,7 @@ enum class status_code : std::uint8_t {
   locked,    ///< another process holds the directory
   absent,    ///< what was asked for is not, or no longer, stored
   lacking,   ///< memory or descriptors are short; nothing was written, try again later
+  held,      ///< this program cannot apply the entry; nothing was written, and the message says why
 };
 
 class [[nodiscard]] status {

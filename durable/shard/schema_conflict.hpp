@@ -2,21 +2,10 @@
 // conflict is.
 #pragma once
 
-#include <new>
-#include <stdexcept>
-#include <string>
+#include "actors/apply_hold.hpp"
 
 namespace troupe::durable {
 
-/// A replica with the wrong program must neither apply nor reject an entry, because the others may
-/// do the opposite. Only a lack of resources makes the node hold an entry back.
-class schema_conflict final : public std::bad_alloc {
- public:
-  explicit schema_conflict(const std::string& message) : message_(message) {}
-  [[nodiscard]] const char* what() const noexcept override { return message_.what(); }
-
- private:
-  std::runtime_error message_;  ///< can be copied without throwing
-};
+using schema_conflict = actors::incompatible_program;
 
 }  // namespace troupe::durable

@@ -34,8 +34,8 @@ class shard : public processor {
   ~shard() override;
 
   [[nodiscard]] std::string group() const override { return group_; }
-  /// While incompatibility() is set, throws an exception that derives from std::bad_alloc. The node
-  /// then holds the entry back, as it does when it is out of memory, and reports the reason.
+  /// While incompatibility() is set, throws schema_conflict. The node then holds the entry back,
+  /// and reports the reason.
   reply apply(const command& entry, state_batch& batch) override;
   [[nodiscard]] reply query(std::string_view request, const state_view& view) const override;
   [[nodiscard]] bool query_may_scan(std::string_view request) const override;

@@ -9,6 +9,7 @@
 #include <string>
 #include <system_error>
 
+#include "actors/apply_hold.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace apply_command_test {
@@ -60,6 +61,14 @@ TEST_CASE("a node out of memory or descriptors applies nothing and does not reje
   CHECK(r.write->read_status().message().starts_with("entry 2: "));
   CHECK(r.commit() == lacking);
   CHECK(r.data.applied().is_none());
+  CHECK(r.data.keys().empty());
+}
+
+TEST_CASE("an incompatible program applies nothing, and gives its own reason") {
+  replica r;
+  r.apply([] { throw actors::incompatible_program("field x differs"); });
+  CHECK(r.write->read_status().message() == "field x differs");
+  CHECK(r.commit() == status_code::held);
   CHECK(r.data.keys().empty());
 }
 

@@ -304,6 +304,19 @@ TEST_CASE("what memory is short for comes again with pauses, one by one, and not
   CHECK(r.processor->batches.back() == answers{"c5", "c6", "c7"});
 }
 
+TEST_CASE("an entry that this program cannot apply is held back with its reason") {
+  caller_rig r;
+  r.processor->status = {persistence::status_code::held, "field x differs"};
+  r.commit(1, 1, 1);
+  r.t.run();
+  REQUIRE(r.hold->now());
+  CHECK(r.hold->now()->lacks == "a compatible program: field x differs");
+  r.processor->status = {};
+  r.t.pass(1s);
+  CHECK_FALSE(r.hold->now());
+  CHECK(r.fatal.empty());
+}
+
 TEST_CASE("a processor that knows no second attempts starts again with its member") {
   caller_rig r;
   r.processor->takes_it_again = false;

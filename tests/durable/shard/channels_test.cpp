@@ -7,6 +7,7 @@
 
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/driver.hpp"
+#include "durable/shard/schema_conflict.hpp"
 #include "durable/trace_link.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
@@ -152,11 +153,11 @@ TEST_CASE("a program with another shard count or index holds entries back") {
     copy_state(s[1], s[0]);
   }
   CHECK_THAT(s[0].processor->incompatibility().message, Catch::Contains("of 4, but this program"));
-  CHECK_THROWS_AS(s[0].apply(tick_command{}), std::bad_alloc);
+  CHECK_THROWS_AS(s[0].apply(tick_command{}), schema_conflict);
 
   test_shard fresh({}, probes_in(8), false);
   CHECK_THROWS_AS(fresh.apply(declare_command{encode_schema(probe_app()->schema), {0, 4}}),
-                  std::bad_alloc);
+                  schema_conflict);
 }
 
 TEST_CASE("repeated and overlapping batches handle each message once and in order") {

@@ -1,6 +1,7 @@
 // The row types of tables: what is recorded, and how later programs are checked.
 #include <catch2/catch.hpp>
 
+#include "durable/shard/schema_conflict.hpp"
 #include "tests/durable/shard/club_app.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
@@ -119,7 +120,7 @@ TEST_CASE("a replica holds an entry back if only its own program misreads the ta
   used_club s;
   for (const auto& wrong : {program<member<50>>(2), program<guest>(2), program<member<50>>(1)}) {
     s.restart(wrong);
-    CHECK_THROWS_AS(s.add(), std::bad_alloc);
+    CHECK_THROWS_AS(s.add(), schema_conflict);
     CHECK_THAT(s.count(), Catch::StartsWith("table 'members' of club"));
   }
   s.restart(program<original>(1));

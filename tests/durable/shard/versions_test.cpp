@@ -1,6 +1,7 @@
 // Versions of an app: the active schema, migrate(), and programs with a conflicting schema.
 #include <catch2/catch.hpp>
 
+#include "durable/shard/schema_conflict.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "troupe/actor.hpp"
 
@@ -141,7 +142,7 @@ TEST_CASE("a program that changes the schema under the same version holds all en
   test_shard s({}, purses<purse_v1>(1));
   s.restart(purses<purse_v2>(1));
   CHECK_THAT(s.processor->incompatibility().message, Catch::Contains("cents"));
-  CHECK_THROWS_AS(s.apply(add_money(1, 0)), std::bad_alloc);
+  CHECK_THROWS_AS(s.apply(add_money(1, 0)), schema_conflict);
   CHECK_FALSE(s.query(actor_query{{"purse", "p"}, "balance", encode_value(balance{})}).success);
   s.restart(purses<purse_v1>(1));
   CHECK(s.processor->incompatibility().code == error_code::ok);
