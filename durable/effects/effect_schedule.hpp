@@ -18,11 +18,11 @@
 #include <string>
 #include <vector>
 
+#include "durable/driver_requests.hpp"
 #include "durable/effects/effect_attempt.hpp"
 #include "durable/effects/effect_queue.hpp"
 #include "durable/effects/effect_report.hpp"
-#include "durable/shard/channel_sender.hpp"
-#include "durable/shard/request_pause.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::durable {
 

@@ -6,9 +6,6 @@
 namespace troupe::durable {
 namespace {
 
-constexpr std::uint64_t retry_ms_min = 50;
-constexpr std::uint64_t retry_ms_max = 2'000;
-
 // A batch in the other direction acknowledges for free. An entry of its own is proposed only after
 // this delay, or before the received messages take much of the queue's limit.
 constexpr std::uint64_t acknowledge_delay_ms = 200;
@@ -23,16 +20,6 @@ std::optional<Reply> reply_in(const result& outcome) {
 }
 
 }  // namespace
-
-bool channel_sender::retry_timer::is_due(std::uint64_t now_ms, std::uint64_t& wake_ms) {
-  if (std::exchange(has_failed, false)) {
-    pause_ms = std::clamp(2 * pause_ms, retry_ms_min, retry_ms_max);
-    until_ms = now_ms + pause_ms;
-  }
-  until_ms = std::min(until_ms, now_ms + pause_ms);  // cluster time may have gone back
-  if (now_ms < until_ms) wake_ms = std::min(wake_ms, until_ms);
-  return now_ms >= until_ms;
-}
 
 bool channel_sender::completed(std::uint64_t request_id, const result& outcome) {
   if (request_id == read_id_) {
@@ -51,11 +38,8 @@ void channel_sender::batches_read(const result& outcome) {
   read_id_ = 0;
   auto read = reply_in<batches_reply>(outcome);
   // The query may have seen an older state than the status.
-  if (!read || read->outgoing_added < read_after_) {
-    own_retry_.has_failed = true;
-    return;
-  }
-  own_retry_ = {};
+  if (!read || read->outgoing_added < read_after_) return own_retry_.completed(false);
+  own_retry_.completed(true);
   for (auto& batch : read->batches) {
     auto& to = destinations_.at(batch.to);
     if (batch.command.empty()) {
@@ -71,11 +55,8 @@ void channel_sender::batches_read(const result& outcome) {
 void channel_sender::batch_sent(destination& to, const result& outcome) {
   const auto batch = std::exchange(to.batch, std::nullopt);
   const auto reply = reply_in<receive_reply>(outcome);
-  if (!batch || !reply || reply->received == 0) {
-    to.retry.has_failed = true;
-    return;
-  }
-  to.retry = {};
+  if (!batch || !reply || reply->received == 0) return to.retry.completed(false);
+  to.retry.completed(true);
   to.received = reply->received;
   if (to.received >= batch->sent) to.drained_at = to.read_at;
   delivered_.count += batch->size.count;
@@ -85,12 +66,11 @@ void channel_sender::batch_sent(destination& to, const result& outcome) {
 void channel_sender::acknowledged(const result& outcome) {
   acknowledge_id_ = 0;
   const auto reply = reply_in<acknowledge_reply>(outcome);
+  own_retry_.completed(reply.has_value());
   if (!reply || reply->has_more) {
-    own_retry_.has_failed = !reply;
     acknowledge_ms_ = 0;
     return;
   }
-  own_retry_ = {};
   for (const auto& done : acknowledging_.received) destinations_[done.peer].deleted = done.sequence;
 }
 
@@ -110,7 +90,7 @@ std::uint64_t channel_sender::take_requests(const shard_status& status, std::uin
     return wake_ms;
   }
   destinations_.resize(status.place.count);
-  if (!own_retry_.is_due(now_ms, wake_ms)) return wake_ms;
+  if (!own_retry_.is_over(now_ms, wake_ms)) return wake_ms;
   if (read_id_ == 0) {
     auto wanted = wanted_batches(status, now_ms, wake_ms);
     if (!wanted.after.empty()) {
@@ -132,7 +112,7 @@ batches_query channel_sender::wanted_batches(const shard_status& status, std::ui
   for (std::uint32_t peer = 0; peer < destinations_.size(); ++peer) {
     auto& to = destinations_[peer];
     if (!status.destinations[peer] || to.batch || to.drained_at >= status.outgoing_added) continue;
-    if (to.retry.is_due(now_ms, wake_ms)) wanted.after.push_back({peer, to.received});
+    if (to.retry.is_over(now_ms, wake_ms)) wanted.after.push_back({peer, to.received});
   }
   // A reply may end early, so those that have waited longest go first.
   std::ranges::stable_sort(wanted.after, {}, [&](const channel_position& one) {

@@ -6,22 +6,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string>
 #include <vector>
 
+#include "durable/driver_requests.hpp"
 #include "durable/protocol.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
-
-/// Send it to the shard's group, and report its result with completed(), exactly once.
-struct driver_request {
-  std::uint64_t id = 0;
-  bool is_query = false;  ///< a local query is enough; otherwise propose it, with a stamp
-  std::string bytes{};
-  /// If set, propose it to the leader of this other shard instead, with a timeout.
-  std::optional<std::uint32_t> to_shard{};
-};
 
 class channel_sender {
  public:
@@ -33,15 +24,9 @@ class channel_sender {
                               std::uint64_t& last_request_id, std::vector<driver_request>& out);
 
  private:
-  /// The pause after failed requests.
-  struct retry_timer {
-    bool has_failed = false;  ///< since the last is_due()
-    std::uint64_t pause_ms = 0;
-    std::uint64_t until_ms = 0;
+  static constexpr actors::backoff_limits pauses{std::chrono::milliseconds{50},
+                                                 std::chrono::seconds{2}};
 
-    /// If not, lowers `wake_ms` to the end of the pause.
-    bool is_due(std::uint64_t now_ms, std::uint64_t& wake_ms);
-  };
   struct destination {
     std::uint64_t received = 0;  ///< from its last reply
     std::uint64_t deleted = 0;   ///< `received` at the last complete acknowledge_command
@@ -50,7 +35,7 @@ class channel_sender {
     /// The batch that is ready or in flight, and the outgoing_added at which it was read.
     std::optional<outgoing_batch> batch{};
     std::uint64_t read_at = 0;
-    retry_timer retry{};
+    request_pause retry{pauses};
   };
 
   void batches_read(const result& outcome);
@@ -64,7 +49,7 @@ class channel_sender {
   std::vector<destination> destinations_;             ///< by shard; empty until there is a message
   std::vector<std::uint32_t> ready_;                  ///< whose batch is read, but not sent
   std::map<std::uint64_t, std::uint32_t> in_flight_;  ///< by request ID
-  retry_timer own_retry_;                             ///< for requests to the driver's own shard
+  request_pause own_retry_{pauses};                   ///< for requests to the driver's own shard
 
   std::uint64_t read_id_ = 0;     ///< of the request in flight, or 0
   std::uint64_t read_after_ = 0;  ///< outgoing_added when it was sent

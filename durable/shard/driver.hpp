@@ -17,7 +17,6 @@
 #include "durable/effects/effect_schedule.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/channel_sender.hpp"
-#include "durable/shard/request_pause.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
