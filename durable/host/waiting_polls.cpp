@@ -10,6 +10,22 @@
 
 namespace troupe::durable {
 
+raft::expected<poll_places::place, error> poll_places::take(const poll_query& query) {
+  const auto full = [](std::string why) {
+    return raft::unexpected(error{error_code::overloaded, std::move(why), {}});
+  };
+  const bool has_room = ++taken_ <= polls_max_;
+  place taken{decltype(place::counted)(&taken_), actors::memory_claim(memory_.get())};
+  // The key is in the poll and in the index of polls.
+  if (!taken.memory.grow_to(poll_bytes + 2 * query.actor.key.size())) {
+    return full("the client memory budget is exhausted; try again");
+  }
+  if (has_room) return taken;
+  return full("this node already holds " + std::to_string(polls_max_) + " polls of the group");
+}
+
+// ---- polls on this node ------------------------------------------------------------------------
+
 struct waiting_polls::poll {
   poll_query query;  ///< with a wait_ms of 0
   completion done;
@@ -240,6 +256,57 @@ void waiting_polls::remove(const poll_ptr& p) {
   if (found->second.empty()) by_actor_.erase(found);
   p->place = {};
   --size_;
+}
+
+// ---- polls on other nodes ----------------------------------------------------------------------
+
+struct remote_polls::poll {
+  poll_query query;
+  completion done;
+  poll_places::place place;
+};
+
+std::function<void()> remote_polls::add(const poll_query& query,
+                                        const std::function<void(completion)>& send,
+                                        completion done) {
+  auto place = places_->take(query);
+  if (!place) {
+    actors::call_back(done, raft::unexpected(place.error()));
+    return {};
+  }
+  const auto p = std::make_shared<poll>(poll{query, std::move(done), *std::move(place)});
+  std::unique_lock lock(mutex_);
+  const bool is_released = is_released_;
+  if (!is_released) waiting_.insert(p);
+  lock.unlock();
+  if (is_released) {
+    actors::call_back(
+        p->done, raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}}));
+    return {};
+  }
+  send([self = shared_from_this(), p](result outcome) { self->finish(p, std::move(outcome)); });
+  lock.lock();
+  if (!waiting_.contains(p)) return {};  // rejected by a limit on forwarded polls
+  return [weak_self = weak_from_this(), weak_poll = std::weak_ptr(p)] {
+    const auto self = weak_self.lock();
+    const auto held = weak_poll.lock();
+    if (self && held) self->finish(held, without_update(held->query));
+  };
+}
+
+void remote_polls::release() {
+  std::unique_lock lock(mutex_);
+  is_released_ = true;
+  const auto waiting = waiting_;
+  lock.unlock();
+  for (const auto& p : waiting) finish(p, without_update(p->query));
+}
+
+void remote_polls::finish(const poll_ptr& p, result outcome) {
+  std::unique_lock lock(mutex_);
+  const bool is_first = waiting_.erase(p) != 0;
+  lock.unlock();
+  if (is_first) actors::call_back(std::exchange(p->done, {}), std::move(outcome));
 }
 
 }  // namespace troupe::durable

@@ -1,10 +1,12 @@
-// waiting_polls: holds long polls until their actor changes or their time is over. A poll keeps no
-// events: it repeats its query. Reads no clock itself, and is independent of who sent the polls.
-// Thread-safe.
+// waiting_polls: holds long polls until their actor changes or their time is over, on this node or
+// on the one that serves their shard. A poll keeps no events: it repeats its query. Reads no clock
+// itself, and is independent of who sent the polls. Thread-safe.
 //
 //   bound   that of its poll_places; queries_max queries in flight, and the other polls wait
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,14 +15,45 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "durable/host/poll_places.hpp"
+#include "actors/links/memory_budget.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/commit_summary.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
+
+/// Limits the waiting polls of one app or store on this node, by number and by the client memory
+/// budget.
+class poll_places {
+ public:
+  /// What a poll counts against the budget, apart from its key: its query, completion and places.
+  static constexpr std::uint64_t poll_bytes = 2'048;
+
+  /// Frees its place when it is destroyed or overwritten. It must not outlive its poll_places.
+  struct place {
+    struct count_down {
+      void operator()(std::atomic<std::size_t>* taken) const { --*taken; }
+    };
+    std::unique_ptr<std::atomic<std::size_t>, count_down> counted;
+    actors::memory_claim memory;
+  };
+
+  /// Without `memory`, only the number is limited.
+  explicit poll_places(std::size_t polls_max, std::shared_ptr<actors::memory_budget> memory = {})
+      : polls_max_(polls_max), memory_(std::move(memory)) {}
+
+  /// Error: overloaded.
+  [[nodiscard]] raft::expected<place, error> take(const poll_query& query);
+  [[nodiscard]] std::size_t taken() const { return taken_; }
+
+ private:
+  const std::size_t polls_max_;
+  const std::shared_ptr<actors::memory_budget> memory_;
+  std::atomic<std::size_t> taken_{0};
+};
 
 /// Ends a poll early. Without a cursor it is an error, because no reply would let the caller
 /// continue without a gap.
@@ -83,6 +116,29 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   std::size_t size_ = 0;
   std::size_t in_flight_ = 0;
   std::optional<error_code> released_with_;
+};
+
+/// The polls that wait on other nodes, so that their callers can end them early. Each holds a place
+/// until the other node has responded. Create it with std::make_shared.
+class remote_polls : public std::enable_shared_from_this<remote_polls> {
+ public:
+  explicit remote_polls(std::shared_ptr<poll_places> places) : places_(std::move(places)) {}
+
+  /// Calls `send` unless the poll is rejected. See waiting_polls::add() for the result.
+  std::function<void()> add(const poll_query& query, const std::function<void(completion)>& send,
+                            completion done);
+  /// Completes each poll without an update. Later ones fail with shutting_down.
+  void release();
+
+ private:
+  struct poll;
+  using poll_ptr = std::shared_ptr<poll>;
+  void finish(const poll_ptr& p, result outcome);
+
+  const std::shared_ptr<poll_places> places_;
+  std::mutex mutex_;
+  std::set<poll_ptr> waiting_;
+  bool is_released_ = false;
 };
 
 }  // namespace troupe::durable

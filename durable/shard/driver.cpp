@@ -1,6 +1,7 @@
 #include "durable/shard/driver.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "durable/shard/limits.hpp"
@@ -12,6 +13,15 @@ namespace {
 constexpr std::uint64_t delivers_in_flight_max = 4;
 
 }  // namespace
+
+bool has_new_work(const shard_status& before, const shard_status& after) {
+  const auto marks = [](const shard_status& s) {
+    return std::tie(s.outgoing_added, s.last_effect_id, s.effects.count, s.version,
+                    s.schema_version, s.origin, s.restore.is_unfinished);
+  };
+  return after.has_deliveries() || after.unrecorded || after.next_tick_ms < before.next_tick_ms ||
+         after.next_tick_ms <= after.now_ms || marks(before) != marks(after);
+}
 
 driver::driver(std::shared_ptr<const app_definition> app, driver_options options)
     : app_(std::move(app)),

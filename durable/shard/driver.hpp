@@ -29,6 +29,10 @@ struct driver_options {
   std::function<void()> wake{};
 };
 
+/// Whether a commit that leads from `before` to `after` may give a driver something to do, or to do
+/// earlier. Most calls do not, and their status can wait for the driver's next turn.
+bool has_new_work(const shard_status& before, const shard_status& after);
+
 class driver {
  public:
   driver(std::shared_ptr<const app_definition> app, driver_options options);

@@ -144,6 +144,16 @@ TEST_CASE("a shard rejects requests for the actors of another") {
   CHECK(s[1].processor->group() == "probes:1");
 }
 
+TEST_CASE("a message to another shard is new work for the driver, but only once") {
+  four_shards s;
+  const auto idle = s[0].status();
+  s.send(0, 1, "m");
+  const auto queued = s[0].status();
+  CHECK(has_new_work(idle, queued));
+  s[0].call(s.key(0), {{verb::note, "n"}});
+  CHECK_FALSE(has_new_work(queued, s[0].status()));
+}
+
 TEST_CASE("a program with another shard count or index holds entries back") {
   four_shards s;
   SECTION("after a restart") {

@@ -109,6 +109,27 @@ TEST_CASE("a driver proposes a tick only when a timer is due") {
   CHECK(d.wake_ms == never_ms);
 }
 
+TEST_CASE("a commit has new work exactly if the driver then acts, or wakes earlier") {
+  const auto [what, is_work] = GENERATE(Catch::Generators::table<step, bool>({
+      {{verb::note, "n"}, false},
+      {{verb::set_timer, "later", 2'000}, false},
+      {{verb::cancel_timer, "t"}, false},
+      {{verb::set_timer, "sooner", 500}, true},
+      {{verb::effect, "e"}, true},
+      {{verb::bounce, "b"}, true},
+  }));
+  test_shard s({.entry_handlers_max = 1});
+  driven d(s);
+  s.call("a", {{verb::set_timer, "t", 1'000}});
+  d.settle();
+  const auto before = s.summary.status;
+  s.call("a", {what});
+  CHECK(has_new_work(before, s.summary.status) == is_work);
+  d.logic.observe(s.summary.status);
+  const auto out = d.logic.take_output(s.stamp.time_ms);
+  CHECK((!out.requests.empty() || out.wake_ms < d.wake_ms) == is_work);
+}
+
 TEST_CASE("a driver ignores a status that is older than one it has seen") {
   test_shard s;
   const auto older = s.status();

@@ -1,4 +1,4 @@
-#include "durable/host/shard_host.hpp"
+#include "durable/host/shard_gate.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,6 +18,8 @@ namespace {
 constexpr auto app_level = codec::group_level::third;
 /// Short, because the next attempt is harmless and may find a new leader.
 constexpr std::chrono::seconds delivery_timeout{3};
+/// The driver sets no timer for later work, so that an idle shard has none. See tick().
+constexpr std::uint64_t timer_horizon_ms = 2'000;
 
 }  // namespace
 
@@ -25,7 +27,7 @@ shared_capacity::shared_capacity(const host_services& node)
     : effects(std::make_shared<effect_pool>()),
       polls(std::make_shared<poll_places>(waiting_polls_max, node.client_memory)) {}
 
-shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string group,
+shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string group,
                        std::string feature, host_services node, shared_capacity shared)
     : app_(std::move(app)),
       group_(std::move(group)),
@@ -39,48 +41,75 @@ shard_host::shard_host(std::shared_ptr<const app_definition> app, std::string gr
           [node = node_, group = group_](raft::bytes request, const auto& options, auto done) {
             node.query(group, std::move(request), options, std::move(done));
           },
-          [actor = actor_] { actor->wake(); })) {}
+          [loop = loop_] { loop->wake(); })) {}
 
-void shard_host::start(caf::actor_system& system) {
+void shard_gate::start(caf::actor_system& system) {
   node_clock_->subscribe(this, system, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->tick();
   });
-  actor_->start(system, [self = shared_from_this()] {
-    std::chrono::milliseconds pause{voter_clocks::sample_interval_ms};
+  loop_->start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
+    auto pause_ms = voter_clocks::sample_interval_ms;
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
-    if (!actors::contained("a shard's driver", [&] { pause = self->take_turn(); })) {
+    if (!actors::contained("a shard's driver", [&] { pause_ms = self->take_turn(); })) {
       const std::lock_guard lock(self->work_mutex_);
       self->work_.reset();
     }
-    return pause;
+    if (pause_ms == never_ms) return actors::loop_actor::idle;
+    return now + std::chrono::milliseconds(pause_ms);
   });
 }
 
-void shard_host::stop() {
+void shard_gate::stop() {
   node_clock_->unsubscribe(this);
-  actor_->stop();
+  loop_->stop();
   // Not shutting_down, which ends a watch: the shard may only have moved.
   polls_->release(error_code::no_leader);
 }
 
 // ---- requests ----------------------------------------------------------------------------------
 
-void shard_host::propose(const shard_command& command, const propose_options& options,
+void shard_gate::propose(const shard_command& command, const propose_options& options,
                          completion done) {
   node_.propose(group_, raft::bytes(encode(command)), options, std::move(done));
 }
 
-void shard_host::query(const shard_query& query, const query_options& options, completion done) {
+void shard_gate::query(const shard_query& query, const query_options& options, completion done) {
   node_.query(group_, raft::bytes(encode(query)), options, std::move(done));
 }
 
-bool shard_host::may_wait(const poll_query& query) const {
+shard_gate::screened shard_gate::screen_command(raft::bytes command, const std::string& user) {
+  auto decoded = decode_command(command.view());
+  if (!decoded) return raft::unexpected(decoded.error());
+  auto& sent = decoded->command;
+  if (auto* const call = std::get_if<call_command>(&sent)) {
+    if (call->caller == user) return command;
+    call->caller = user;
+    return raft::bytes(encode(sent));
+  }
+  const bool is_of_operator = std::holds_alternative<resolve_command>(sent) ||
+                              std::holds_alternative<reset_time_command>(sent) ||
+                              std::holds_alternative<start_command>(sent);
+  if (is_of_operator) return command;
+  return raft::unexpected(
+      error{error_code::refused, "only the app's leader may propose this operation", {}});
+}
+
+shard_gate::screened shard_gate::screen_query(raft::bytes request, const std::string& user) {
+  auto decoded = decode_query(request.view());
+  if (!decoded) return raft::unexpected(decoded.error());
+  auto* const query = std::get_if<actor_query>(&*decoded);
+  if (query == nullptr || query->caller == user) return request;
+  query->caller = user;
+  return raft::bytes(encode(*decoded));
+}
+
+bool shard_gate::may_wait(const poll_query& query) const {
   // The shard rejects the actor at once, and the poll table must not keep names of any length.
   return query.wait_ms != 0 &&
          query.actor.type.size() + query.actor.key.size() <= 2 * key_bytes_max;
 }
 
-std::function<void()> shard_host::poll(const poll_query& query, const query_options& options,
+std::function<void()> shard_gate::poll(const poll_query& query, const query_options& options,
                                        completion done) {
   if (!may_wait(query)) {
     this->query(query, options, std::move(done));
@@ -90,7 +119,7 @@ std::function<void()> shard_host::poll(const poll_query& query, const query_opti
                      read_local_time().monotonic_ms, std::move(done));
 }
 
-bool shard_host::hold_query(const raft::bytes& request, const query_options& options,
+bool shard_gate::hold_query(const raft::bytes& request, const query_options& options,
                             completion& done) {
   if (operation_of(request.view()) != operation::poll) return false;
   auto decoded = decode_query(request.view());
@@ -100,10 +129,12 @@ bool shard_host::hold_query(const raft::bytes& request, const query_options& opt
   return true;
 }
 
-error shard_host::stamp(std::vector<raft::bytes>& commands) {
-  const auto replica = view();
-  if (auto why = check_level(replica.agreement); why.code != error_code::ok) return why;
-  const leader_stamp now{read_clock(replica).time_ms, replica.agreement.lineage};
+error shard_gate::stamp(std::vector<raft::bytes>& commands) {
+  std::unique_lock lock(mutex_);
+  const auto agreement = view_.agreement;
+  lock.unlock();
+  if (auto why = check_level(agreement); why.code != error_code::ok) return why;
+  const leader_stamp now{cluster_time_ms(), agreement.lineage};
   if (now.time_ms == 0) return {error_code::no_leader, "cluster time is unknown", {}};
   for (auto& command : commands) {
     if (!needs_stamp(command.view())) continue;
@@ -114,21 +145,20 @@ error shard_host::stamp(std::vector<raft::bytes>& commands) {
   return {};
 }
 
-std::string shard_host::cluster_key_prefix() const {
+std::string shard_gate::cluster_key_prefix() const {
   return app_->shard_count > 1 ? row_key(row_kind::restore) : std::string();
 }
 
-error shard_host::check_level(const codec::agreement& agreement) const {
+error shard_gate::check_level(const codec::agreement& agreement) const {
   return agreement.level >= app_level ? error{} : groups::below_level_2(*node_.facts, feature_);
 }
 
-clock_reading shard_host::read_clock(const replica_view& replica) {
-  const auto now = clocks_->read(read_local_time(), replica.status ? replica.status->now_ms : 0);
+clock_reading shard_gate::read_clock() {
+  const auto now = clocks_->read(read_local_time(), shard_ms_);
   if (now.has_jumped) {
     actors::log_warning("group {}: the clock moved forward by over an hour", group_);
   }
-  const std::lock_guard lock(mutex_);
-  const auto before = std::exchange(clock_state_, now.state);
+  const auto before = clock_state_.exchange(now.state);
   if (now.state == clock_state::disagreeing && before != now.state) {
     actors::log_warning("group {}: the clocks of the connected voters disagree; synchronize them",
                         group_);
@@ -138,78 +168,77 @@ clock_reading shard_host::read_clock(const replica_view& replica) {
 
 // ---- the replica -------------------------------------------------------------------------------
 
-shard_host::replica_view shard_host::view() const {
+shard_gate::replica_view shard_gate::view() const {
   const std::lock_guard lock(mutex_);
   return view_;
 }
 
-std::shared_ptr<actors::apply_monitor> shard_host::monitor() const {
+std::shared_ptr<actors::apply_monitor> shard_gate::monitor() const {
   const auto entry = node_.entry_of(group_);
   return entry ? entry->monitor() : nullptr;
 }
 
-void shard_host::agreed(const codec::agreement& on) {
+void shard_gate::agreed(const codec::agreement& on) {
   std::unique_lock lock(mutex_);
   // A replica that restarts may report an earlier state again.
   view_.agreement.level = std::max(view_.agreement.level, on.level);
   if (on.lineage != 0) view_.agreement.lineage = on.lineage;
   lock.unlock();
-  actor_->wake();
+  loop_->wake();
 }
 
-void shard_host::configured(const raft::configuration& members) {
+void shard_gate::configured(const raft::configuration& members) {
   const auto next = members.is_joint() ? raft::leave_joint(members) : members;
   clocks_->set_voters(next.voters, next.learners);
-  actor_->wake();
+  loop_->wake();
 }
 
-void shard_host::set_leading(bool is_leading) {
+void shard_gate::set_leading(bool is_leading) {
   std::unique_lock lock(mutex_);
   view_.is_leading = is_leading;
   if (is_leading) ++view_.drivers;
   lock.unlock();
-  actor_->wake();
+  loop_->wake();
 }
 
-void shard_host::observe(const shard_status& status, bool is_reloaded) {
+void shard_gate::observe(const shard_status& status, bool is_reloaded) {
   std::unique_lock lock(mutex_);
+  const bool has_work = is_reloaded || !view_.status || has_new_work(*view_.status, status);
   view_.status = status;
+  shard_ms_ = status.now_ms;
   // A restore can lower the position, and a driver ignores a status that seems older.
   if (is_reloaded) ++view_.drivers;
   const bool is_leading = view_.is_leading;
   lock.unlock();
-  if (is_leading) actor_->wake();
+  if (is_leading && has_work) loop_->wake();
 }
 
 // ---- background work ---------------------------------------------------------------------------
 
-/// Followers read the clock too; see cluster_clock.hpp. An idle shard's actor is not woken.
-void shard_host::tick() {
-  const auto now_ms = cluster_time_ms();
-  const auto horizon_ms = static_cast<std::uint64_t>(driver_actor::pause_max.count());
-  if (due_ms_ <= now_ms + horizon_ms) actor_->wake();
+/// Followers read the clock too; see cluster_clock.hpp. An idle shard's loop is not woken.
+void shard_gate::tick() {
+  if (due_ms_ <= cluster_time_ms() + timer_horizon_ms) loop_->wake();
 }
 
-std::chrono::milliseconds shard_host::take_turn() {
+/// Returns the time until the next turn, or never_ms.
+std::uint64_t shard_gate::take_turn() {
   const auto replica = view();
   const auto monotonic_ms = read_local_time().monotonic_ms;
-  const auto cluster_ms = read_clock(replica).time_ms;
+  const auto cluster_ms = cluster_time_ms();
   if (replica.agreement.level >= app_level) node_clock_->want_samples(cluster_ms == 0);
   const auto poll_ms = polls_->run(monotonic_ms);
-  const auto longest_ms = static_cast<std::uint64_t>(driver_actor::pause_max.count());
-  // tick() does not look after polls.
-  const auto limit_ms = poll_ms == never_ms ? longest_ms + 1 : longest_ms;
-  return std::chrono::milliseconds(
-      std::min({limit_ms, poll_ms - std::min(poll_ms, monotonic_ms), drive(replica, cluster_ms)}));
+  const auto driver_ms = drive(replica, cluster_ms);
+  return std::min(poll_ms == never_ms ? never_ms : poll_ms - std::min(poll_ms, monotonic_ms),
+                  driver_ms > timer_horizon_ms ? never_ms : driver_ms);
 }
 
-void shard_host::inspect_work(const std::function<void(const leader_work&)>& read) const {
+void shard_gate::inspect_work(const std::function<void(const leader_work&)>& read) const {
   const std::lock_guard lock(work_mutex_);
   if (work_) read(*work_);
 }
 
 /// Returns the time until the driver needs another turn.
-std::uint64_t shard_host::drive(const replica_view& replica, std::uint64_t now_ms) {
+std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_ms) {
   const std::lock_guard lock(work_mutex_);
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
   due_ms_ = never_ms;
@@ -217,7 +246,7 @@ std::uint64_t shard_host::drive(const replica_view& replica, std::uint64_t now_m
   if (!watched || !replica.status || replica.agreement.level < app_level) return never_ms;
   if (now_ms == 0) return node_clock::recheck_ms;
   if (!work_) {
-    work_.emplace(services_for_leader(), *shared_.effects, replica.agreement.lineage);
+    work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);
     work_driver_ = replica.drivers;
   }
   const bool may_upgrade = replica.status->schema_version < app_->version;
@@ -229,7 +258,7 @@ std::uint64_t shard_host::drive(const replica_view& replica, std::uint64_t now_m
   return std::min(wake_ms - std::min(wake_ms, now_ms), is_new ? node_clock::recheck_ms : never_ms);
 }
 
-leader_services shard_host::services_for_leader() {
+leader_services shard_gate::services_for_leader() {
   auto send = [node = node_, app = app_, group = group_](driver_request request, completion done) {
     raft::bytes bytes(std::move(request.bytes));
     if (request.is_query) {
@@ -242,7 +271,7 @@ leader_services shard_host::services_for_leader() {
       backend->propose(group, std::move(bytes), {}, false, std::move(done));
     }
   };
-  return {app_, std::move(send), [actor = actor_] { actor->wake(); },
+  return {app_, std::move(send),
           [weak = weak_from_this()](const auto& effect, const auto& outcome) {
             if (const auto self = weak.lock()) self->attempted(effect, outcome);
           }};

@@ -1,6 +1,6 @@
-// app_shard: the shard_host of one replica of an app's shard. It screens the shard's clients, and
-// counts and logs what its handlers do. Independent of what the app's actors are, and of its other
-// shards. See docs/internals/actor-host.md.
+// app_replica: this node's replica of one shard of an app: the processor with its gate. It counts
+// and logs what the handlers do. Independent of what the app's actors are, and of its other shards.
+// See docs/internals/actor-host.md.
 #pragma once
 
 #include <atomic>
@@ -9,17 +9,18 @@
 #include <mutex>
 
 #include "durable/host/hosted_app.hpp"
-#include "durable/host/shard_host.hpp"
+#include "durable/host/shard_gate.hpp"
 #include "durable/shard/shard.hpp"
 
 namespace troupe::durable {
 
 /// Create it with std::make_shared.
-class app_shard final : public shard_host {
+class app_replica final : public shard_gate {
  public:
   /// `stopped` is called by stop().
-  app_shard(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
-            host_services node, shared_capacity shared, std::function<void(app_shard&)> stopped);
+  app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
+              host_services node, shared_capacity shared,
+              std::function<void(app_replica&)> stopped);
 
   [[nodiscard]] std::uint32_t index() const { return index_; }
   /// Keeps this object alive.
@@ -32,22 +33,20 @@ class app_shard final : public shard_host {
   void add_counters_to(app_counters& total) const;
 
   // request_gate
-  [[nodiscard]] screened screen_command(raft::bytes command, const std::string& user) override;
-  [[nodiscard]] screened screen_query(raft::bytes request, const std::string& user) override;
   [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
   [[nodiscard]] bool is_unused() const override;
   [[nodiscard]] std::string not_ready() const override;
   void stop() override;
 
  private:
-  class hosted_shard final : public shard {
+  class reporting_shard final : public shard {
    public:
-    explicit hosted_shard(app_shard& host);
+    explicit reporting_shard(app_replica& host);
     void leader_started(raft::term /*term*/) override { host_.set_leading(true); }
     void leader_stopped() override { host_.set_leading(false); }
 
    private:
-    app_shard& host_;
+    app_replica& host_;
   };
 
   void committed(const commit_summary& summary);
@@ -56,8 +55,8 @@ class app_shard final : public shard_host {
   void attempted(const effect_attempt& effect, const attempt_result& outcome) override;
 
   const std::uint32_t index_;
-  const std::function<void(app_shard&)> stopped_;
-  hosted_shard shard_{*this};
+  const std::function<void(app_replica&)> stopped_;
+  reporting_shard shard_{*this};
   std::atomic<bool> is_declared_{false};
   std::chrono::steady_clock::time_point next_warning_;
   mutable std::mutex mutex_;

@@ -1,11 +1,10 @@
-// Implements hosted_store.hpp as a shard_host that lets the store's plain requests pass untouched.
+#include "durable/host/hosted_store.hpp"
+
 #include <algorithm>
 #include <atomic>
 
 #include "codec/group_name.hpp"
-#include "durable/host/hosted_store.hpp"
-#include "durable/host/screening.hpp"
-#include "durable/host/shard_host.hpp"
+#include "durable/host/shard_gate.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "node/node_internals.hpp"
 
@@ -19,10 +18,11 @@ std::shared_ptr<const app_definition> app_without_actors(const std::string& name
   return app;
 }
 
-class store_host final : public hosted_store, public shard_host, private store_listener {
+/// Its gate lets the store's plain requests pass untouched.
+class store_replica final : public hosted_store, public shard_gate, private store_listener {
  public:
-  store_host(const std::string& group, const host_services& node, const store_maker& make)
-      : shard_host(app_without_actors(group), group, "a TTL, watch, transaction or idempotency key",
+  store_replica(const std::string& group, const host_services& node, const store_maker& make)
+      : shard_gate(app_without_actors(group), group, "a TTL, watch, transaction or idempotency key",
                    node, shared_capacity(node)),
         facts_(node.facts),
         store_(make(*this)) {}
@@ -44,7 +44,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
     first.wait_ms = 0;
     propose_options starting;
     starting.timeout = std::min(starting.timeout, options.timeout);
-    const std::shared_ptr<store_host> self(shared_from_this(), this);
+    const std::shared_ptr<store_replica> self(shared_from_this(), this);
     call({.name = std::string(record_events_call)}, starting,
          [self, first, options, done = std::move(done)](result started) {
            if (started) {
@@ -66,7 +66,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
     if (auto why = level_rejection(); why.code != error_code::ok) {
       return raft::unexpected(std::move(why));
     }
-    return screen_client_command(std::move(command), user);
+    return shard_gate::screen_command(std::move(command), user);
   }
   screened screen_query(raft::bytes request, const std::string& /*user*/) override {
     return request;
@@ -75,7 +75,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
   bool hold_query(const raft::bytes& request, const query_options& options,
                   completion& done) override {
     if (is_recording_ || operation_of(request.view()) != operation::poll) {
-      return shard_host::hold_query(request, options, done);
+      return shard_gate::hold_query(request, options, done);
     }
     const auto decoded = decode_query(request.view());
     if (decoded) watch(std::get<poll_query>(*decoded), options, std::move(done));
@@ -84,7 +84,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
 
   error stamp(std::vector<raft::bytes>& commands) override {
     const auto is_new = [this](const raft::bytes& command) { return needs_stamp(command.view()); };
-    return std::ranges::any_of(commands, is_new) ? shard_host::stamp(commands) : error{};
+    return std::ranges::any_of(commands, is_new) ? shard_gate::stamp(commands) : error{};
   }
   [[nodiscard]] bool needs_stamp(std::string_view command) const override {
     return operation_of(command).has_value();
@@ -134,7 +134,7 @@ class store_host final : public hosted_store, public shard_host, private store_l
 
 error add_store(node& to, const std::string& group, const store_maker& make) {
   auto& parts = to.inside();
-  const auto host = std::make_shared<store_host>(group, host_services::of(to), make);
+  const auto host = std::make_shared<store_replica>(group, host_services::of(to), make);
   auto failed = parts.add({.name = group,
                            .id = codec::group_id_of(group),
                            .make_processor = groups::host_maker(host->store(), parts.queries),
@@ -146,7 +146,7 @@ error add_store(node& to, const std::string& group, const store_maker& make) {
 
 std::shared_ptr<hosted_store> find_store(node& on, const std::string& group) {
   const auto entry = on.inside().groups->find(group);
-  auto* const host = entry ? dynamic_cast<store_host*>(entry->gate()) : nullptr;
+  auto* const host = entry ? dynamic_cast<store_replica*>(entry->gate()) : nullptr;
   return host == nullptr ? nullptr : std::shared_ptr<hosted_store>(host->shared_from_this(), host);
 }
 

@@ -1,7 +1,7 @@
-// shard_host: connects a group that speaks the shard protocol to its node. It is the group's gate,
-// so it stamps commands, and it owns the background work: the driver while this node leads, and
-// waiting polls. Independent of what the group's state holds: a shard of an app (app_shard.hpp) or
-// the key-value store. See docs/internals/actor-host.md.
+// shard_gate: the request gate of a group that speaks the shard protocol. It screens clients,
+// stamps commands and holds polls, and its loop runs the driver while this node leads. Independent
+// of what the group's state holds: a shard of an app (app_replica.hpp) or the key-value store. See
+// docs/internals/actor-host.md.
 #pragma once
 
 #include <atomic>
@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "durable/host/driver_actor.hpp"
+#include "actors/loop_actor.hpp"
 #include "durable/host/effect_pool.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
@@ -29,10 +29,10 @@ struct shared_capacity {
 };
 
 /// Create it with std::make_shared.
-class shard_host : public groups::request_gate, public std::enable_shared_from_this<shard_host> {
+class shard_gate : public groups::request_gate, public std::enable_shared_from_this<shard_gate> {
  public:
   /// `feature` is what needs feature level 2, for the error below it.
-  shard_host(std::shared_ptr<const app_definition> app, std::string group, std::string feature,
+  shard_gate(std::shared_ptr<const app_definition> app, std::string group, std::string feature,
              host_services node, shared_capacity shared);
 
   [[nodiscard]] const std::string& group_name() const { return group_; }
@@ -46,6 +46,10 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
                              completion done);
 
   // request_gate
+  /// A native client has an administrator's rights, but it cannot act as the driver, and `user`
+  /// becomes its caller(). Its stamp needs no check, because the leader overwrites every stamp.
+  [[nodiscard]] screened screen_command(raft::bytes command, const std::string& user) override;
+  [[nodiscard]] screened screen_query(raft::bytes request, const std::string& user) override;
   bool hold_query(const raft::bytes& request, const query_options& options,
                   completion& done) override;
   [[nodiscard]] error stamp(std::vector<raft::bytes>& commands) override;
@@ -72,9 +76,9 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] replica_view view() const;
   [[nodiscard]] raft::node_id self() const { return node_.facts->self; }
-  clock_reading read_clock(const replica_view& replica);
+  clock_reading read_clock();
   /// 0 if it is unknown.
-  [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock(view()).time_ms; }
+  [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock().time_ms; }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
   /// Calls `read` between two turns of the driver, if this replica runs one. From any thread.
   void inspect_work(const std::function<void(const leader_work&)>& read) const;
@@ -91,8 +95,8 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
  private:
   void tick();
 
-  // On the driver actor.
-  std::chrono::milliseconds take_turn();
+  // On the loop.
+  std::uint64_t take_turn();
   std::uint64_t drive(const replica_view& replica, std::uint64_t now_ms);
   [[nodiscard]] leader_services services_for_leader();
 
@@ -102,16 +106,19 @@ class shard_host : public groups::request_gate, public std::enable_shared_from_t
   const host_services node_;
   const shared_capacity shared_;
   const std::shared_ptr<node_clock> node_clock_;
-  const std::shared_ptr<driver_actor> actor_ = std::make_shared<driver_actor>();
+  /// Shared, because polls that outlive this object wake it.
+  const std::shared_ptr<actors::loop_actor> loop_ =
+      std::make_shared<actors::loop_actor>("app_driver", actors::loop_actor::runs::on_io_threads);
   const std::shared_ptr<voter_clocks> clocks_;
   const std::shared_ptr<waiting_polls> polls_;
 
   mutable std::mutex mutex_;
   replica_view view_;
-  clock_state clock_state_ = clock_state::unknown;
+  std::atomic<clock_state> clock_state_{clock_state::unknown};
+  std::atomic<std::uint64_t> shard_ms_{0};       ///< shard_status::now_ms of the view
   std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 
-  // Only the driver actor changes these.
+  // Only the loop changes these.
   mutable std::mutex work_mutex_;  ///< locked before mutex_
   std::optional<leader_work> work_;
   std::uint64_t work_driver_ = 0;

@@ -1,4 +1,4 @@
-#include "durable/host/app_shard.hpp"
+#include "durable/host/app_replica.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -6,13 +6,11 @@
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/app_counting.hpp"
-#include "durable/host/screening.hpp"
-#include "durable/host/trace_log.hpp"
 #include "durable/shard/restore_mark.hpp"
 
 namespace troupe::durable {
 
-app_shard::hosted_shard::hosted_shard(app_shard& host)
+app_replica::reporting_shard::reporting_shard(app_replica& host)
     : shard(
           host.app(), [&host](const commit_summary& summary) { host.committed(summary); }, {},
           host.index_),
@@ -20,36 +18,28 @@ app_shard::hosted_shard::hosted_shard(app_shard& host)
   set_query_clock([&host] { return host.cluster_time_ms(); });
 }
 
-app_shard::app_shard(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
-                     host_services node, shared_capacity shared,
-                     std::function<void(app_shard&)> stopped)
-    : shard_host(app, codec::shard_group_name(app->name, index, app->shard_count),
+app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
+                         host_services node, shared_capacity shared,
+                         std::function<void(app_replica&)> stopped)
+    : shard_gate(app, codec::shard_group_name(app->name, index, app->shard_count),
                  "app '" + app->name + "'", std::move(node), std::move(shared)),
       index_(index),
       stopped_(std::move(stopped)) {}
 
-void app_shard::stop() {
-  shard_host::stop();
+void app_replica::stop() {
+  shard_gate::stop();
   stopped_(*this);
 }
 
-std::shared_ptr<processor> app_shard::shard_processor() {
+std::shared_ptr<processor> app_replica::shard_processor() {
   return {shared_from_this(), &shard_};
 }
 
-std::shared_ptr<const schema> app_shard::stored_schema() const {
+std::shared_ptr<const schema> app_replica::stored_schema() const {
   return is_declared_ ? shard_.active_schema() : nullptr;
 }
 
-app_shard::screened app_shard::screen_command(raft::bytes command, const std::string& user) {
-  return screen_client_command(std::move(command), user);
-}
-
-app_shard::screened app_shard::screen_query(raft::bytes request, const std::string& user) {
-  return screen_client_query(std::move(request), user);
-}
-
-void app_shard::committed(const commit_summary& summary) {
+void app_replica::committed(const commit_summary& summary) {
   if (const auto before = view(); before.is_leading && before.status) {
     const std::lock_guard lock(mutex_);
     count_commit(counters_, *before.status, summary);
@@ -64,7 +54,7 @@ void app_shard::committed(const commit_summary& summary) {
   }
 }
 
-void app_shard::log_failures(const commit_summary& summary) const {
+void app_replica::log_failures(const commit_summary& summary) const {
   for (const auto& handled : summary.handlers) {
     if (handled.how != handler_report::result::failed) continue;
     if (const auto log = monitor()) {
@@ -82,7 +72,7 @@ void app_shard::log_failures(const commit_summary& summary) const {
 }
 
 /// At most one line in ten seconds, because a flood repeats them for every message.
-void app_shard::log_warnings(const commit_summary& summary) {
+void app_replica::log_warnings(const commit_summary& summary) {
   const auto warned = std::ranges::find_if(
       summary.handlers, [](const handler_report& handled) { return !handled.warning.empty(); });
   if (summary.paused.empty() && warned == summary.handlers.end()) return;
@@ -102,21 +92,21 @@ void app_shard::log_warnings(const commit_summary& summary) {
                                               : "the shard holds less work");
 }
 
-void app_shard::attempted(const effect_attempt& effect, const attempt_result& outcome) {
+void app_replica::attempted(const effect_attempt& effect, const attempt_result& outcome) {
   const auto log = outcome.should_retry ? monitor() : nullptr;
   if (log) log->note_exception("effect " + effect.name, outcome.failure.message);
   const std::lock_guard lock(mutex_);
   count_attempt(counters_, effect, outcome);
 }
 
-bool app_shard::is_unused() const {
+bool app_replica::is_unused() const {
   const auto s = view().status;
   return s && s->actors == 0 && s->timers == 0 && s->messages.count == 0 && s->effects.count == 0 &&
          s->events.count == 0 && s->idempotency_keys.count == 0 && s->dead_letters.count == 0 &&
          s->outgoing.count == 0;
 }
 
-std::string app_shard::not_ready() const {
+std::string app_replica::not_ready() const {
   if (auto conflict = shard_.incompatibility(); conflict.code != error_code::ok) {
     return std::move(conflict.message);
   }
@@ -129,13 +119,13 @@ std::string app_shard::not_ready() const {
   return is_declared ? "" : "waits for its leader to store the schema";
 }
 
-void app_shard::add_counters_to(app_counters& total) const {
+void app_replica::add_counters_to(app_counters& total) const {
   const std::lock_guard lock(mutex_);
   add_counters(total, counters_);
 }
 
-void app_shard::add_progress_to(std::vector<effect_progress>& all,
-                                const std::vector<std::uint64_t>& ids) {
+void app_replica::add_progress_to(std::vector<effect_progress>& all,
+                                  const std::vector<std::uint64_t>& ids) {
   const auto now_ms = cluster_time_ms();
   inspect_work([&](const leader_work& work) {
     for (const auto id : ids) {
@@ -145,10 +135,10 @@ void app_shard::add_progress_to(std::vector<effect_progress>& all,
   });
 }
 
-shard_report app_shard::report() {
+shard_report app_replica::report() {
   const auto replica = view();
   shard_report r{.shard = index_, .node = self(), .is_leading = replica.is_leading};
-  r.clock = read_clock(replica);
+  r.clock = read_clock();
   r.status = replica.status.value_or(shard_status{});
   r.is_stopped = !r.status.restore.is_unfinished && r.status.is_stopped(replica.agreement.lineage);
   r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;

@@ -1,0 +1,460 @@
+#include "durable/host/hosted_app.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <set>
+#include <string_view>
+
+#include "actors/gather.hpp"
+#include "actors/logging.hpp"
+#include "codec/group_name.hpp"
+#include "durable/api/declaration_warnings.hpp"
+#include "durable/host/app_replica.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/processing/processor_host.hpp"
+#include "groups/requests/level_check.hpp"
+#include "groups/tables/app_table.hpp"
+#include "node/node_internals.hpp"
+#include "placement/planner/app_plan.hpp"
+#include "placement/wording.hpp"
+#include "troupe/app.hpp"
+
+namespace troupe::durable {
+namespace {
+
+using progress_by_id = std::map<std::uint64_t, effect_progress>;
+using progress_callback = std::function<void(progress_by_id)>;
+
+/// The request is an app's name, and the response encode_reports() of report().shards.
+constexpr std::string_view app_part = "#app";
+/// An app's name follows. The request is encode_effect_ids(), and the response an effect_report.
+constexpr std::string_view effects_part = "#effects ";
+
+/// Makes an app_replica for each shard on this node, and owns what they share. Create it with
+/// std::make_shared.
+class app_on_node final : public hosted_app, public std::enable_shared_from_this<app_on_node> {
+ public:
+  app_on_node(std::shared_ptr<const app_definition> app, host_services node);
+
+  /// The host of a new replica. It runs until its stop(), or until that of this object.
+  [[nodiscard]] std::shared_ptr<app_replica> start_shard(std::uint32_t shard,
+                                                         caf::actor_system& system);
+  /// Waits for the effects that are running.
+  void stop();
+
+  [[nodiscard]] const app_definition& definition() const override { return *app_; }
+  [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
+  [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;
+  void fetch_schema(std::uint32_t shard, std::function<void(error)> done) override;
+  void propose(std::uint32_t shard, const shard_command& command, const propose_options& options,
+               completion done) override;
+  void query(std::uint32_t shard, const shard_query& query, const query_options& options,
+             completion done) override;
+  std::function<void()> poll(const poll_query& query, const query_options& options,
+                             completion done) override;
+  [[nodiscard]] app_report report() const override;
+  void survey(std::function<void(std::vector<shard_report>)> done) override;
+  void progress_of_effects(const std::vector<std::uint64_t>& ids,
+                           const progress_callback& done) override;
+  void release_polls() override;
+
+ private:
+  /// Requests read it without the mutex.
+  struct shard_slot {
+    std::atomic<std::shared_ptr<app_replica>> local;  ///< changed under the mutex
+    std::atomic<std::shared_ptr<const schema>> fetched;
+  };
+
+  void remove(app_replica& stopped);
+  [[nodiscard]] std::vector<std::shared_ptr<app_replica>> local_shards() const;
+  /// Null unless this node's replica serves the shard's requests.
+  [[nodiscard]] std::shared_ptr<app_replica> serving(std::uint32_t shard,
+                                                     groups::group_entry::service needs) const;
+  [[nodiscard]] std::string problem() const;
+
+  void watch_effects(caf::actor_system& system);
+  void note_late_attempts();
+  [[nodiscard]] effect_report local_effects(const std::vector<std::uint64_t>& ids) const;
+  /// `each` gets the report of every other node that responds.
+  void ask_for_effects(const std::vector<std::uint64_t>& ids,
+                       const std::function<void(const effect_report&)>& each) const;
+
+  const std::shared_ptr<const app_definition> app_;
+  const host_services node_;
+  const shared_capacity shared_;
+  const std::shared_ptr<remote_polls> remote_polls_;
+  std::vector<std::string> groups_;  ///< by shard; constant
+
+  mutable std::mutex mutex_;
+  std::vector<shard_slot> slots_;  ///< by shard
+  app_counters own_counters_;      ///< those of former shards, and those that belong to no shard
+  std::shared_ptr<node_clock> clock_;  ///< null until the first shard starts
+  bool is_stopped_ = false;
+};
+
+app_on_node::app_on_node(std::shared_ptr<const app_definition> app, host_services node)
+    : app_(std::move(app)),
+      node_(std::move(node)),
+      shared_(node_),
+      remote_polls_(std::make_shared<remote_polls>(shared_.polls)),
+      slots_(app_->shard_count) {
+  for (std::uint32_t shard = 0; shard < app_->shard_count; ++shard) {
+    groups_.push_back(codec::shard_group_name(app_->name, shard, app_->shard_count));
+  }
+}
+
+// ---- local shards ------------------------------------------------------------------------------
+
+std::shared_ptr<app_replica> app_on_node::start_shard(std::uint32_t shard,
+                                                      caf::actor_system& system) {
+  auto host = std::make_shared<app_replica>(app_, shard, node_, shared_,
+                                            [weak = weak_from_this()](app_replica& stopped) {
+                                              if (const auto self = weak.lock()) {
+                                                self->remove(stopped);
+                                              }
+                                            });
+  std::unique_lock lock(mutex_);
+  if (is_stopped_) return host;
+  const auto former = slots_.at(shard).local.exchange(host);
+  if (former) former->add_counters_to(own_counters_);
+  host->start(system);
+  if (!clock_) watch_effects(system);
+  lock.unlock();
+  if (former) former->stop();
+  return host;
+}
+
+void app_on_node::remove(app_replica& stopped) {
+  const std::lock_guard lock(mutex_);
+  auto& local = slots_[stopped.index()].local;
+  if (local.load().get() != &stopped) return;
+  stopped.add_counters_to(own_counters_);
+  local.store(nullptr);
+}
+
+void app_on_node::stop() {
+  std::unique_lock lock(mutex_);
+  is_stopped_ = true;
+  if (clock_) clock_->unsubscribe(this);
+  lock.unlock();
+  remote_polls_->release();
+  for (const auto& shard : local_shards()) shard->stop();
+  shared_.effects->stop();
+}
+
+std::vector<std::shared_ptr<app_replica>> app_on_node::local_shards() const {
+  std::vector<std::shared_ptr<app_replica>> shards;
+  for (const auto& slot : slots_) {
+    if (auto local = slot.local.load()) shards.push_back(std::move(local));
+  }
+  return shards;
+}
+
+std::shared_ptr<app_replica> app_on_node::serving(std::uint32_t shard,
+                                                  groups::group_entry::service needs) const {
+  return groups::is_served(node_.entry_of(groups_.at(shard)), needs) ? slots_[shard].local.load()
+                                                                     : nullptr;
+}
+
+// ---- schemas -----------------------------------------------------------------------------------
+
+std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) const {
+  const auto local = slots_.at(shard).local.load();
+  const auto known = slots_[shard].fetched.load();
+  auto stored = local ? local->stored_schema() : nullptr;
+  // A replica that is catching up may have an older one.
+  if (stored && (!known || stored->version >= known->version)) return stored;
+  return known ? known : std::shared_ptr<const schema>(app_, &app_->schema);
+}
+
+// Only during an upgrade does each request to a shard on other nodes have to ask.
+bool app_on_node::knows_schema(std::uint32_t shard) const {
+  if (app_->oldest_version == app_->version) return true;
+  const auto fetched = slots_.at(shard).fetched.load();
+  return (fetched && fetched->version >= app_->version) ||
+         serving(shard, groups::group_entry::service::local_reads);
+}
+
+void app_on_node::fetch_schema(std::uint32_t shard, std::function<void(error)> done) {
+  query(shard, schema_query{}, {.consistency = consistency::local},
+        [self = shared_from_this(), shard, done = std::move(done)](const result& r) {
+          if (!r) return done(r.error());
+          auto decoded = decode_schema(r->data.view());
+          if (!decoded) return done(decoded.error());
+          self->slots_[shard].fetched.store(std::make_shared<const schema>(*std::move(decoded)));
+          done({});
+        });
+}
+
+// ---- requests ----------------------------------------------------------------------------------
+
+void app_on_node::propose(std::uint32_t shard, const shard_command& command,
+                          const propose_options& options, completion done) {
+  // An older replica would reject it with another text, which looks like a faulty processor.
+  const auto needs = level_of(command);
+  if (needs > codec::group_level::third && needs > node_.facts->nodes->agreed()) {
+    return done(raft::unexpected(error{error_code::refused,
+                                       "this operation needs feature level 3. Upgrade every node, "
+                                       "and start it without --level-max",
+                                       {}}));
+  }
+  node_.propose(groups_.at(shard), raft::bytes(encode(command)), options, std::move(done));
+}
+
+void app_on_node::query(std::uint32_t shard, const shard_query& query, const query_options& options,
+                        completion done) {
+  node_.query(groups_.at(shard), raft::bytes(encode(query)), options, std::move(done));
+}
+
+std::function<void()> app_on_node::poll(const poll_query& query, const query_options& options,
+                                        completion done) {
+  const auto shard = shard_of(query.actor);
+  if (const auto local = serving(shard, groups::group_entry::service::all)) {
+    return local->poll(query, options, std::move(done));
+  }
+  const auto send = [&](completion then) { this->query(shard, query, options, std::move(then)); };
+  if (query.wait_ms != 0) return remote_polls_->add(query, send, std::move(done));
+  send(std::move(done));
+  return {};
+}
+
+void app_on_node::release_polls() {
+  remote_polls_->release();
+  for (const auto& shard : local_shards()) shard->drain();
+}
+
+// ---- reports -----------------------------------------------------------------------------------
+
+/// Replaces the overdue effects of each report by those of its shard.
+void assign_overdue(std::vector<shard_report>& shards, const std::vector<overdue_effect>& overdue) {
+  for (auto& report : shards) {
+    report.overdue_effects.clear();
+    for (const auto& one : overdue) {
+      if (one.shard == report.shard) report.overdue_effects.push_back(one);
+    }
+  }
+}
+
+std::string app_on_node::problem() const {
+  std::uint32_t created_with = 0;
+  std::string obstacle = "waits for the cluster to create its shards";
+  if (const auto directory = node_.directory.lock()) {
+    directory->read([&](const placement::directory& known) {
+      if (const auto* app = placement::lookup(known.apps, app_->name)) {
+        created_with = app->shard_count;
+        return;
+      }
+      for (const auto& found : placement::plan_apps(known).problems) {
+        if (found.app == app_->name) obstacle = placement::describe(found, known);
+      }
+    });
+  }
+  if (created_with == app_->shard_count) return {};
+  if (created_with != 0) {
+    return "the app was created with " + std::to_string(created_with) +
+           " shards, but this program has " + std::to_string(app_->shard_count);
+  }
+  auto why = groups::below_level_2(*node_.facts, "app '" + app_->name + "'");
+  return why.code == error_code::refused ? std::move(why.message) : obstacle;
+}
+
+app_report app_on_node::report() const {
+  app_report r{.problem = problem(),
+               .waiting_polls = shared_.polls->taken(),
+               .running_effects = shared_.effects->running()};
+  for (const auto& shard : local_shards()) r.shards.push_back(shard->report());
+  const auto overdue = local_effects({}).overdue;
+  assign_overdue(r.shards, overdue);
+  for (const auto& one : overdue) add_overdue(r.overdue_effects, one);
+  // At one moment, or a shard that leaves would be counted twice or not at all.
+  const std::lock_guard lock(mutex_);
+  r.counters = own_counters_;
+  for (const auto& slot : slots_) {
+    if (const auto local = slot.local.load()) local->add_counters_to(r.counters);
+  }
+  return r;
+}
+
+void app_on_node::survey(std::function<void(std::vector<shard_report>)> done) {
+  struct reports {
+    std::vector<shard_report> by_shard;
+    std::vector<overdue_effect> overdue;
+  };
+  auto here = report();
+  reports known{{}, local_effects({}).overdue};
+  for (std::uint32_t shard = 0; shard < groups_.size(); ++shard) {
+    known.by_shard.push_back(
+        {.shard = shard, .problem = "no replica of " + groups_[shard] + " responds"});
+  }
+  for (auto& one : here.shards) keep_better(known.by_shard, std::move(one));
+  const actors::gather<reports> all(
+      [done = std::move(done)](reports found) {
+        assign_overdue(found.by_shard, found.overdue);
+        done(std::move(found.by_shard));
+      },
+      std::move(known));
+  if (!here.problem.empty()) return;
+  ask_for_effects({}, [all](const effect_report& other) {
+    all.update([&](reports& found) {
+      found.overdue.insert(found.overdue.end(), other.overdue.begin(), other.overdue.end());
+    });
+  });
+  const auto add = [all](const result& r) {
+    if (!r) return;
+    auto sent = decode_reports(r->data.view());
+    if (!sent) return;
+    all.update([&](reports& found) {
+      for (auto& one : *sent) keep_better(found.by_shard, std::move(one));
+    });
+  };
+  for (const auto& other : node_.nodes->others()) {
+    node_.nodes->ask(other.node, app_part, raft::bytes(app_->name), std::chrono::seconds{1}, add);
+  }
+}
+
+// ---- effects -----------------------------------------------------------------------------------
+
+/// Until stop(), because an attempt can outlast its shard's leadership and its replica.
+void app_on_node::watch_effects(caf::actor_system& system) {
+  clock_ = node_clock::of(node_);
+  clock_->subscribe(this, system, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->note_late_attempts();
+  });
+  auto respond = [weak = weak_from_this()](const raft::bytes& request, const completion& done) {
+    const auto ids = decode_effect_ids(request.view());
+    if (!ids) return done(raft::unexpected(ids.error()));
+    const auto self = weak.lock();
+    const auto report = self ? self->local_effects(*ids) : effect_report{};
+    done(response{raft::bytes(encode_effect_report(report)), {}, {}});
+  };
+  node_.nodes->serve(std::string(effects_part) + app_->name, std::move(respond));
+}
+
+void app_on_node::note_late_attempts() {
+  for (const auto& [name, late] : shared_.effects->take_late_jobs(effect_pool::clock::now())) {
+    actors::log_warning(
+        "app {}: effect {} is overdue: {} attempts, such as that of ID {}, have exceeded its "
+        "timeout of {} ms; each keeps one of its threads until the handler returns",
+        app_->name, name, late.count, late.last.id, late.last.timeout.count());
+    const std::lock_guard lock(mutex_);
+    own_counters_.overdue_attempts[name] += late.count;
+  }
+}
+
+effect_report app_on_node::local_effects(const std::vector<std::uint64_t>& ids) const {
+  effect_report report{.overdue = shared_.effects->overdue(effect_pool::clock::now())};
+  for (auto& one : report.overdue) one.node = node_.facts->self;
+  if (ids.empty()) return report;
+  for (const auto& shard : local_shards()) shard->add_progress_to(report.progress, ids);
+  return report;
+}
+
+void app_on_node::ask_for_effects(const std::vector<std::uint64_t>& ids,
+                                  const std::function<void(const effect_report&)>& each) const {
+  const auto part = std::string(effects_part) + app_->name;
+  const raft::bytes request(encode_effect_ids(ids));
+  for (const auto& other : node_.nodes->others()) {
+    node_.nodes->ask(other.node, part, request, std::chrono::seconds{1}, [each](const result& r) {
+      if (!r) return;
+      if (const auto report = decode_effect_report(r->data.view())) each(*report);
+    });
+  }
+}
+
+void app_on_node::progress_of_effects(const std::vector<std::uint64_t>& ids,
+                                      const progress_callback& done) {
+  const auto count = std::min<std::ptrdiff_t>(std::ssize(ids), page_items_max);
+  const std::set<std::uint64_t> distinct(ids.begin(), ids.begin() + count);
+  const std::vector<std::uint64_t> wanted(distinct.begin(), distinct.end());
+  struct search {
+    progress_by_id found;
+    progress_callback done;  ///< empty once it has been called
+  };
+  const auto finish = [](search ended) {
+    if (ended.done) actors::call_back(ended.done, std::move(ended.found));
+  };
+  const actors::gather<search> all(finish, {{}, done});
+  // Does not wait for the other nodes once every effect is found.
+  const auto add = [all, finish, size = wanted.size()](const effect_report& report) {
+    finish(all.update([&](search& so_far) {
+      for (const auto& one : report.progress) so_far.found.emplace(one.id, one);
+      return so_far.found.size() < size ? search{} : std::exchange(so_far, {});
+    }));
+  };
+  const auto here = local_effects(wanted);
+  add(here);
+  if (here.progress.size() < wanted.size()) ask_for_effects(wanted, add);
+}
+
+// ---- the node's apps, of which its app_table is the only list ----------------------------------
+
+std::shared_ptr<app_on_node> host_in(const groups::app_spec_ptr& app) {
+  return app ? std::static_pointer_cast<app_on_node>(app->host) : nullptr;
+}
+
+bool is_waiting_poll(std::string_view request) {
+  if (operation_of(request) != operation::poll) return false;
+  const auto decoded = decode_query(request);
+  const auto* const poll = decoded ? std::get_if<poll_query>(&*decoded) : nullptr;
+  return poll != nullptr && poll->wait_ms != 0;
+}
+
+void serve_app_reports(node::internals& parts) {
+  auto respond = [weak = std::weak_ptr(parts.apps)](const raft::bytes& name,
+                                                    const completion& done) {
+    const auto apps = weak.lock();
+    const auto app = apps ? host_in(apps->find(name.view())) : nullptr;
+    const auto reports = app ? app->report().shards : std::vector<shard_report>{};
+    done(response{raft::bytes(encode_reports(reports)), {}, {}});
+  };
+  parts.others->serve(std::string(app_part), std::move(respond));
+}
+
+}  // namespace
+
+std::shared_ptr<hosted_app> find_app(node& on, const std::string& name) {
+  return host_in(on.inside().apps->find(name));
+}
+
+std::vector<std::shared_ptr<hosted_app>> apps_of(node& on) {
+  std::vector<std::shared_ptr<hosted_app>> apps;
+  for (const auto& app : on.inside().apps->all()) {
+    if (auto host = host_in(app)) apps.push_back(std::move(host));
+  }
+  return apps;
+}
+
+}  // namespace troupe::durable
+
+namespace troupe {
+
+error node::add(const app& added) {
+  const auto definition = added.definition();
+  if (!definition) return definition.error();
+  const auto& defined = **definition;
+  durable::log_warnings(defined);
+  auto& parts = *internals_;
+  const auto host =
+      std::make_shared<durable::app_on_node>(*definition, durable::host_services::of(*this));
+  auto make_replica = [host, &parts](std::uint32_t index, raft::group_id id) {
+    const auto shard = host->start_shard(index, parts.system());
+    return groups::group_spec{
+        .name = shard->group_name(),
+        .id = id,
+        .make_processor = groups::host_maker(shard->shard_processor(), parts.queries),
+        .followers_may_lag = true,  // see docs/internals/actor-host.md
+        .gate = shard};
+  };
+  durable::serve_app_reports(parts);
+  return parts.add_app({.name = defined.name,
+                        .shard_count = defined.shard_count,
+                        .versions = {defined.oldest_version, defined.version},
+                        .make_replica = std::move(make_replica),
+                        .host = host,
+                        .drain = [host] { host->release_polls(); },
+                        .stop = [host] { host->stop(); },
+                        .may_wait = durable::is_waiting_poll});
+}
+
+}  // namespace troupe
