@@ -362,7 +362,7 @@ TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
 }
 
 TEST_CASE("a write to a shard is repeated only if it was not applied, also through a relay") {
-  const auto [code, is_repeated] = GENERATE(table<error_code, bool>({
+  const auto [code, is_repeated] = GENERATE(Catch::Generators::table<error_code, bool>({
       {error_code::no_leader, true},
       {error_code::unreachable, true},
       {error_code::shutting_down, true},
