@@ -7,7 +7,7 @@ target_compile_options(troupe_http_client PRIVATE $<TARGET_PROPERTY:troupe_raft,
 
 troupe_unit(serving * access/* dialect/* wire/*)
 troupe_unit(actor_routes actors/* kv/*)
-troupe_unit(operating COLD admin/* cluster/* metrics/* placement/* access/*_routes)
+troupe_unit(operating COLD admin/* cluster/* health/* metrics/* placement/* access/*_routes)
 troupe_merge_units(serving actor_routes)
 troupe_folder(http DEPENDS troupe::processors troupe::durable nlohmann_json::nlohmann_json
               PRIVATE_DEPENDS Boost::headers Threads::Threads OpenSSL::Crypto PkgConfig::LIBJWT PkgConfig::PROMETHEUS

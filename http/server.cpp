@@ -141,6 +141,7 @@ class server::core {
 
   [[nodiscard]] std::uint16_t port() const { return port_ ? port_->number() : 0; }
   [[nodiscard]] std::size_t connections() const { return shared_->count(); }
+  [[nodiscard]] std::size_t connections_max() const { return connections_max_; }
   [[nodiscard]] const router& routes() const { return shared_->routes; }
 
  private:
@@ -187,6 +188,10 @@ std::uint16_t server::port() const {
 
 std::size_t server::connections() const {
   return core_->connections();
+}
+
+std::size_t server::connections_max() const {
+  return core_->connections_max();
 }
 
 std::vector<std::pair<std::string, std::string>> server::routes() const {

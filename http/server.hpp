@@ -78,6 +78,7 @@ class server {
 
   [[nodiscard]] std::uint16_t port() const;  ///< that start() bound; 0 before
   [[nodiscard]] std::size_t connections() const;
+  [[nodiscard]] std::size_t connections_max() const;
   /// Method and pattern of each route: "/kv/v1/{...}".
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> routes() const;
 

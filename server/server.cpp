@@ -16,6 +16,7 @@
 #include "http/access/client_check.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
+#include "http/health/health_extension.hpp"
 #include "http/placement/placement_extension.hpp"
 #include "http/server.hpp"
 #include "node/node.hpp"
@@ -30,6 +31,7 @@
 #include "processors/server_list.hpp"
 #include "server/access.hpp"
 #include "server/descriptors.hpp"
+#include "server/health_report.hpp"
 #include "server/logging.hpp"
 #include "server/module_host.hpp"
 #include "server/options.hpp"
@@ -184,10 +186,8 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
   return parts;
 }
 
-http::shared_settings shared_settings_of(node& running, apps::trouped_options options,
+http::shared_settings shared_settings_of(const apps::trouped_options& options,
                                          const apps::trouped_access& access) {
-  // A data directory that is at a higher level overrides the flag.
-  options.level_max = running.inside().options.level_max;
   const auto& token_key = access.services.who->settings().key;
   return apps::shared_settings_of(options, token_key ? token_key->bytes() : "");
 }
@@ -213,7 +213,8 @@ void finish(const apps::server_assembly& server, http::server& web, apps::module
 }
 
 void serve_until_signal(const apps::server_assembly& server, http::server& web,
-                        apps::module_host& modules, const apps::signals& signals) {
+                        apps::module_host& modules, const apps::signals& signals,
+                        groups::health_surveyor& surveyor) {
   const auto& options = server.options;
   const auto& cluster = server.http.cluster;
   const auto reports = http::member_reports::open(server.running->io(), server.running,
@@ -228,6 +229,7 @@ void serve_until_signal(const apps::server_assembly& server, http::server& web,
   const int signal = signals.wait_for_end();
   apps::tell_supervisor("STOPPING=1");
   actors::log_info("signal {}: transferring leadership and stopping", signal);
+  surveyor.leave();
   finish(server, web, modules);
   reports->stop();
 }
@@ -248,7 +250,8 @@ int report(const std::string& program_name, const failed_start& failure) {
 
 /// Adds all groups and opens the ports. `web` is created once the modules have their routes.
 std::optional<failed_start> start(apps::server_assembly& server, std::optional<http::server>& web,
-                                  const apps::trouped_access& access, const additions& own) {
+                                  const apps::trouped_access& access, const additions& own,
+                                  groups::health_surveyor& surveyor) {
   auto& running = *server.running;
   groups::serve_polls(running);
   running.add(std::make_shared<processors::key_value>());
@@ -262,6 +265,7 @@ std::optional<failed_start> start(apps::server_assembly& server, std::optional<h
   web.emplace(running.io(), server.http_options, server.running, server.http);
   auto started = add_own_groups(running, own.groups);
   if (started) running.finish_adding();
+  surveyor.start([&](const auto& made) { apps::describe_server(server, *web, made); });
   if (started) started = web->start();
   failed = started ? own.modules.start() : started.error();
   if (failed.code != error_code::ok) return failed_start{apps::exit_environment, failed.message};
@@ -286,6 +290,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
                   {apps::exit_environment, "--" + why.setting + ": " + why.message});
   }
   const std::shared_ptr<node> running = std::move(*opened);
+  const auto surveyor = groups::health_surveyor::open(*running);
   if (options.auth_clients) {
     // No client is admitted until the accounts are loaded, which happens in start().
     running->inside().inbound->check_client_requests(
@@ -299,14 +304,16 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
   apps::server_assembly server{options, running, http_options_from(options),
                                http_parts_of(running, options, access, tls->public_context)};
   server.http.forms = own.forms;
+  server.http.extensions.push_back(http::health_extension(surveyor));
   server.http_options.tls = tls->public_context;
   server.http_options.client_memory = client_memory;
-  server.http_options.shared = shared_settings_of(*running, options, access);
+  server.http_options.shared = shared_settings_of(options, access);
 
   std::optional<http::server> web;
-  const auto failure = start(server, web, access, own);
+  const auto failure = start(server, web, access, own, *surveyor);
   const int code = failure ? report(own.program_name, *failure) : 0;
-  if (!failure) serve_until_signal(server, *web, own.modules, signals);
+  if (!failure) serve_until_signal(server, *web, own.modules, signals, *surveyor);
+  surveyor->stop();
   if (web) web->stop();
   own.modules.stop();
   apps::stop_or_exit(*running, code);

@@ -79,6 +79,7 @@ troupe_tests(codec DEPENDS troupe::codec msgpackc-cxx)
 troupe_tests(placement COUNTS_MUCH DEPENDS troupe::placement)
 troupe_tests(persistence COUNTS_MUCH DEPENDS troupe::persistence RocksDB::rocksdb-shared)
 troupe_tests(actors DEPENDS troupe::actors RocksDB::rocksdb-shared)
+troupe_tests(cluster/health DEPENDS troupe::cluster)
 troupe_tests(backup DEPENDS troupe::backup RocksDB::rocksdb-shared)
 troupe_tests(groups WITH ${CMAKE_CURRENT_SOURCE_DIR}/persistence/fault_env.cpp
              DEPENDS troupe::backup RocksDB::rocksdb-shared)

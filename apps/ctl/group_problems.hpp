@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "apps/ctl/commands.hpp"
+#include "cluster/health/finding.hpp"
 
 namespace troupe::apps {
 
@@ -24,7 +25,8 @@ struct shown_problem {
 
   /// It needs attention, but no data is at risk and no group that has served is out of service.
   [[nodiscard]] bool is_warning() const {
-    return kind == "unregistered" || kind == "not_founded" || kind == "replies_differ";
+    const auto* known = health::find_kind(kind);
+    return known != nullptr && known->level == health::severity::warning;
   }
 };
 

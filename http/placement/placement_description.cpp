@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "http/placement/faults.hpp"
+#include "cluster/health/placement_faults.hpp"
 #include "placement/planner/planner.hpp"
 #include "placement/wording.hpp"
 
@@ -13,6 +13,7 @@ namespace troupe::http {
 namespace {
 
 using json = nlohmann::ordered_json;
+using health::placement_faults;
 using placement::lookup;
 using placement::node_list;
 
@@ -44,6 +45,17 @@ std::vector<const placement::group_record*> listed_groups(const placement::direc
   return groups;
 }
 
+/// Without a quorum, the directory cannot record that a node is down.
+std::string_view shown_state(const cluster_survey& survey, const placement::node_record& node) {
+  const auto recorded = health::state_of_node(*survey.directory, node, survey.now_ms);
+  const auto& reports = survey.reports.nodes;
+  const auto reaches = [&node](const auto& each) {
+    return !placement::has(each.second.unreachable, node.id);
+  };
+  const bool is_in_doubt = !reports.empty() && std::ranges::none_of(reports, reaches);
+  return recorded == "up" && is_in_doubt ? "unknown" : recorded;
+}
+
 json describe_placed_nodes(const cluster_survey& survey) {
   struct share {
     std::uint64_t shards = 0;
@@ -70,7 +82,7 @@ json describe_placed_nodes(const cluster_survey& survey) {
                      {"address", address == nullptr ? std::string() : *address},
                      {"zone", node.description.zone},
                      {"weight", node.description.weight},
-                     {"state", state_of_node(state, node, survey.now_ms)},
+                     {"state", shown_state(survey, node)},
                      {"draining", node.is_draining},
                      {"shards", shares[id].shards},
                      {"leaders", has_reports ? json(shares[id].leaders) : json()},
@@ -81,19 +93,13 @@ json describe_placed_nodes(const cluster_survey& survey) {
 }
 
 json describe_placed_app(const placement::directory& state, const placement::app_record& app) {
-  auto highest = app.active_version;
-  node_list hosts;
-  for (const auto& [id, node] : state.nodes) {
-    const auto* range = lookup(node.description.supported, app.name);
-    if (range == nullptr) continue;
-    hosts.push_back(id);
-    highest = std::max(highest, range->last);
-  }
-  const auto registered = ids_as_json(hosts);
-  std::erase_if(hosts, [&](auto id) { return state.nodes.at(id).supports(app.name, highest); });
-  return {{"name", app.name},           {"shards", app.shard_count},
-          {"nodes", registered},        {"version", app.active_version},
-          {"highest_version", highest}, {"blocked_by", ids_as_json(hosts)}};
+  const auto placed = health::placed_app_of(state, app);
+  return {{"name", app.name},
+          {"shards", app.shard_count},
+          {"nodes", ids_as_json(placed.hosts)},
+          {"version", app.active_version},
+          {"highest_version", placed.highest_version},
+          {"blocked_by", ids_as_json(placed.blocked_by)}};
 }
 
 json describe_move_of(const placement::group_record& group, std::uint64_t now_ms) {
@@ -102,7 +108,7 @@ json describe_move_of(const placement::group_record& group, std::uint64_t now_ms
           {"message", describe(group.move->reason)},
           {"from", ids_only_in(group.settled_voters, group.desired.voters)},
           {"to", ids_only_in(group.desired.voters, group.settled_voters)},
-          {"age_ms", move_age_ms(group, now_ms)}};
+          {"age_ms", health::move_age_ms(group, now_ms)}};
 }
 
 json describe_placed_group(const cluster_survey& survey, const placement_faults& faults,
@@ -241,16 +247,6 @@ node_description_result describe_drain(const cluster_survey& survey, raft::node_
               {"groups_left", status->groups_left},
               {"leaders_left", status->leaders_left},
               {"obstacles", describe_waits(state, status->obstacles)}};
-}
-
-node_description_result describe_stop(const cluster_survey& survey, raft::node_id node) {
-  auto obstacles = check_stop(*survey.directory, survey.reports, node);
-  if (!obstacles) return raft::unexpected(obstacles.error());
-  note_staleness(survey, *obstacles);
-  return json{{"node", node.value()},
-              {"current", survey.is_current},
-              {"can_stop", obstacles->empty()},
-              {"obstacles", describe_waits(*survey.directory, *obstacles)}};
 }
 
 }  // namespace troupe::http

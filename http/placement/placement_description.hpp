@@ -1,4 +1,4 @@
-// placement_description: the directory, plans and node checks as JSON; see docs/reference/http.md.
+// placement_description: the directory, plans and drains as JSON; see docs/reference/http.md.
 // Pure functions that take time proportional to the number of groups. Independent of requests.
 #pragma once
 
@@ -28,6 +28,5 @@ nlohmann::ordered_json describe_plan(const cluster_survey& survey);
 
 using node_description_result = raft::expected<nlohmann::ordered_json, placement::rejection>;
 node_description_result describe_drain(const cluster_survey& survey, raft::node_id node);
-node_description_result describe_stop(const cluster_survey& survey, raft::node_id node);
 
 }  // namespace troupe::http

@@ -96,12 +96,12 @@ void show_placement(const source_ptr& from, const exchange_ptr& call) {
   if (require_directory(*from, call)) finish_survey(from, call, read, {}, false);
 }
 
-handler node_check(const source_ptr& from, decltype(&describe_drain) check) {
-  return [from, check](const exchange_ptr& call, const std::string& id) {
-    survey_cluster(from, call, [check, id](const cluster_survey& seen) {
+handler drain_check(const source_ptr& from) {
+  return [from](const exchange_ptr& call, const std::string& id) {
+    survey_cluster(from, call, [id](const cluster_survey& seen) {
       const auto node = node_named(*seen.directory, id);
       if (!node) return answer_of(node.error());
-      const auto found = check(seen, *node);
+      const auto found = describe_drain(seen, *node);
       if (found) return json_answer(*found);
       return answer_of({error_code::refused, describe(found.error(), *seen.directory), {}});
     });
@@ -264,8 +264,7 @@ void add_placement_routes(router& routes, const source_ptr& from) {
   routes.add("GET", "/admin/v1/placement/plan", [from](const exchange_ptr& call, const auto&) {
     survey_cluster(from, call, [](const auto& seen) { return json_answer(describe_plan(seen)); });
   });
-  routes.add("GET", "/admin/v1/nodes/{id}/drain", node_check(from, describe_drain));
-  routes.add("GET", "/admin/v1/nodes/{id}/can-stop", node_check(from, describe_stop));
+  routes.add("GET", "/admin/v1/nodes/{id}/drain", drain_check(from));
   routes.add("PUT", "/admin/v1/nodes/{id}", membership_change(from, from->add_node));
   routes.add("DELETE", "/admin/v1/nodes/{id}", membership_change(from, from->remove_node));
   routes.add("POST", "/admin/v1/nodes/{id}/replace", membership_change(from, from->replace_node));

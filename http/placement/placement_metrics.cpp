@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
+#include "cluster/health/placement_faults.hpp"
 #include "http/metrics/families.hpp"
-#include "http/placement/faults.hpp"
 #include "placement/wording.hpp"
 
 namespace troupe::http {
@@ -24,7 +24,7 @@ struct placement_families {
 
 void count_placement(const placement::directory& state, std::uint64_t now_ms,
                      placement_families& out) {
-  const placement_faults faults(state);
+  const health::placement_faults faults(state);
   std::map<raft::node_id, std::uint64_t> shards;
   std::map<std::string_view, std::uint64_t> moves;
   std::map<std::string_view, std::uint64_t> faulty;
@@ -33,13 +33,13 @@ void count_placement(const placement::directory& state, std::uint64_t now_ms,
     for (const auto member : group.desired.members()) shards[member] += group.is_shard() ? 1 : 0;
     for (const auto fault : faults.of(group)) ++faulty[fault];
     if (group.move) ++moves[name_of(group.move->reason)];
-    oldest_ms = std::max(oldest_ms, move_age_ms(group, now_ms));
+    oldest_ms = std::max(oldest_ms, health::move_age_ms(group, now_ms));
   }
 
   metrics::add(out.mode, {{"mode", std::string(name_of(state.mode))}}, 1);
   for (const auto& [id, node] : state.nodes) {
-    const auto health = std::string(state_of_node(state, node, now_ms));
-    metrics::add(out.nodes, {{"node", to_string(id)}, {"state", health}}, 1);
+    const auto shown = std::string(health::state_of_node(state, node, now_ms));
+    metrics::add(out.nodes, {{"node", to_string(id)}, {"state", shown}}, 1);
     metrics::add(out.shards, {{"node", to_string(id)}, {"zone", node.description.zone}},
                  metrics::number(shards[id]));
   }
@@ -47,7 +47,7 @@ void count_placement(const placement::directory& state, std::uint64_t now_ms,
     metrics::add(out.moves, {{"reason", std::string(reason)}}, metrics::number(count));
   }
   metrics::add(out.oldest, {}, metrics::number(oldest_ms) / 1'000);
-  for (const auto fault : placement_fault_names) {
+  for (const auto fault : health::placement_fault_names) {
     metrics::add(out.faulty, {{"fault", std::string(fault)}}, metrics::number(faulty[fault]));
   }
 }

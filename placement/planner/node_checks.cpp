@@ -3,22 +3,9 @@
 #include "placement/directory/move_limits.hpp"
 #include "placement/planner/load_table.hpp"
 #include "placement/planner/voter_choice.hpp"
-#include "raft/rescue.hpp"
 
 namespace troupe::placement {
 namespace {
-
-/// Whether a majority of `peers` is up to date without `stopped`, if that is one of the voters.
-bool survives(const directory& state, const raft::configuration& peers, const group_report& report,
-              node_id stopped) {
-  if (!peers.is_voter(stopped)) return true;
-  auto missing = peers.members();
-  std::erase_if(missing, [&](node_id id) {
-    const auto* node = lookup(state.nodes, id);
-    return id != stopped && has(report.caught_up, id) && node != nullptr && !node->is_down();
-  });
-  return raft::has_quorum_without(peers, missing);
-}
 
 std::vector<wait> cluster_obstacles(const directory& state) {
   if (state.mode == placement_mode::disabled) return {{wait_reason::placement_disabled, {}, {}}};
@@ -28,28 +15,6 @@ std::vector<wait> cluster_obstacles(const directory& state) {
 }
 
 }  // namespace
-
-raft::expected<std::vector<wait>, rejection> check_stop(const directory& state,
-                                                        const cluster_reports& reports,
-                                                        node_id node) {
-  if (!state.nodes.contains(node)) {
-    return raft::unexpected{rejection{rejection_code::unknown_node, node, {}}};
-  }
-  std::vector<wait> obstacles;
-  for (const auto& [id, group] : state.groups) {
-    const auto* report = lookup(reports.groups, id);
-    if (report == nullptr) {
-      if (has(group.possible_voters, node)) obstacles.push_back({wait_reason::no_leader, id, node});
-      continue;
-    }
-    // The leader may switch to the desired voters at any moment, so both sets must survive.
-    if (!survives(state, report->peers, *report, node) ||
-        !survives(state, group.desired, *report, node)) {
-      obstacles.push_back({wait_reason::no_quorum, id, node});
-    }
-  }
-  return obstacles;
-}
 
 raft::expected<drain_status, rejection> check_drain(const directory& state,
                                                     const cluster_reports& reports, node_id node,

@@ -1,5 +1,5 @@
-// node_checks: whether an operator can stop or drain a node, and if not, why. Changes nothing, and
-// is independent of the move limits.
+// node_checks: whether an operator can drain a node, and if not, why. Changes nothing, and is
+// independent of the move limits.
 #pragma once
 
 #include <cstddef>
@@ -13,11 +13,6 @@
 #include "raft/expected.hpp"
 
 namespace troupe::placement {
-
-/// The groups that would, or might, have no quorum without the node. Empty: it can stop.
-raft::expected<std::vector<wait>, rejection> check_stop(const directory& state,
-                                                        const cluster_reports& reports,
-                                                        node_id node);
 
 struct drain_status {
   std::size_t groups_left = 0;  ///< shards that count on the node, and other groups it may vote in

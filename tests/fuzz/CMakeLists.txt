@@ -16,6 +16,7 @@ set(fuzz_target_sources
   ${root}/persistence/sealed_record.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
+  ${root}/cluster/health/report_format.cpp
   ${root}/durable/effects/effect_report.cpp
   ${root}/durable/protocol.cpp
   ${root}/durable/shard_report.cpp

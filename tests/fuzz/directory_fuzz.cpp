@@ -1,5 +1,6 @@
 // The directory's entries, results, rows and reports. Each decoder gets every input. The input is
 // also a log: entries, each after one byte of length, which the rules must survive in any order.
+#include "cluster/health/report_format.hpp"
 #include "placement/directory/apply.hpp"
 #include "placement/format/entries.hpp"
 #include "placement/format/report_format.hpp"
@@ -79,6 +80,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         [](const auto& entry) { return placement::encode_entry(entry.time_ms, entry.command); });
   check(bytes, placement::decode_rejection, placement::encode_rejection);
   check(bytes, placement::decode_report, placement::encode_report);
+  check(bytes, health::decode_report, health::encode_report);
   check_row(bytes);
   check_log(bytes);
   return 0;

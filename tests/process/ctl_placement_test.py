@@ -147,7 +147,7 @@ class CtlPlacementTest(unittest.TestCase):
         cluster.node(1).kill()
         cluster.node(2).kill()
         wait_until(lambda: b"out of date" in cluster.try_ctl("placement", "show").stderr, "warning")
-        self.wait_findings("not ready", "directory")
+        self.wait_findings("not ready", "not examined", "directory")
 
     def test_a_drain_can_be_cancelled_and_an_app_removed(self):
         cluster = self.begin(4)

@@ -1,95 +1,120 @@
-"""A server that is registered as a persistent instance goes and comes back: the cluster finds out
-by itself, whoever leads, and never forgets the instance."""
+"""The health verdict on real nodes: the route, the metric, and the commands that derive from it."""
 
-import socket
-import threading
+import json
+import re
 import unittest
 
-from cluster import NAMING, Cluster, free_port
-from http_client import naming_target
-from waiting import wait_until
+from cluster import Cluster
+from ctl import ctl, start_ctl
+from programs import released_programs, released_server
+from sharded_cluster import ShardedCluster
+from waiting import PATIENCE_S, wait_until
 
-SERVICE = "orders"
-
-
-class TcpServer:
-    """Listens on one port, accepts and closes; can go and come back."""
-
-    def __init__(self):
-        self.port = free_port()
-        self.listener = None
-        self.thread = None
-
-    def start(self):
-        self.listener = socket.create_server(("127.0.0.1", self.port))
-        self.thread = threading.Thread(target=self.accept, args=(self.listener,), daemon=True)
-        self.thread.start()
-
-    @staticmethod
-    def accept(listener):
-        while True:
-            try:
-                listener.accept()[0].close()
-            except OSError:
-                return
-
-    def stop(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-        self.thread.join()
+# These depend on the machine that runs the tests.
+MACHINE_KINDS = {"disk", "descriptors", "connections"}
 
 
-def register(node, port):
-    client = node.client()
-    answer = client.request("POST", naming_target("instance", serviceName=SERVICE, ip="127.0.0.1",
-                                                  port=port, ephemeral="false"))
-    client.close()
-    return answer.status == 200
+def kinds(node):
+    found = node.get_json("/admin/v1/health")["findings"]
+    return {each["kind"] for each in found} - MACHINE_KINDS
 
 
-def listed(node):
-    """Port → healthy, of all instances in the node's catalogue."""
-    answer = node.get_json(naming_target("catalog/instances", serviceName=SERVICE,
-                                         clusterName="DEFAULT", pageNo=1, pageSize=100))
-    return {host["port"]: host["healthy"] for host in answer["list"]} if answer else {}
+def states(node):
+    return [each["state"] for each in node.get_json("/admin/v1/health")["nodes"]]
 
 
-def wait_for(nodes, expected, what):
-    for node in nodes:
-        wait_until(lambda: listed(node) == expected, f"node {node.id}: {what}")
+def doctor(node):
+    return json.loads(ctl(node.http_address, "--output", "json", "doctor").stdout)
 
 
 class HealthTest(unittest.TestCase):
-    def test_a_server_that_goes_is_unhealthy_and_healthy_when_it_returns_whoever_leads(self):
-        moody, steady = TcpServer(), TcpServer()
-        moody.start()
-        steady.start()
-        self.addCleanup(steady.stop)
-        with Cluster() as cluster:
-            cluster.start()
-            for server in (moody, steady):
-                wait_until(lambda: register(cluster.nodes[0], server.port), "the registration")
-            both = {moody.port: True, steady.port: True}
-            gone = {moody.port: False, steady.port: True}
-            wait_for(cluster.nodes, both, "both are listed as healthy")
+    def test_one_node_reports_on_all_until_the_quorum_is_lost(self):
+        cluster = self.enterContext(ShardedCluster(3, 2, zones="aab"))
+        cluster.start()
+        first, second, third = cluster.nodes
+        wait_until(lambda: kinds(first) == {"zone_layout"}, "only the notice")
+        found = doctor(first)
+        self.assertEqual(found["examined"], 3)
+        self.assertIn("zone_layout", [each["kind"] for each in found["notices"]])
+        self.assertLessEqual({each["kind"] for each in found["findings"]}, MACHINE_KINDS)
+        self.assertIn(b'troupe_health_findings{kind="zone_layout",severity="warning"} 1',
+                      wait_until(lambda: self.scrape_if_examined(first), "a verdict"))
 
-            moody.stop()
-            # Refused: the first probe is enough.
-            wait_for(cluster.nodes, gone, "the one that went is unhealthy")
+        third.kill()
+        wait_until(lambda: states(first) == ["up", "up", "down"], "a node that is down")
+        status = ctl(first.http_address, "status", "--check")
+        self.assertEqual(status.returncode, 1)
+        self.assertIn(b"missing: node 3", status.stdout)
 
-            killed = cluster.leader_of(NAMING)
-            killed.kill()
-            others = cluster.running()
-            cluster.leader_of(NAMING)
-            self.assertEqual(listed(others[0]), gone)
+        second.kill()
+        wait_until(lambda: {"not_ready", "not_examined"} <= kinds(first), "no quorum")
+        self.assertEqual(states(first), ["up", "unknown", "unknown"])
+        self.assertNotIn("up", [each["state"] for each in cluster.placement()["nodes"][1:]])
 
-            moody.start()
-            self.addCleanup(moody.stop)
-            wait_for(others, both,
-                     "the one that returned is healthy, by the next leader's probes")
-            killed.start()
-            cluster.wait_ready([killed])
-            wait_for([killed], both, "the killed one sees the same")
+    @staticmethod
+    def scrape_if_examined(node):
+        text = node.client().request("GET", "/metrics").body
+        return b'"not_examined",severity="unknown"} 0' in text and text
+
+    def test_a_rollout_without_the_app_stops_unless_the_app_is_ignored(self):
+        cluster = self.enterContext(ShardedCluster(3, 2))
+        cluster.start()
+        first, second, _ = cluster.nodes
+
+        def can_stop(*arguments):
+            return ctl(second.http_address, "node", "can-stop", *arguments)
+
+        self.assertEqual(can_stop("--wait", "20s").returncode, 0)
+        first.terminate()
+        first.prefix.append("BANK_SHARDS=0")
+        waiting = start_ctl(first.http_address, "node", "can-stop", "2", "--ignore", "bank",
+                            "--wait", "1min")
+        self.addCleanup(waiting.kill)
+        first.start()
+        waiting.communicate(timeout=PATIENCE_S)
+        self.assertEqual(waiting.returncode, 0)
+        for arguments in (["2"], ["--wait", "1s"]):
+            refused = can_stop(*arguments)
+            self.assertEqual(refused.returncode, 1)
+            self.assertRegex(refused.stdout, b"bank:0.*does not run on node 1.*--ignore bank")
+        self.assertEqual(can_stop("1", "--wait", "20s").returncode, 0)
+        self.assertEqual(can_stop("--wait", "5").returncode, 2)
+
+    def test_a_single_node_does_not_wait_for_a_safe_stop(self):
+        cluster = self.enterContext(Cluster(1))
+        cluster.start()
+        done = ctl(cluster.endpoints(), "node", "can-stop", "--wait", "1h")
+        self.assertEqual(done.returncode, 1)
+
+    def test_a_forgotten_drain_is_cancelled_as_advised(self):
+        cluster = self.enterContext(ShardedCluster(4, 1))
+        cluster.start()
+        cluster.enable_placement(repair_after="1s")
+        cluster.wait_settled()
+        cluster.ctl("node", "drain", 1)
+        cluster.node(4).kill()
+        advice = re.compile(r"troupectl (node drain[^;]*)")
+        command = wait_until(lambda: advice.search(str(doctor(cluster.node(2)))), "the advice")[1]
+        cluster.ctl(*command.split())
+        cluster.wait_converged(lambda shown: all(group["voters"] == [1, 2, 3]
+                                                 for group in shown["groups"]))
+
+    def test_nodes_of_an_older_release_are_examined_from_one_endpoint(self):
+        for release in released_programs():
+            with self.subTest(release), Cluster(3) as cluster:
+                new, *older = cluster.nodes
+                for node in older:
+                    node.program = released_server(release, cluster.directory)
+                cluster.start()
+                self.assertIn("version", wait_until(lambda: kinds(new), "findings"))
+                for asked in (new, older[0]):
+                    wait_until(lambda at=asked: doctor(at)["examined"] == 3, "all nodes")
+                    self.assertIn("version", [each["topic"] for each in doctor(asked)["findings"]])
+                    done = ctl(asked.http_address, "node", "can-stop", "--wait", "20s")
+                    self.assertEqual(done.returncode, 0, done.stdout)
+                new.kill()
+                wait_until(lambda at=older[0].http_address:
+                           ctl(at, "node", "can-stop", "3").returncode == 1, "the refusal")
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
 // troupectl node: prepares a node for a restart or for its removal.
-#include <iostream>
+#include <thread>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/doctor/verdicts.hpp"
 #include "apps/ctl/placement/node_changes.hpp"
 #include "apps/ctl/placement/reasons.hpp"
-#include "apps/ctl/placement/stop_check.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "server/options_values.hpp"
 
@@ -15,6 +15,8 @@ struct node_arguments {
   std::uint64_t id = 0;
   bool cancels = false;
   bool returns_at_once = false;
+  std::string wait;
+  std::vector<std::string> ignored;
 
   [[nodiscard]] std::string name() const { return "node " + std::to_string(id); }
 };
@@ -31,18 +33,54 @@ outcome run_drain(session& s, const node_arguments& given) {
                 given.name() + (state->at("done") == true ? " is drained" : " is draining"));
 }
 
+/// A number without a unit would be too easy to misread.
+parsed<std::uint64_t> parse_stop_wait(const std::string& text) {
+  auto ms = parse_quantity(text, unit::milliseconds, 0, 86'400'000);
+  if (ms && text.find_first_not_of("0123456789. ") != std::string::npos) return ms;
+  return raft::unexpected<std::string>("must be at most 24h, with a unit: 90s, 5min");
+}
+
+/// A healthy group has no leader for a moment during a transfer, so even without --wait the node
+/// cannot stop only if several looks say so.
+raft::expected<nlohmann::json, failure> await_safe_stop(const session& s,
+                                                        const node_arguments& given) {
+  using std::chrono::milliseconds;
+  constexpr int quick_looks = 5;
+  constexpr milliseconds quick_interval{130};
+  constexpr milliseconds slow_interval{1'000};
+  constexpr std::size_t tolerant_cluster_size_min = 3;
+  const std::set ignored(given.ignored.begin(), given.ignored.end());
+  const auto end = cluster_client::clock::now() +
+                   milliseconds(given.wait.empty() ? 0 : *parse_stop_wait(given.wait));
+  for (int looks = 1;; ++looks) {
+    auto judged = stop_verdict(s, given.id, ignored);
+    const bool is_waiting = cluster_client::clock::now() < end;
+    if (!judged) {
+      if (!is_waiting || judged.error().exit_code != exit_unreachable) return judged;
+    } else if (judged->at("can_stop") == true) {
+      return judged;
+    } else if (looks >= quick_looks) {
+      const auto& size = judged->at("cluster_size");
+      if (!is_waiting || (size != 0 && size < tolerant_cluster_size_min)) return judged;
+    }
+    std::this_thread::sleep_for(looks < quick_looks ? quick_interval : slow_interval);
+  }
+}
+
 outcome run_can_stop(session& s, const node_arguments& given) {
-  const auto judged = check_node_stop(s, given.id);
+  const auto judged = await_safe_stop(s, given);
   if (!judged) return raft::unexpected(judged.error());
   if (judged->at("can_stop") == true) {
-    return report(s, *judged, given.name() + " can stop: every group keeps its quorum");
+    const auto who = given.id == 0 ? "any one node" : given.name();
+    return report(s, *judged, who + " can stop: every group keeps its quorum");
   }
   std::string text;
   for (const auto& line : wait_lines(judged->at("obstacles"))) {
     text.append(text.empty() ? "" : "\n").append(printable(line));
   }
   static_cast<void>(report(s, *judged, text));
-  return raft::unexpected<failure>({exit_refused, given.name() + " cannot stop safely now"});
+  const auto who = given.id == 0 ? "some node" : given.name();
+  return raft::unexpected<failure>({exit_refused, who + " cannot stop safely now"});
 }
 
 }  // namespace
@@ -50,17 +88,24 @@ outcome run_can_stop(session& s, const node_arguments& given) {
 void add_node_commands(CLI::App& app, command& selected) {
   auto* node =
       app.add_subcommand("node", "prepare a node for a restart or removal")->require_subcommand(1);
-  const auto add = [&](const char* name, const char* help, decltype(&run_drain) run) {
-    auto added = add_command(*node, name, help, selected, run);
-    added.first->add_option("id", added.second->id, "id of the node")
-        ->required()
-        ->check(CLI::Range(std::uint64_t{1}, node_id_max));
-    return added;
-  };
-  add("can-stop", "exit with code 1 if a group would lose its quorum without the node",
-      run_can_stop);
-  const auto [drain, given] =
-      add("drain", "move all shards, votes and leaders off a node, and wait for that", run_drain);
+  const auto is_id = CLI::Range(std::uint64_t{1}, node_id_max);
+  const auto [can_stop, asked] = add_command(
+      *node, "can-stop", "exit with code 1 if a group would lose its quorum without the node",
+      selected, run_can_stop);
+  can_stop->add_option("id", asked->id, "id of the node (default: any one node)")->check(is_id);
+  can_stop->add_option("--wait", asked->wait, "wait this long for the stop to become safe: 5min")
+      ->check([](const std::string& text) {
+        const auto ms = parse_stop_wait(text);
+        return ms ? std::string() : ms.error();
+      });
+  can_stop->add_option("--ignore", asked->ignored, "apps or groups that you are removing: a,b")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->envname("TROUPE_IGNORE");
+  const auto [drain, given] = add_command(
+      *node, "drain", "move all shards, votes and leaders off a node, and wait for that", selected,
+      run_drain);
+  drain->add_option("id", given->id, "id of the node")->required()->check(is_id);
   auto* cancel = drain->add_flag("--cancel", given->cancels, "let the node take shards again");
   drain->add_flag("--no-wait", given->returns_at_once, "start the drain and return")
       ->excludes(cancel);

@@ -6,9 +6,9 @@
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/commands/groups.hpp"
+#include "apps/ctl/doctor/verdicts.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/placed_groups.hpp"
-#include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
@@ -98,16 +98,6 @@ raft::expected<json, failure> groups_shown(session& s, const std::vector<group_l
   return answer->at("groups");
 }
 
-/// All nodes of the cluster, including those that are not among the endpoints.
-json members_known(const session& s, const json& nodes) {
-  for (const auto& entry : nodes) {
-    if (!entry.contains("node")) continue;
-    const auto answer = ask_for_json(s, entry.at("endpoint"), "/nacos/v1/core/cluster/nodes");
-    if (answer.is_object() && answer.value("data", json()).is_array()) return answer.at("data");
-  }
-  return json::array();
-}
-
 void add_problems_of_endpoints(json& problems, const json& nodes) {
   for (const auto& entry : nodes) {
     if (!entry.contains("node")) {
@@ -119,44 +109,26 @@ void add_problems_of_endpoints(json& problems, const json& nodes) {
   }
 }
 
-void add_problems_of_others(json& problems, const json& nodes, const json& members) {
-  for (const auto& member : members) {
-    const auto state = cell(member.value("state", json()));
-    const auto id = cell(member.value("extendInfo", json::object()).value("nodeId", json()));
-    const auto address = cell(member.value("address", json()));
-    const bool is_asked = std::any_of(nodes.begin(), nodes.end(), [&](const auto& entry) {
-      const auto node = entry.value("node", json::object());
-      return entry.at("endpoint") == address || cell(node.value("id", json())) == id;
-    });
-    // The state of a node that has not reported yet is unknown.
-    const bool is_known =
-        member.value("extendInfo", json::object()).value("lastRefreshTime", 0) != 0;
-    if (state == "UP" || is_asked || !is_known) continue;
-    std::string problem = "missing: node ";
-    problems.push_back(
-        problem.append(id).append(" at ").append(address).append(" is ").append(state));
-  }
-}
-
-/// Lists each rejected node once, however many nodes report it. Older nodes do not have this route.
-void add_rejected_nodes(json& problems, const session& s, const json& nodes) {
-  std::set<std::string> refused;
+/// The critical findings are problems, and the others warnings.
+void add_findings(json& problems, json& warnings, session s, const json& nodes) {
+  std::vector<std::string> responding;
+  std::set<json> unready;  // see add_problems_of_endpoints()
   for (const auto& entry : nodes) {
     if (!entry.contains("node")) continue;
-    const auto response = ask_for_json(s, entry.at("endpoint"), "/admin/v1/conflicts");
-    if (!response.is_object()) continue;
-    for (const auto& one : response.value("conflicts", json::array())) refused.insert(cell(one));
+    responding.push_back(entry.at("endpoint"));
+    if (!is_ready(entry)) unready.insert(entry.at("node").at("id"));
   }
-  for (const auto& one : refused) problems.push_back("refused: " + one);
-}
-
-void add_problems_of_groups(json& problems, const json& groups) {
-  std::vector<std::string> leaderless;
-  for (const auto& group : groups) {
-    if (!group.at("leader").is_null() || has_problem(group, "not_founded")) continue;
-    leaderless.push_back(cell(group.at("name")));
+  if (responding.empty()) return;
+  s.client.use_endpoints(std::move(responding));
+  const auto verdict = health_verdict(std::move(s));
+  if (!verdict) return problems.push_back("missing: " + verdict.error().message);
+  for (const auto& found : verdict->at("findings")) {
+    const auto& kind = found.at("kind");
+    if (kind == "election" || (kind == "not_ready" && unready.contains(found.at("node")))) continue;
+    const auto topic = kind == "node_down" ? "missing" : cell(found.at("topic"));
+    (found.at("severity") == "critical" ? problems : warnings)
+        .push_back(topic + ": " + cell(found.at("evidence")));
   }
-  if (!leaderless.empty()) problems.push_back("no leader: " + some_names(leaderless));
 }
 
 /// An app with several shards takes one line.
@@ -231,13 +203,8 @@ outcome show_status(session& s, const status_arguments& arguments) {
   }
   auto problems = json::array();
   add_problems_of_endpoints(problems, nodes);
-  add_problems_of_others(problems, nodes, members_known(s, nodes));
-  add_rejected_nodes(problems, s, nodes);
-  if (groups.is_array()) add_problems_of_groups(problems, groups);
   auto warnings = json::array();
-  for (const auto& problem : problems_across(listings)) {
-    (problem.is_warning() ? warnings : problems).push_back(problem_line(problem));
-  }
+  add_findings(problems, warnings, s, nodes);
   add_exceptions(warnings, listings);
   if (s.output == output_format::json) {
     json all{{"nodes", nodes}, {"groups", groups}, {"problems", problems}};
@@ -260,7 +227,7 @@ void add_status_command(CLI::App& app, command& selected) {
       add_command(app, "status", "show the status of nodes and groups, and any problems", selected,
                   show_status);
   status->add_flag("--check", arguments->check,
-                   "exit with code 1 if anything is missing or not ready");
+                   "exit with code 1 if anything is missing, not ready or out of service");
 }
 
 }  // namespace troupe::apps

@@ -1,5 +1,5 @@
-// faults: where a group's settled voters fall short of what placement promises. A pure function of
-// the directory, independent of how faults are shown.
+// placement_faults: where the directory's records fall short of what placement promises. Pure
+// functions of the directory, independent of how faults are shown.
 #pragma once
 
 #include <array>
@@ -7,9 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/health/report.hpp"
 #include "placement/directory/records.hpp"
 
-namespace troupe::http {
+namespace troupe::health {
 
 /// These appear in JSON and as metric labels.
 inline constexpr std::string_view missing_replica_fault = "missing_replica";
@@ -29,10 +30,11 @@ class placement_faults {
   std::size_t usable_zones_ = 0;
 };
 
+placed_app placed_app_of(const placement::directory& state, const placement::app_record& app);
 /// "joining", "up", "down" or "lost".
 std::string_view state_of_node(const placement::directory& state,
                                const placement::node_record& node, std::uint64_t now_ms);
 /// 0 if the group is not moving.
 std::uint64_t move_age_ms(const placement::group_record& group, std::uint64_t now_ms);
 
-}  // namespace troupe::http
+}  // namespace troupe::health

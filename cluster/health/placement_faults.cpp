@@ -1,10 +1,10 @@
-#include "http/placement/faults.hpp"
+#include "cluster/health/placement_faults.hpp"
 
 #include <algorithm>
 #include <map>
 #include <set>
 
-namespace troupe::http {
+namespace troupe::health {
 
 placement_faults::placement_faults(const placement::directory& state) : state_(&state) {
   std::set<std::string_view> zones;
@@ -39,6 +39,24 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
   return faults;
 }
 
+placed_app placed_app_of(const placement::directory& state, const placement::app_record& app) {
+  placed_app placed{.highest_version = app.active_version};
+  for (const auto& [id, node] : state.nodes) {
+    const auto* range = placement::lookup(node.description.supported, app.name);
+    if (range == nullptr) continue;
+    placed.hosts.push_back(id);
+    placed.highest_version = std::max(placed.highest_version, range->last);
+  }
+  for (const auto& [id, node] : state.nodes) {
+    // A node that has never run may have an older program.
+    const bool blocks = node.has_registered() ? placement::has(placed.hosts, id) &&
+                                                    !node.supports(app.name, placed.highest_version)
+                                              : placed.highest_version > app.active_version;
+    if (blocks) placed.blocked_by.push_back(id);
+  }
+  return placed;
+}
+
 std::string_view state_of_node(const placement::directory& state,
                                const placement::node_record& node, std::uint64_t now_ms) {
   if (!node.is_down()) return node.has_registered() ? "up" : "joining";
@@ -49,4 +67,4 @@ std::uint64_t move_age_ms(const placement::group_record& group, std::uint64_t no
   return group.move ? now_ms - std::min(now_ms, group.move->started_ms) : 0;
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::health

@@ -1,0 +1,102 @@
+#include "apps/ctl/doctor/verdicts.hpp"
+
+#include <algorithm>
+
+#include "apps/ctl/discovery.hpp"
+#include "apps/ctl/doctor/examination.hpp"
+#include "codec/bounded_json.hpp"
+#include "http/health/verdict_json.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using nlohmann::json;
+
+template <class Predicate>
+bool has_one(const json& list, Predicate holds) {
+  return std::any_of(list.begin(), list.end(), holds);
+}
+
+/// Null if that node has none, or if the verdict depends on what only a client can find out: which
+/// side of a rejection is right, and whether the rejection still recurs.
+json verdict_from(const session& s, const std::string& endpoint) {
+  const auto answer =
+      s.client.ask(endpoint, {"GET", "/admin/v1/health", {}, {}}, s.client.timeout());
+  auto verdict = answer ? read_json<json>(answer->body).value : json();
+  const auto is_rejection = [](const json& found) { return found.at("topic") == "refused"; };
+  if (!verdict.contains("findings") || has_one(verdict.at("findings"), is_rejection))
+    return nullptr;
+  return verdict;
+}
+
+bool includes(const json& verdict, const contacted_node& node) {
+  return has_one(verdict.at("nodes"), [&node](const json& each) {
+    return each.at("reported") == true && each.at("id") == node.body.at("id") &&
+           each.at("address") == node.peer_address;
+  });
+}
+
+}  // namespace
+
+raft::expected<json, failure> health_verdict(session s) {
+  health::survey seen;
+  auto nodes = contact_nodes(s, seen);
+  if (!nodes) return raft::unexpected(nodes.error());
+  auto verdict = verdict_from(s, nodes->front().endpoint);
+  const auto is_open = [](const json& node) {
+    return node.at("reported") == false && node.at("state") != "down";
+  };
+  if (verdict.is_null() || has_one(verdict.at("nodes"), is_open)) {
+    const auto given = s.client.endpoints();
+    discover_nodes(s.client);
+    if (s.client.endpoints() != given) nodes = contact_nodes(s, seen = {});
+    if (!nodes) return raft::unexpected(nodes.error());
+  }
+  const auto is_included = [&verdict](const auto& node) { return includes(verdict, node); };
+  if (verdict.is_null() || !seen.denied.empty() || !std::ranges::all_of(*nodes, is_included)) {
+    examine_nodes(s, *nodes, seen);
+    return http::describe_verdict<json>(health::diagnose(seen));
+  }
+  const auto own = http::describe_verdict<json>(health::diagnose(seen)).at("findings");
+  auto& findings = verdict.at("findings");
+  findings.insert(findings.begin(), own.begin(), own.end());
+  return verdict;
+}
+
+raft::expected<json, failure> stop_verdict(session s, std::uint64_t id,
+                                           const std::set<std::string>& ignored) {
+  auto target = "/admin/v1/nodes/" + (id == 0 ? "any" : std::to_string(id)) + "/can-stop";
+  char separator = '?';
+  for (const auto& name : ignored) {
+    target.append(1, std::exchange(separator, '&')).append("ignore=" + http::percent_encode(name));
+  }
+  const http_request request{"GET", target, {}, {}};
+  const auto is_final = [](const json& obstacle) { return obstacle.at("reason") == "no_quorum"; };
+  json judged;
+  for (const auto& endpoint : s.client.endpoints()) {
+    const auto answer = s.client.ask(endpoint, request, s.client.timeout());
+    auto body = answer ? read_json<json>(answer->body).value : json();
+    // An older release counts a replica on every node that is connected, even if none runs there.
+    if (!body.contains("cluster_size")) continue;
+    judged = std::move(body);
+    // Otherwise this node may be the one that is cut off.
+    if (judged.at("can_stop") == true || has_one(judged.at("obstacles"), is_final)) break;
+  }
+  if (!judged.is_null()) return judged;
+
+  discover_nodes(s.client);
+  health::survey seen;
+  const auto nodes = contact_nodes(s, seen);
+  if (!nodes) return raft::unexpected(nodes.error());
+  examine_nodes(s, *nodes, seen);
+  if (!seen.unexamined.empty()) {
+    return raft::unexpected<failure>({exit_unreachable, seen.unexamined.front()});
+  }
+  const raft::node_id node{id};
+  const auto verdict = health::check_stop(seen, node, ignored);
+  if (verdict) return http::describe_stop<json>(seen, node, *verdict);
+  return raft::unexpected<failure>({exit_refused, "the cluster has no node " + to_string(node)});
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,265 @@
+// What nodes report about their apps of durable actors: one finding per app and fault.
+#include <algorithm>
+#include <map>
+
+#include "cluster/health/checks.hpp"
+
+namespace troupe::health {
+namespace {
+
+/// The driver handles messages and timers within milliseconds.
+constexpr std::uint64_t work_late_ms_max = 60'000;
+/// An effect that is older has been retried with the longest pause.
+constexpr std::uint64_t effect_age_ms_max = 1'800'000;
+/// An occasional retry is normal.
+constexpr std::uint64_t effect_attempts_max = 3;
+/// Above the difference that cluster time tolerates between two clocks.
+constexpr std::uint64_t time_ahead_ms_max = 10'000;
+/// A shorter pause by a shard is ordinary flow control.
+constexpr std::uint64_t pause_ms_max = 60'000;
+/// A gap cannot be repaired, so it is reported for a limited time.
+constexpr std::uint64_t gap_age_ms_max = 86'400'000;
+
+/// By how much `later_ms` exceeds `earlier_ms`; 0 if either is unknown.
+std::uint64_t ms_between(std::uint64_t earlier_ms, std::uint64_t later_ms) {
+  return earlier_ms == 0 || later_ms < earlier_ms ? 0 : later_ms - earlier_ms;
+}
+
+std::string seconds_text(std::uint64_t ms) {
+  return std::to_string(ms / 1'000) + " s";
+}
+
+class app_check {
+ public:
+  app_check(std::string name, findings& out) : name_(std::move(name)), out_(&out) {}
+
+  /// Keeps each shard's report from its leader, or else from the replica that has applied most.
+  void add(const node_report& node, const app_report& app) {
+    bool has_faulty_replica = false;
+    for (const auto& [group, shard] : app.shards) {
+      // A replica with a problem is behind, and check_processors() explains why.
+      const auto* replica = lookup(node.replicas, group);
+      if (replica != nullptr && !replica->problems.empty()) {
+        has_faulty_replica = true;
+        continue;
+      }
+      auto& kept = shards_[group];
+      if (kept == nullptr || std::pair(shard.is_leading, shard.position) >
+                                 std::pair(kept->is_leading, kept->position)) {
+        kept = &shard;
+      }
+    }
+    if (!app.problem.empty() && !has_faulty_replica) {
+      problems_[{app.has_schema_conflict, app.problem}].insert(node.id);
+    }
+    for (const auto& one : app.overdue) overdue_[{one.effect, one.node}] = &one;
+    do_clocks_disagree_ = do_clocks_disagree_ || app.do_clocks_disagree;
+  }
+
+  void run() const {
+    check_dead_letters();
+    check_pauses();
+    check_effects();
+    check_gaps();
+    if (do_clocks_disagree_) {
+      note(kind_named("clock"), "the two known clocks of its voters differ by over 2 s",
+           remedy("start any node that is down, and on each machine: timedatectl set-ntp true"));
+    }
+    if (check_state()) check_queues();
+  }
+
+ private:
+  void note(finding_kind kind, const std::string& what, const remedy& fix,
+            const node_set& on = {}) const {
+    const auto where = on.empty() ? "" : " on " + node_names(on);
+    out_->push_back({kind,
+                     "app " + name_ + where + ": " + what,
+                     fix,
+                     on.empty() ? node_id{} : *on.begin(),
+                     {},
+                     name_});
+  }
+
+  template <class Number>
+  [[nodiscard]] std::uint64_t total(Number shard_report::*count) const {
+    std::uint64_t sum = 0;
+    for (const auto& [group, shard] : shards_) sum += shard->*count;
+    return sum;
+  }
+
+  /// The longest that any shard has been waiting since this time.
+  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::*since_ms) const {
+    std::uint64_t longest = 0;
+    for (const auto& [group, shard] : shards_) {
+      longest = std::max(longest, ms_between(shard->*since_ms, shard->cluster_time_ms));
+    }
+    return longest;
+  }
+
+  /// Returns whether the app runs. If it does not, its queues are expected to wait.
+  [[nodiscard]] bool check_state() const {
+    const bool is_restoring = total(&shard_report::is_restore_unfinished) != 0;
+    const bool is_stopped = is_restoring || total(&shard_report::is_stopped) != 0;
+    if (is_restoring) {
+      note(kind_named("restore_unfinished"), "its restore is unfinished, so it rejects all calls",
+           remedy("wait for the restore. If its node is lost, run troupectl rescue if a group has "
+                  "no leader, and then: troupectl restore --replace FILE"));
+    } else if (is_stopped) {
+      note(kind_named("app_stopped"), "it was restored and is stopped",
+           remedy().offer("if this cluster should run its timers and effects: ",
+                          {action::start_app, {}, name_}));
+    }
+    for (const auto& [problem, nodes] : problems_) {
+      if (problem.first) {
+        note(kind_named("schema_conflict"), problem.second,
+             remedy().offer("restart there with a corrected program", action::fix_program, nodes,
+                            name_),
+             nodes);
+      } else if (!is_stopped) {
+        note(kind_named("app_unavailable"), problem.second,
+             remedy("if this persists, read the log: journalctl -u troupe"), nodes);
+      }
+    }
+    if (is_stopped || !problems_.empty()) return false;
+    std::uint64_t ahead_ms = 0;
+    for (const auto& [group, shard] : shards_) {
+      ahead_ms = std::max(ahead_ms, ms_between(shard->cluster_time_ms, shard->time_ms));
+    }
+    if (ahead_ms <= time_ahead_ms_max) return true;
+    note(
+        kind_named("clock"),
+        "its time stands still, because it is " + seconds_text(ahead_ms) + " ahead of cluster time",
+        remedy().offer("once the clocks are correct: ", {action::reset_app_time, {}, name_}));
+    return false;
+  }
+
+  void check_queues() const {
+    const auto check = [this](std::uint64_t shard_report::*since_ms, std::uint64_t ms_max,
+                              const char* what, const std::string& advice) {
+      const auto ms = longest_ms(since_ms);
+      if (ms <= ms_max) return;
+      note(kind_named("backlog"), what + (" (the oldest by " + seconds_text(ms) + ")"),
+           remedy(advice));
+    };
+    const char* slow =
+        "look for slow handlers, or actors that message each other without end, in "
+        "the metric troupe_app_handler_runs_total";
+    check(&shard_report::oldest_message_ms, work_late_ms_max, "messages are late", slow);
+    check(&shard_report::next_tick_ms, work_late_ms_max, "timers are late", slow);
+    check(&shard_report::oldest_outgoing_ms, work_late_ms_max, "messages to other shards are late",
+          "check that every shard has a leader: troupectl placement show");
+    check(&shard_report::oldest_effect_ms, effect_age_ms_max, "effects are late",
+          "list them with their errors: troupectl app effects " + name_);
+  }
+
+  void check_dead_letters() const {
+    const auto letters = total(&shard_report::dead_letters);
+    if (letters == 0) return;
+    note(kind_named("dead_letters"), "it has dead letters (" + std::to_string(letters) + ")",
+         remedy("troupectl app dead-letters " + name_ + "; then retry or drop them"));
+    // This count never falls, so it is a fault only until the remaining letters are resolved.
+    if (const auto lost = total(&shard_report::dead_letters_dropped); lost != 0) {
+      note(kind_named("dead_letters"),
+           "dead letters were lost for lack of space (" + std::to_string(lost) +
+               " since the app was created)",
+           remedy("fix their cause, then make room: troupectl app retry|drop " + name_ + " --all"));
+    }
+  }
+
+  void check_pauses() const {
+    struct pauses {
+      std::uint64_t count = 0;
+      std::uint64_t longest_ms = 0;
+      std::string actor;
+    };
+    std::map<std::string, pauses> by_reason;
+    for (const auto& [group, shard] : shards_) {
+      for (const auto& [reason, pause] : shard->pauses) {
+        if (pause.count == 0) continue;
+        auto& all = by_reason[reason];
+        const auto ms = ms_between(pause.since_ms, shard->cluster_time_ms);
+        if (ms >= all.longest_ms) all = {all.count, ms, pause.actor};
+        all.count += pause.count;
+      }
+    }
+    for (const auto& [reason, all] : by_reason) {
+      const auto detail = " (" + std::to_string(all.count) + " in all; " + all.actor +
+                          (all.actor.empty() ? "for " : " for ") + seconds_text(all.longest_ms) +
+                          ")";
+      remedy fix("list them: troupectl app paused " + name_);
+      if (reason == "operator") {
+        note(kind_named("paused"), "an operator has paused actors" + detail,
+             fix.say("; then: troupectl actor resume " + name_ + " TYPE KEY"));
+      } else if (all.longest_ms > pause_ms_max) {
+        fix.offer("; deploy a fix and run ", {action::resume_app, {}, name_});
+        note(kind_named("paused"),
+             (reason == "own_sends" ? "actors are paused because too many of their sends wait"
+                                    : "actors are paused because their shard is full") +
+                 detail,
+             fix.say(", or discard the work: troupectl actor purge|delete " + name_ + " TYPE KEY"));
+      }
+    }
+  }
+
+  void check_effects() const {
+    for (const auto& [key, overdue] : overdue_) {
+      const auto node = node_name(overdue->node);
+      note(kind_named("effect_overdue"),
+           "attempts of " + overdue->effect + " are overdue on " + node + " (" +
+               std::to_string(overdue->count) + " in all; the oldest has run for " +
+               seconds_text(overdue->longest_ms) + ")",
+           remedy("check the service that it calls, and make the handler return by its deadline; "
+                  "a restart of " +
+                  node + " ends them"));
+    }
+    for (const auto& [group, shard] : shards_) {
+      if (shard->oldest_effect_attempts <= effect_attempts_max) continue;
+      note(kind_named("effect_failing"),
+           "an effect has not succeeded in " + std::to_string(shard->oldest_effect_attempts) +
+               " attempts: " + shard->oldest_effect_error,
+           remedy("check the service that it calls: troupectl app effects " + name_));
+      break;
+    }
+    if (const auto waiting = total(&shard_report::undeclared_results); waiting != 0) {
+      note(kind_named("undeclared_results"),
+           "results of effects wait for the active version's schema (" + std::to_string(waiting) +
+               ")",
+           remedy("finish the upgrade on every node, or run troupectl group unpin " + name_));
+    }
+  }
+
+  void check_gaps() const {
+    std::vector<std::string> gaps;
+    for (const auto& [group, shard] : shards_) {
+      if (shard->last_gap_ms != 0 && shard->cluster_time_ms != 0 &&
+          ms_between(shard->last_gap_ms, shard->cluster_time_ms) < gap_age_ms_max) {
+        gaps.push_back(group + " from shard " + std::to_string(shard->last_gap_from));
+      }
+    }
+    if (gaps.empty()) return;
+    note(kind_named("channel_gap"),
+         "messages between shards were lost or repeated in a rollback (to " + first_few(gaps) + ")",
+         remedy("check the data of those shards' actors; this is reported for 24 hours"));
+  }
+
+  std::string name_;
+  findings* out_;
+  std::map<std::string, const shard_report*> shards_;
+  std::map<std::pair<bool, std::string>, node_set> problems_;  ///< true: a schema conflict
+  std::map<std::pair<std::string, node_id>, const overdue_report*> overdue_;
+  bool do_clocks_disagree_ = false;
+};
+
+}  // namespace
+
+void check_apps(const cluster_picture& cluster, findings& out) {
+  std::map<std::string, app_check> apps;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, app] : node->apps) {
+      apps.try_emplace(name, name, out).first->second.add(*node, app);
+    }
+  }
+  for (const auto& [name, app] : apps) app.run();
+}
+
+}  // namespace troupe::health

@@ -1,0 +1,224 @@
+// What replicas report about their processors and data: one finding per group and problem.
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "cluster/health/checks.hpp"
+
+namespace troupe::health {
+namespace {
+
+/// The same problem of one group, on all nodes that report it.
+struct shared_problem : replica_problem {
+  std::string group;
+  std::string app;
+  node_set nodes{};
+};
+
+/// The nodes that reported, and whose programs have, or do not have, a processor for the group.
+node_set nodes_with(const cluster_picture& cluster, const std::string& group, bool has_processor) {
+  node_set found;
+  for (const auto* node : cluster.nodes()) {
+    const auto* replica = lookup(node->replicas, group);
+    const bool has_one = replica != nullptr && replica->highest_version != 0;
+    if (has_one == has_processor) found.insert(node->id);
+  }
+  return found;
+}
+
+/// The members that did not report: what they hold is unknown.
+node_set unexamined_members(const cluster_picture& cluster) {
+  node_set ids;
+  for (const auto& [id, node] : cluster.states()) {
+    if (!node.has_reported) ids.insert(id);
+  }
+  return ids;
+}
+
+remedy& start_first(remedy& fix, const node_set& ids) {
+  return fix.offer("start " + node_names(ids) + " and list all nodes in --endpoints",
+                   action::start_node, ids);
+}
+
+/// Skipping an entry that some replica has applied may undo an acknowledged write.
+remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& cluster) {
+  remedy fix;
+  fix.offer("restart " + node_names(p.nodes) + " with a fixed program", action::fix_program,
+            p.nodes, p.group);
+  for (const auto* node : cluster.nodes()) {
+    const auto* replica = lookup(node->replicas, p.group);
+    if (replica == nullptr || p.nodes.contains(node->id) || replica->applied < p.index) continue;
+    return fix.say("; " + node_name(node->id) +
+                   " has applied the entry, so skipping it may undo an acknowledged write");
+  }
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return start_first(fix.say("; before skipping the entry, "), unknown);
+  }
+  return fix.offer("; or, at level 2, drop that command on every replica: ",
+                   {action::skip_entry, {}, p.group, {}, p.index, p.term});
+}
+
+remedy remedy_for_conflict(const shared_problem& p, const cluster_picture& cluster) {
+  const auto id = *p.nodes.begin();
+  if (p.nodes.size() > 1 || !cluster.is_complete_without(id)) {
+    return remedy(
+        "keep every data directory: each side may have writes that the other is missing. Compare "
+        "the nodes' logs, then see docs/how-to/recover.md");
+  }
+  return remedy("the other nodes keep working, but " + node_name(id) +
+                " may have writes that they are missing: ")
+      .offer(restart_empty, {action::restart_empty, id})
+      .then(", then: ", {action::replace_member, id});
+}
+
+remedy remedy_for_no_majority(const shared_problem& p, const cluster_picture& cluster) {
+  remedy fix;
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return start_first(fix, unknown).say(": another replica may make a majority");
+  }
+  fix.say(
+      "fix the processor, and copy each node's data directory: the other replicas are "
+      "overwritten by the one that you keep");
+  for (const auto id : p.nodes) {
+    fix.offer(fix.options.empty() ? ": " : "; or: ", {action::keep_replica, id, p.group});
+  }
+  return fix;
+}
+
+/// Also for all shards of an app, which are removed together.
+remedy remedy_for_unregistered(const shared_problem& p, const cluster_picture& cluster) {
+  const auto& name = p.app.empty() ? p.group : p.app;
+  const std::string what = p.app.empty() ? "the processor" : "the app";
+  auto running = nodes_with(cluster, name, true);
+  for (const auto* node : cluster.nodes()) {
+    if (node->apps.contains(name)) running.insert(node->id);
+  }
+  remedy fix;
+  if (!running.empty()) {
+    return fix.offer(
+        "run the same program on all nodes; " + what + " is still on " + node_names(running),
+        action::fix_program, p.nodes, name);
+  }
+  if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
+    return start_first(fix, unknown).say(": another node may have " + what);
+  }
+  fix.offer("add " + what + " again; or, if it was removed on purpose, ", action::fix_program,
+            p.nodes, name);
+  if (!p.app.empty()) return fix.offer("delete its data: ", {action::remove_app, {}, name});
+  return fix.offer("save the data: ", {action::back_up, {}, name + ".backup"})
+      .then("; then: ", {action::remove_group, {}, name});
+}
+
+remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
+  const auto nodes = node_names(p.nodes);
+  if (p.kind == "not_founded") {
+    const auto missing = nodes_with(cluster, p.group, false);
+    if (missing.empty())
+      return remedy("start every node, with the program that has this processor");
+    return remedy().offer("run the program that has this processor on " + node_names(missing),
+                          action::fix_program, missing, p.group);
+  }
+  if (p.kind == "conflict") return remedy_for_conflict(p, cluster);
+  if (p.kind == "diverged") {
+    if (p.nodes == nodes_with(cluster, p.group, true)) return remedy_for_no_majority(p, cluster);
+    return remedy(
+        "the replica is rebuilt from the majority automatically; if this recurs, make the "
+        "processor deterministic");
+  }
+  if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);
+  if (p.kind == "replies_differ") return remedy("make the processor's responses deterministic");
+  if (p.kind == "suspended") return remedy_for_suspended(p, cluster);
+  if (p.kind == "stuck") {
+    return remedy("find out why the processor blocks, then restart " + nodes +
+                  ": systemctl restart troupe");
+  }
+  if (p.kind == "unsupported_version") {
+    return remedy().offer("run a program that supports the group's active version on " + nodes,
+                          action::fix_program, p.nodes, p.group);
+  }
+  if (p.kind == "unregistered") return remedy_for_unregistered(p, cluster);
+  return remedy("read the log of " + nodes + ": journalctl -u troupe");
+}
+
+void check_problems(const cluster_picture& cluster, findings& out) {
+  std::map<std::tuple<std::string, std::string, raft::log_index>, shared_problem> merged;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto* replicas : {&node->replicas, &node->unregistered}) {
+      for (const auto& [name, replica] : *replicas) {
+        for (const auto& problem : replica.problems) {
+          const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
+          // Each suspended entry needs a command of its own.
+          const auto entry = problem.kind == "suspended" ? problem.index : raft::log_index{};
+          const auto at = merged.try_emplace(
+              {is_whole_app ? replica.app : name, problem.kind, entry},
+              shared_problem{problem, is_whole_app ? std::string() : name, replica.app});
+          at.first->second.nodes.insert(node->id);
+        }
+      }
+    }
+  }
+  for (const auto& [key, p] : merged) {
+    const auto on = " on " + node_names(p.nodes) + ": ";
+    // The rest of a node's message is advice, given without knowing the other nodes' state.
+    const auto condition =
+        p.message.substr(0, std::min(p.message.find(". "), p.message.find("; ")));
+    const auto* kind = find_kind(p.kind);
+    out.push_back({kind == nullptr ? kind_named("replica_fault") : *kind,
+                   p.group.empty() ? "app " + p.app + on + "the program does not add it"
+                                   : ("group " + p.group).append(on).append(condition),
+                   remedy_for(p, cluster), *p.nodes.begin(), p.group, p.app});
+  }
+}
+
+/// A node that has neither the processor nor data of a group reports nothing about it.
+void check_missing_processors(const cluster_picture& cluster, findings& out) {
+  for (const auto* node : cluster.nodes()) {
+    if (node->replicas.empty() || !cluster.members().contains(node->id)) continue;
+    std::vector<std::string> missing;
+    for (const auto& name : cluster.led_groups()) {
+      if (node->replicas.contains(name) || node->unregistered.contains(name)) continue;
+      missing.push_back(name);
+    }
+    if (missing.empty()) continue;
+    out.push_back({kind_named("version"),
+                   node_name(node->id) + " has no processor for " + first_few(missing),
+                   remedy().offer("run the same program on all nodes",
+                                  {action::fix_program, node->id, missing.front()}),
+                   node->id, missing.front()});
+  }
+}
+
+/// An unfinished upgrade keeps a group at its old version, unless that is pinned on purpose.
+void check_processor_versions(const cluster_picture& cluster, findings& out) {
+  std::map<std::string, std::map<std::uint32_t, node_set>> by_highest;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, replica] : node->replicas) {
+      // For shards, see check_placement().
+      if (replica.app.empty() && replica.is_available && replica.problems.empty() &&
+          replica.pinned_version == 0) {
+        by_highest[name][replica.highest_version].insert(node->id);
+      }
+    }
+  }
+  for (const auto& [group, versions] : by_highest) {
+    if (versions.size() < 2) continue;
+    const auto& behind = versions.begin()->second;
+    out.push_back(
+        {kind_named("version"),
+         "group " + group + ": version " + std::to_string(versions.rbegin()->first) +
+             " is not supported by " + node_names(behind),
+         remedy().offer("finish the upgrade on " + node_names(behind) + ", or roll it back",
+                        action::fix_program, behind, group),
+         *behind.begin(), group});
+  }
+}
+
+}  // namespace
+
+void check_processors(const cluster_picture& cluster, findings& out) {
+  check_problems(cluster, out);
+  check_missing_processors(cluster, out);
+  check_processor_versions(cluster, out);
+}
+
+}  // namespace troupe::health

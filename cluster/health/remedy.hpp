@@ -1,0 +1,79 @@
+// remedy: what to do about a finding, as text for an operator and as steps that a program can
+// follow. Independent of the rules.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "raft/types.hpp"
+
+namespace troupe::health {
+
+enum class action : std::uint8_t {
+  // On the node's machine; these have no command.
+  start_node,     ///< with its own data
+  stop_node,      ///< the process at `address`, permanently
+  restart_empty,  ///< with a new data directory and --join
+  fix_program,    ///< restart it with a program that runs `name` as the others do
+  fix_network,
+  // With troupectl.
+  add_member,
+  remove_member,
+  replace_member,
+  cancel_drain,
+  resume_placement,
+  cancel_move,
+  rescue,
+  adopt_replicas,
+  keep_replica,
+  skip_entry,
+  back_up,
+  remove_group,
+  remove_app,
+  start_app,
+  resume_app,
+  reset_app_time,
+  finish_upgrade,
+};
+
+/// An action with the arguments that it needs.
+struct step {
+  action what = action::start_node;
+  raft::node_id node{};
+  std::string name{};  ///< of a group or an app; for back_up, of the file
+  std::string address{};
+  raft::log_index index{};
+  raft::term term{};
+};
+
+/// The troupectl command, with its arguments quoted for a shell; empty if there is none.
+std::string command_of(const step& to_take);
+
+struct remedy {
+  std::string text;
+  /// Alternatives, the preferred one first. Each is a sequence of steps. A later one may give up
+  /// data, and applies only under the condition that `text` states.
+  std::vector<std::vector<step>> options;
+
+  remedy() = default;
+  explicit remedy(std::string words) : text(std::move(words)) {}
+
+  remedy& say(std::string_view words);
+  /// Starts another option. Appends `words`, and then the step's command.
+  remedy& offer(std::string_view words, step first);
+  /// The same, but continues the last option.
+  remedy& then(std::string_view words, step next);
+  /// Starts an option that takes the same action on each of these nodes.
+  template <class Nodes>
+  remedy& offer(std::string_view words, action what, const Nodes& nodes,
+                const std::string& name = {}) {
+    options.emplace_back();
+    for (const auto node : nodes) options.back().push_back({what, node, name});
+    return say(words);
+  }
+};
+
+}  // namespace troupe::health

@@ -1,0 +1,213 @@
+// report: what the health rules know about a cluster: each node's report, and a summary of the
+// directory. Plain data, independent of how it is collected. Whatever an older release does not
+// report keeps its default, which no rule takes for a fault.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "raft/configuration.hpp"
+#include "raft/types.hpp"
+
+namespace troupe::health {
+
+using raft::node_id;
+using node_set = std::set<node_id>;
+
+// ---- one node ----------------------------------------------------------------------------------
+
+/// A group_problem. The kind is text, because another node may know more kinds than this one.
+struct replica_problem {
+  std::string kind;
+  std::string message;
+  raft::log_index index{};
+  raft::term term{};
+};
+
+/// A member of a group, as the leader sees it.
+struct member_progress {
+  bool responds = true;
+  raft::log_index match{};
+};
+
+struct replica_report {
+  std::string app{};         ///< empty: the group is on every node
+  bool is_available = true;  ///< false while it restarts
+  bool is_electing = false;  ///< it has no leader, but for no longer than an election takes
+  node_id leader{};
+  raft::term term{};
+  raft::log_index commit{};
+  raft::log_index applied{};
+  raft::log_index last{};
+  raft::configuration peers{};
+  std::map<node_id, member_progress> progress{};  ///< only on the leader, which it includes
+  std::uint32_t highest_version = 1;              ///< of the processor; 0: it only stores the log
+  std::uint32_t pinned_version = 0;
+  std::vector<replica_problem> problems{};
+};
+
+/// A groups::rejection.
+struct rejection_report {
+  node_id peer;
+  std::string address;      ///< of the peer's process; may be empty
+  bool is_by_peer = false;  ///< the peer rejects the reporting node, not the reverse
+  std::string reason;
+  std::string message;
+};
+
+struct pause_report {
+  std::uint64_t count = 0;
+  std::uint64_t since_ms = 0;  ///< of the longest pause
+  std::string actor{};         ///< TYPE/KEY of the longest pause; may be empty
+};
+
+/// Times are cluster times, and 0 means none.
+struct shard_report {
+  bool is_leading = false;
+  std::uint64_t position = 0;  ///< rises as the replica applies entries
+  bool is_stopped = false;
+  bool is_restore_unfinished = false;
+  std::uint64_t cluster_time_ms = 0;
+  std::uint64_t time_ms = 0;  ///< the shard's own time
+  std::uint64_t oldest_message_ms = 0;
+  std::uint64_t next_tick_ms = 0;
+  std::uint64_t oldest_outgoing_ms = 0;
+  std::uint64_t oldest_effect_ms = 0;
+  std::uint64_t oldest_effect_attempts = 0;
+  std::string oldest_effect_error{};
+  std::uint64_t dead_letters = 0;
+  std::uint64_t dead_letters_dropped = 0;
+  std::uint64_t undeclared_results = 0;
+  std::uint64_t last_gap_ms = 0;
+  std::uint32_t last_gap_from = 0;
+  std::map<std::string, pause_report> pauses{};  ///< by reason
+};
+
+/// The attempts of one effect that still run on a node after their deadline.
+struct overdue_report {
+  std::string effect;
+  node_id node;
+  std::uint64_t count = 0;
+  std::uint64_t longest_ms = 0;
+};
+
+struct app_report {
+  std::string problem{};  ///< why it cannot accept calls on this node, apart from a stop
+  bool has_schema_conflict = false;
+  bool do_clocks_disagree = false;
+  std::vector<overdue_report> overdue{};
+  std::map<std::string, shard_report> shards{};  ///< by group
+};
+
+/// 0 means unknown.
+struct machine_report {
+  std::uint64_t time_ms = 0;
+  /// The collector's clock when it asked, and when it had the response.
+  std::uint64_t asked_ms = 0;
+  std::uint64_t answered_ms = 0;
+  std::uint64_t disk_bytes = 0;
+  std::uint64_t disk_free_bytes = 0;
+  bool is_disk_full = false;  ///< the node rejects commands
+  std::uint64_t syncs = 0;
+  std::uint64_t sync_total_ms = 0;
+  std::uint64_t open_files = 0;
+  std::uint64_t open_files_max = 0;
+  std::uint64_t connections = 0;
+  std::uint64_t connections_max = 0;
+  std::uint64_t certificate_expiry_ms = 0;
+};
+
+struct node_report {
+  node_id id;
+  std::string version{};
+  std::string commit{};
+  std::map<node_id, std::string> addresses{};  ///< of the nodes that it knows, itself included
+  std::map<node_id, bool> links{};             ///< whether its connection to each is up
+  std::vector<std::string> not_ready{};        ///< the reasons of GET /health/ready
+  std::map<std::string, replica_report> replicas{};      ///< by group, except the directory
+  std::map<std::string, replica_report> unregistered{};  ///< stored, but without a processor
+  bool has_directory_leader = false;                     ///< it knows one, or has only just lost it
+  std::vector<std::string> unaccounted{};  ///< replicas that the directory does not place here
+  std::vector<rejection_report> rejections{};
+  std::vector<std::string> conflicts{};               ///< from releases that report no `rejections`
+  std::uint32_t level = 0;                            ///< the highest feature level of its groups
+  std::map<std::string, std::string> settings{};      ///< that must match on all nodes, by flag
+  std::map<std::string, std::string> fingerprints{};  ///< of the secret ones
+  std::map<std::string, app_report> apps{};           ///< that its program adds
+  machine_report machine{};
+};
+
+// ---- the directory -----------------------------------------------------------------------------
+
+struct placed_node {
+  std::string zone{};
+  bool is_registered = true;  ///< false: it was added, but has never run
+  bool is_down = false;
+  bool is_draining = false;
+};
+
+struct placed_app {
+  std::vector<node_id> hosts{};  ///< the nodes whose programs add it
+  std::uint32_t highest_version = 0;
+  std::vector<node_id> blocked_by{};  ///< the nodes that keep that version from becoming active
+};
+
+struct placed_group {
+  std::string app{};
+  std::vector<node_id> voters{};           ///< as desired
+  std::vector<node_id> possible_voters{};  ///< those, and the voters before a move
+  // From its leader, if that has reported to the planner.
+  node_id leader{};
+  raft::configuration peers{};
+  std::vector<node_id> caught_up{};
+
+  bool has_missing_replica = false;
+  bool has_zone_majority = false;
+  bool is_moving = false;
+  std::uint64_t move_age_ms = 0;
+  std::vector<node_id> move_targets{};
+};
+
+/// A wait of the planner; see placement::wait_reason.
+struct planner_wait {
+  std::string group;
+  std::string reason;
+  std::string message;
+};
+
+struct placement_summary {
+  node_id source{};  ///< the node whose replica of the directory this is
+  bool is_current = true;
+  bool is_enabled = false;
+  bool is_paused = false;
+  std::map<node_id, placed_node> nodes{};
+  std::map<std::string, placed_app> apps{};
+  std::map<std::string, placed_group> groups{};
+  std::vector<planner_wait> waits{};
+};
+
+// ---- the cluster -------------------------------------------------------------------------------
+
+struct missing_report {
+  std::string why;
+  bool is_older_release = false;  ///< the node responds, but does not know the request
+};
+
+struct survey {
+  /// Two processes may claim the same id, and they may belong to different clusters.
+  std::vector<node_report> nodes{};
+  std::map<node_id, missing_report> missing{};
+  std::optional<placement_summary> placement{};  ///< none without a directory
+
+  // Only a client that contacts the nodes itself has these.
+  std::vector<std::string> unanswered{};            ///< why, for each endpoint
+  std::vector<std::string> unexamined{};            ///< requests that failed, and why
+  std::map<std::string, std::string> unresolved{};  ///< hosts of members, and why
+  std::map<std::string, std::string> denied{};      ///< endpoints that reject its token, and why
+};
+
+}  // namespace troupe::health

@@ -1,0 +1,143 @@
+#include "cluster/health/report_format.hpp"
+
+#include "placement/format/field_rules.hpp"
+
+namespace troupe::health {
+
+namespace as = codec::as;
+
+template <class ValueRule = as::plain>
+constexpr placement::map_rule<as::plain, ValueRule> map_of(ValueRule rule = {}) {
+  return {SIZE_MAX, {}, rule};
+}
+
+template <class Rule = as::plain>
+constexpr as::list<Rule> list_of(Rule rule = {}) {
+  return {SIZE_MAX, "element", rule};
+}
+
+void fields(auto& f, codec::is<replica_problem> auto& m) {
+  f("kind", m.kind);
+  f("message", m.message, as::binary{});
+  f("index", m.index);
+  f("term", m.term);
+}
+
+void fields(auto& f, codec::is<member_progress> auto& m) {
+  f("responds", m.responds);
+  f("match", m.match);
+}
+
+void fields(auto& f, codec::is<replica_report> auto& m) {
+  f("app", m.app);
+  f("is_available", m.is_available);
+  f("is_electing", m.is_electing);
+  f("leader", m.leader);
+  f("term", m.term);
+  f("commit", m.commit);
+  f("applied", m.applied);
+  f("last", m.last);
+  f("peers", m.peers, placement::configuration_rule{});
+  f("progress", m.progress, map_of(as::tuple{2}));
+  f("highest_version", m.highest_version);
+  f("pinned_version", m.pinned_version);
+  f("problems", m.problems, list_of(as::tuple{4}));
+}
+
+void fields(auto& f, codec::is<rejection_report> auto& m) {
+  f("peer", m.peer);
+  f("address", m.address, as::binary{});
+  f("is_by_peer", m.is_by_peer);
+  f("reason", m.reason);
+  f("message", m.message, as::binary{});
+}
+
+void fields(auto& f, codec::is<pause_report> auto& m) {
+  f("count", m.count);
+  f("since_ms", m.since_ms);
+  f("actor", m.actor, as::binary{});
+}
+
+void fields(auto& f, codec::is<shard_report> auto& m) {
+  f("is_leading", m.is_leading);
+  f("position", m.position);
+  f("is_stopped", m.is_stopped);
+  f("is_restore_unfinished", m.is_restore_unfinished);
+  f("cluster_time_ms", m.cluster_time_ms);
+  f("time_ms", m.time_ms);
+  f("oldest_message_ms", m.oldest_message_ms);
+  f("next_tick_ms", m.next_tick_ms);
+  f("oldest_outgoing_ms", m.oldest_outgoing_ms);
+  f("oldest_effect_ms", m.oldest_effect_ms);
+  f("oldest_effect_attempts", m.oldest_effect_attempts);
+  f("oldest_effect_error", m.oldest_effect_error, as::binary{});
+  f("dead_letters", m.dead_letters);
+  f("dead_letters_dropped", m.dead_letters_dropped);
+  f("undeclared_results", m.undeclared_results);
+  f("last_gap_ms", m.last_gap_ms);
+  f("last_gap_from", m.last_gap_from);
+  f("pauses", m.pauses, map_of(as::tuple{3}));
+}
+
+void fields(auto& f, codec::is<overdue_report> auto& m) {
+  f("effect", m.effect);
+  f("node", m.node);
+  f("count", m.count);
+  f("longest_ms", m.longest_ms);
+}
+
+void fields(auto& f, codec::is<app_report> auto& m) {
+  f("problem", m.problem, as::binary{});
+  f("has_schema_conflict", m.has_schema_conflict);
+  f("do_clocks_disagree", m.do_clocks_disagree);
+  f("overdue", m.overdue, list_of(as::tuple{4}));
+  f("shards", m.shards, map_of(as::tuple{18}));
+}
+
+void fields(auto& f, codec::is<machine_report> auto& m) {
+  f("time_ms", m.time_ms);
+  f("disk_bytes", m.disk_bytes);
+  f("disk_free_bytes", m.disk_free_bytes);
+  f("is_disk_full", m.is_disk_full);
+  f("syncs", m.syncs);
+  f("sync_total_ms", m.sync_total_ms);
+  f("open_files", m.open_files);
+  f("open_files_max", m.open_files_max);
+  f("connections", m.connections);
+  f("connections_max", m.connections_max);
+  f("certificate_expiry_ms", m.certificate_expiry_ms);
+}
+
+void fields(auto& f, codec::is<node_report> auto& m) {
+  f("id", m.id);
+  f("version", m.version);
+  f("commit", m.commit);
+  f("addresses", m.addresses, map_of(as::binary{}));
+  f("links", m.links, map_of());
+  f("not_ready", m.not_ready, list_of(as::binary{}));
+  f("replicas", m.replicas, map_of(as::tuple{13}));
+  f("unregistered", m.unregistered, map_of(as::tuple{13}));
+  f("has_directory_leader", m.has_directory_leader);
+  f("unaccounted", m.unaccounted, list_of());
+  f("rejections", m.rejections, list_of(as::tuple{5}));
+  f("level", m.level);
+  f("settings", m.settings, map_of());
+  f("fingerprints", m.fingerprints, map_of());
+  f("apps", m.apps, map_of(as::tuple{5}));
+  f("machine", m.machine, as::tuple{11});
+}
+
+std::string encode_report(const node_report& report) {
+  codec::field_writer w;
+  as::tuple{16}.write(w, report);
+  return std::move(w).take();
+}
+
+raft::expected<node_report, codec::decode_error> decode_report(std::string_view bytes) {
+  codec::field_reader r(bytes);
+  node_report report;
+  as::tuple{16}.read(r, "report", report);
+  return r.finish(std::move(report));
+}
+
+}  // namespace troupe::health

@@ -1,0 +1,136 @@
+#include "http/health/health_extension.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "http/health/verdict_json.hpp"
+#include "http/metrics/families.hpp"
+#include "http/wire/json_answer.hpp"
+
+namespace troupe::http {
+namespace {
+
+using surveyor_ptr = std::shared_ptr<groups::health_surveyor>;
+
+response judge_stop(const health::survey& seen, raft::node_id node,
+                    const std::set<std::string>& ignored) {
+  const auto is_older = [](const auto& each) { return each.second.is_older_release; };
+  // On this error, every release of troupectl asks the leaders itself.
+  if (!seen.placement && std::ranges::any_of(seen.missing, is_older)) {
+    return answer_of({error_code::no_leader,
+                      "without a directory, this node cannot judge nodes of an older release; "
+                      "run troupectl node can-stop",
+                      {}});
+  }
+  const auto verdict = health::check_stop(seen, node, ignored);
+  if (verdict) return json_answer(describe_stop<nlohmann::ordered_json>(seen, node, *verdict));
+  return answer_of({error_code::unknown_peer, "the cluster has no node " + to_string(node), {}});
+}
+
+void show_stop(const surveyor_ptr& surveyor, const exchange_ptr& call, const std::string& id) {
+  const auto number = parse_number(id, 1, INT64_MAX);
+  if (!number && id != "any") {
+    return call->respond(
+        invalid_argument("id: must be a node id, from 1 to 9223372036854775807, or any"));
+  }
+  parameters query;
+  if (!query.add_form(call->request().query)) {
+    return call->respond(invalid_argument("query: has a malformed percent-encoding"));
+  }
+  std::set<std::string> ignored;
+  for (const auto& [name, value] : query.all()) {
+    if (name == "ignore") ignored.insert(value);
+  }
+  const raft::node_id node{number.value_or(0)};
+  surveyor->survey(true, [call, node, ignored](const health::survey& seen, const auto&) {
+    call->respond(judge_stop(seen, node, ignored));
+  });
+}
+
+/// The number of findings of each kind, for scrapes. Only scrapes start its surveys, so a cluster
+/// that nobody watches stays idle.
+class finding_counts : public std::enable_shared_from_this<finding_counts> {
+ public:
+  using counts = std::map<std::string_view, std::uint64_t>;
+
+  explicit finding_counts(surveyor_ptr surveyor) : surveyor_(std::move(surveyor)) {}
+
+  /// Blocks briefly. A survey that waits for an unresponsive node serves the next scrape.
+  counts read() {
+    const auto now = clock::now();
+    std::unique_lock lock(guard_);
+    const auto is_recent = [&] { return counted_at_ && now - *counted_at_ < age_max; };
+    if (!is_pending_ && (!counted_at_ || now - *counted_at_ >= refresh_interval)) {
+      is_pending_ = true;
+      lock.unlock();
+      surveyor_->survey(false, [self = shared_from_this()](const auto&, const auto& verdict) {
+        self->count(verdict);
+      });
+      lock.lock();
+      counted_.wait_for(lock, is_recent() ? wait_max : first_wait_max,
+                        [this] { return !is_pending_; });
+    }
+    return is_recent() ? counts_ : counts{{health::kind_named("not_examined").name, 1}};
+  }
+
+ private:
+  using clock = std::chrono::steady_clock;
+  static constexpr std::chrono::seconds refresh_interval{5};
+  static constexpr std::chrono::minutes age_max{5};
+  static constexpr std::chrono::milliseconds wait_max{200};
+  static constexpr std::chrono::milliseconds first_wait_max{1'000};
+
+  void count(const health::verdict& verdict) {
+    const std::lock_guard lock(guard_);
+    counts_.clear();
+    for (const auto& found : verdict.findings) ++counts_[found.kind.name];
+    counted_at_ = clock::now();
+    is_pending_ = false;
+    counted_.notify_all();
+  }
+
+  const surveyor_ptr surveyor_;
+  std::mutex guard_;
+  std::condition_variable counted_;
+  counts counts_;
+  std::optional<clock::time_point> counted_at_;
+  bool is_pending_ = false;
+};
+
+}  // namespace
+
+extension health_extension(const surveyor_ptr& surveyor) {
+  extension added;
+  added.add_routes = [surveyor](router& routes, const guard&) {
+    routes.add("GET", "/admin/v1/health", [surveyor](const exchange_ptr& call, const auto&) {
+      surveyor->survey(false, [call](const auto&, const health::verdict& verdict) {
+        call->respond(json_answer(describe_verdict<nlohmann::ordered_json>(verdict)));
+      });
+    });
+    routes.add("GET", "/admin/v1/nodes/{id}/can-stop",
+               [surveyor](const exchange_ptr& call, const std::string& id) {
+                 show_stop(surveyor, call, id);
+               });
+  };
+  added.add_metrics = [recent = std::make_shared<finding_counts>(surveyor)](
+                          const node_status&, std::vector<prometheus::MetricFamily>& all) {
+    auto counts = recent->read();
+    auto family = metrics::gauges("troupe_health_findings",
+                                  "Findings of this kind in the cluster, as this node sees it");
+    for (const auto& kind : health::finding_kinds) {
+      metrics::add(
+          family,
+          {{"kind", std::string(kind.name)}, {"severity", std::string(name_of(kind.level))}},
+          metrics::number(counts[kind.name]));
+    }
+    all.push_back(std::move(family));
+  };
+  return added;
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,195 @@
+#include "node/health_surveyor.hpp"
+
+#include <utility>
+
+#include "actors/aside.hpp"
+#include "actors/contained.hpp"
+#include "actors/system_clock.hpp"
+#include "cluster/health/report_format.hpp"
+#include "cluster/health/sources.hpp"
+#include "cluster/planning/node_reports.hpp"
+#include "codec/group_name.hpp"
+#include "codec/release.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "groups/requests/ask_all.hpp"
+#include "node/node_internals.hpp"
+
+namespace troupe::groups {
+namespace {
+
+constexpr const char* health_part = "#health";
+constexpr std::chrono::seconds health_timeout{2};
+/// Above the number of nodes, each of which runs one survey at a time.
+constexpr std::size_t health_reports_max = 32;
+
+struct own_state {
+  node_status status;
+  std::vector<std::string> not_ready;
+  bool has_directory_leader = false;
+};
+
+health::node_report own_report(const node::internals& inside, const own_state& own) {
+  health::node_set connected;
+  for (const auto& other : inside.others->others()) {
+    if (other.is_connected) connected.insert(other.node);
+  }
+  auto report =
+      health::report_of(own.status, own.not_ready, connected, inside.facts->nodes->rejections());
+  report.version = codec::release_version();
+  report.commit = codec::release_commit();
+  report.has_directory_leader = own.has_directory_leader;
+  report.machine.time_ms = system_now_ms();
+  report.machine.is_disk_full = inside.room->is_short();
+  return report;
+}
+
+}  // namespace
+
+struct health_surveyor::answers {
+  std::uint64_t asked_ms = 0;
+  std::uint64_t answered_ms = 0;
+  node_replies replies{};
+  placement::cluster_reports placement{};
+  bool is_directory_stale = false;
+};
+
+std::shared_ptr<health_surveyor> health_surveyor::open(node& running) {
+  auto made = std::make_shared<health_surveyor>(running);
+  running.inside().others->serve(
+      health_part, [made](const raft::bytes&, completion done) { made->report(std::move(done)); });
+  return made;
+}
+
+void health_surveyor::start(describer describe) {
+  const std::lock_guard lock(guard_);
+  describe_ = std::move(describe);
+}
+
+void health_surveyor::leave() {
+  const std::lock_guard lock(guard_);
+  is_leaving_ = true;
+}
+
+void health_surveyor::stop() {
+  std::vector<listener> dropped;
+  const std::lock_guard lock(guard_);
+  describe_ = nullptr;
+  dropped.swap(waiting_);
+}
+
+void health_surveyor::do_aside(std::function<void()> work) {
+  const std::lock_guard lock(guard_);
+  if (!describe_) return;
+  actors::do_aside(node_->inside().system(),
+                   [work = std::move(work)] { actors::contained("judging the health", work); });
+}
+
+void health_surveyor::report(completion done) {
+  std::unique_lock lock(guard_);
+  const bool is_serving = describe_ && !is_leaving_;
+  if (!is_serving || reports_in_progress_ == health_reports_max) {
+    const auto* why = is_serving ? "it is overloaded" : "it is starting or stopping";
+    lock.unlock();
+    return done(raft::unexpected(error{error_code::overloaded, why, {}}));
+  }
+  ++reports_in_progress_;
+  auto describe = describe_;
+  lock.unlock();
+
+  const auto self = shared_from_this();
+  const auto send = [self, done = std::move(done)](const health::node_report& made) {
+    {
+      const std::lock_guard counting(self->guard_);
+      --self->reports_in_progress_;
+    }
+    done(response{raft::bytes(health::encode_report(made)), {}, {}});
+  };
+  const actors::gather<own_state> own([self, describe, send](own_state state) {
+    self->do_aside([self, describe, send, state = std::move(state)] {
+      describe(actors::gather<health::node_report>(send, own_report(self->node_->inside(), state)));
+    });
+  });
+  node_->readiness(own.callback([](own_state& to, auto why) { to.not_ready = std::move(why); }));
+  node_->status(own.callback([](own_state& to, auto status) { to.status = std::move(status); }));
+  node_->status_of(std::string(codec::directory_group_name),
+                   own.callback([](own_state& to, const node_status& status) {
+                     for (const auto& replica : status.groups) {
+                       to.has_directory_leader =
+                           !replica.core.soft.leader.is_none() || health::is_electing(replica);
+                     }
+                   }));
+}
+
+void health_surveyor::survey(bool needs_current, listener done) {
+  {
+    const std::lock_guard lock(guard_);
+    if (!describe_) return;
+    waiting_.push_back(std::move(done));
+    needs_current_ = needs_current_ || needs_current;
+    if (std::exchange(is_surveying_, true)) return;
+  }
+  begin_survey();
+}
+
+void health_surveyor::begin_survey() {
+  std::unique_lock lock(guard_);
+  is_surveying_ = !waiting_.empty();
+  if (!is_surveying_) return;
+  const auto listeners = std::exchange(waiting_, {});
+  const bool needs_current = std::exchange(needs_current_, false);
+  lock.unlock();
+
+  const actors::gather<answers> all(
+      [self = shared_from_this(), listeners](answers got) {
+        self->do_aside([self, listeners, got = std::move(got)] {
+          actors::contained("judging the health", [&] { self->finish_survey(got, listeners); });
+          self->begin_survey();
+        });
+      },
+      {.asked_ms = system_now_ms()});
+  const auto& inside = node_->inside();
+  ask_all(*inside.others, inside.facts->self, asked_nodes::connected, health_part, {},
+          health_timeout, all.callback([](answers& to, node_replies replies) {
+            to.replies = std::move(replies);
+            to.answered_ms = system_now_ms();
+          }));
+  // Older releases answer this too, so a restart can be judged during an upgrade.
+  collect_reports(inside, *inside.others,
+                  [all, needs_current, view = inside.cluster](placement::cluster_reports reports) {
+                    const bool has_leader = reports.groups.contains(placement::directory_group);
+                    all.update([&](answers& got) { got.placement = std::move(reports); });
+                    if (!needs_current || !has_leader) return;
+                    view->catch_up(all.callback([](answers& to, const error& why) {
+                      to.is_directory_stale = why.code != error_code::ok;
+                    }));
+                  });
+}
+
+void health_surveyor::finish_survey(const answers& all, const std::vector<listener>& listeners) {
+  const auto& inside = node_->inside();
+  health::survey seen;
+  for (const auto& other : inside.others->others()) {
+    if (all.replies.contains(other.node)) continue;
+    seen.missing[other.node] = {"node " + to_string(inside.facts->self) + " cannot reach it"};
+  }
+  for (const auto& [id, reply] : all.replies) {
+    if (!reply) {
+      const auto& why = reply.error();
+      const bool is_older = why.code == error_code::unknown_group;
+      seen.missing[id] = {is_older ? "it runs an older release" : why.message, is_older};
+    } else if (auto report = health::decode_report(reply->data.view())) {
+      report->machine.asked_ms = all.asked_ms;
+      report->machine.answered_ms = all.answered_ms;
+      seen.nodes.push_back(*std::move(report));
+    } else {
+      seen.missing[id] = {"its report is malformed: " + report.error().what};
+    }
+  }
+  seen.placement = health::summary_of(inside.facts->self, *inside.cluster->snapshot(),
+                                      all.placement, inside.cluster->now_ms());
+  if (seen.placement && all.is_directory_stale) seen.placement->is_current = false;
+  const auto verdict = health::diagnose(seen);
+  for (const auto& done : listeners) done(seen, verdict);
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,66 @@
+// health_surveyor: reports this node's health to other nodes, and collects theirs. Independent of
+// the rules, which are in cluster/health/, and of how a verdict is shown.
+//
+// Thread-safe and non-blocking; it wakes no idle group. Reports and verdicts are made on threads of
+// their own. Bounds: with 32 reports in progress, a request fails with `overloaded`. One survey
+// runs at a time, and all callers that arrive meanwhile share the next one.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "actors/gather.hpp"
+#include "cluster/health/verdict.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::groups {
+
+class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
+ public:
+  /// Adds what the layers above know. It may block. The report is sent once no copy is left.
+  using describer = std::function<void(const actors::gather<health::node_report>&)>;
+  using listener = std::function<void(const health::survey&, const health::verdict&)>;
+
+  /// Call it right after opening the node: a node that does not know the request for a report is
+  /// taken for an older release. Until start(), that request fails.
+  static std::shared_ptr<health_surveyor> open(node& running);
+  explicit health_surveyor(node& running) : node_(&running) {}
+
+  /// Call it once the program has added its groups.
+  void start(describer describe);
+  /// Call it when the shutdown begins. The node reports no more, so no quorum counts on it.
+  void leave();
+  /// Call it before the node stops. Listeners that still wait are not called.
+  void stop();
+
+  /// Nodes that are not connected are not asked, and the others have two seconds. With
+  /// `needs_current`, the directory is read linearizably if it has a leader.
+  void survey(bool needs_current, listener done);
+
+ private:
+  struct answers;
+
+  void report(completion done);
+  void begin_survey();
+  void finish_survey(const answers& all, const std::vector<listener>& listeners);
+  /// Does nothing after stop().
+  void do_aside(std::function<void()> work);
+
+  node* const node_;
+  std::mutex guard_;
+  describer describe_;  ///< empty unless started
+  bool is_leaving_ = false;
+  std::size_t reports_in_progress_ = 0;
+  bool is_surveying_ = false;
+  std::vector<listener> waiting_;
+  bool needs_current_ = false;
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,135 @@
+#include "server/health_report.hpp"
+
+#include <utility>
+
+#include "actors/tls/context.hpp"
+#include "codec/group_name.hpp"
+#include "durable/host/hosted_app.hpp"
+#include "http/metrics/process_figures.hpp"
+#include "persistence/free_space.hpp"
+
+namespace troupe::apps {
+namespace {
+
+using report_in_progress = actors::gather<health::node_report>;
+
+/// These queries only add detail, so a busy shard must not delay the report for long.
+constexpr query_options detail_query{std::chrono::milliseconds{500}, consistency::local};
+
+health::shard_report health_of_shard(const durable::shard_report& shard) {
+  const auto& status = shard.status;
+  health::shard_report out{
+      .is_leading = shard.is_leading,
+      .position = status.position,
+      .is_stopped = shard.is_stopped,
+      .is_restore_unfinished = status.restore.is_unfinished,
+      .cluster_time_ms = shard.clock.time_ms,
+      .time_ms = status.now_ms,
+      .oldest_message_ms = status.oldest_message_ms,
+      .next_tick_ms = status.next_tick_ms == durable::never_ms ? 0 : status.next_tick_ms,
+      .oldest_outgoing_ms = status.oldest_outgoing_ms,
+      .dead_letters = status.dead_letters.count,
+      .dead_letters_dropped = status.dead_letters_dropped,
+      .undeclared_results = status.backlogs.undeclared_results,
+      .last_gap_ms = status.last_gap_ms,
+      .last_gap_from = status.last_gap_from};
+  for (const auto reason : durable::pause_reasons) {
+    const auto& paused = status.backlogs.paused(reason);
+    if (paused.count != 0)
+      out.pauses[std::string(name_of(reason))] = {paused.count, paused.since_ms};
+  }
+  return out;
+}
+
+/// Asks a shard that this node leads for its oldest effect and its longest pauses.
+void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
+                       const durable::shard_report& shard, const std::string& group,
+                       const report_in_progress& report) {
+  const auto edit = [report, name = app->definition().name, group](const auto& change) {
+    report.update([&](health::node_report& all) { change(all.apps[name].shards[group]); });
+  };
+  const auto add_effect = [app, edit](const result& r) {
+    if (!r) return;
+    const auto page = durable::decode_reply<durable::work_reply>(r->data.view());
+    if (!page || page->items.empty()) return;
+    edit([&](health::shard_report& out) { out.oldest_effect_ms = page->items.front().time_ms; });
+    app->progress_of_effects({page->items.front().id}, [edit](const auto& by_id) {
+      if (by_id.empty()) return;
+      edit([&](health::shard_report& out) {
+        out.oldest_effect_attempts = by_id.begin()->second.attempts;
+        out.oldest_effect_error = by_id.begin()->second.last_error;
+      });
+    });
+  };
+  const auto add_pauses = [edit](const result& r) {
+    if (!r) return;
+    const auto page = durable::decode_reply<durable::paused_reply>(r->data.view());
+    if (!page) return;
+    edit([&](health::shard_report& out) {
+      for (const auto& paused : page->actors) {
+        out.pauses[std::string(name_of(paused.pause))].actor =
+            paused.actor.type + '/' + paused.actor.key;
+      }
+    });
+  };
+  if (shard.status.effects.count != 0) {
+    app->query(shard.shard, durable::effects_query{0, 1}, detail_query, add_effect);
+  }
+  if (!health_of_shard(shard).pauses.empty()) {
+    app->query(shard.shard, durable::paused_query{1}, detail_query, add_pauses);
+  }
+}
+
+void describe_app(const std::shared_ptr<durable::hosted_app>& app,
+                  const report_in_progress& report) {
+  const auto& name = app->definition().name;
+  const auto group_of = [&](const durable::shard_report& shard) {
+    return codec::shard_group_name(name, shard.shard, app->shard_count());
+  };
+  const auto here = app->report();
+  const auto total = durable::total_of(here.shards);
+  health::app_report out{here.problem.empty() ? total.problem : here.problem,
+                         total.has_schema_conflict};
+  for (const auto& one : here.overdue_effects) {
+    out.overdue.push_back({one.name, one.node, one.count, one.longest_ms});
+  }
+  for (const auto& shard : here.shards) {
+    out.shards[group_of(shard)] = health_of_shard(shard);
+    if (shard.clock.state == durable::clock_state::disagreeing) out.do_clocks_disagree = true;
+  }
+  report.update([&](health::node_report& all) { all.apps[name] = std::move(out); });
+  for (const auto& shard : here.shards) {
+    if (shard.is_leading) add_shard_details(app, shard, group_of(shard), report);
+  }
+}
+
+void describe_machine(const http::server_options& options, const http::server& web,
+                      health::machine_report& machine) {
+  const auto process = http::read_process_figures();
+  machine.open_files = process.open_files;
+  machine.open_files_max = process.open_files_max;
+  machine.connections = web.connections();
+  machine.connections_max = web.connections_max();
+  if (options.tls) machine.certificate_expiry_ms = options.tls->expires_at_s() * 1'000;
+  const auto disk = persistence::free_space_at(options.data_directory);
+  if (disk.all_bytes == persistence::free_space{}.all_bytes) return;
+  machine.disk_bytes = disk.all_bytes;
+  machine.disk_free_bytes = disk.free_bytes;
+}
+
+}  // namespace
+
+void describe_server(const server_assembly& server, const http::server& web,
+                     const report_in_progress& report) {
+  report.update([&](health::node_report& all) {
+    all.settings = server.http_options.shared.values;
+    all.fingerprints = server.http_options.shared.fingerprints;
+    for (const auto& extension : server.http.extensions) {
+      if (extension.check_readiness) extension.check_readiness(all.not_ready);
+    }
+    describe_machine(server.http_options, web, all.machine);
+  });
+  for (const auto& app : durable::apps_of(*server.running)) describe_app(app, report);
+}
+
+}  // namespace troupe::apps

@@ -1,0 +1,51 @@
+#include "cluster/health/sources.hpp"
+
+#include "cluster/health/report_format.hpp"
+#include "tests/cluster/health/surveys.hpp"
+
+namespace troupe::health::testing {
+
+TEST_CASE("a leader's report takes from the links which followers respond") {
+  group_status group;
+  group.name = "a";
+  group.core.self = group.core.soft.leader = one;
+  group.core.soft.role = raft::role::leader;
+  group.core.peers = raft::make_configuration({one, two, three});
+  for (const auto id : {two, three}) group.core.progress.emplace_back().id = id;
+  group.core.progress.back().recently_active = true;
+  node_status status;
+  status.id = one;
+  status.groups = {group};
+  const auto progress = report_of(status, {}, {two}, {}).replicas.at("a").progress;
+  CHECK((progress.at(one).responds && progress.at(two).responds && !progress.at(three).responds));
+}
+
+TEST_CASE("a node that has never run blocks a version that is not active yet") {
+  placement::directory state;
+  state.nodes[one].description = {.storage_id = 7, .zone = "", .supported = {{"shop", {1, 2}}}};
+  state.nodes[two] = {};
+  state.apps["shop"] = {"shop", 1, 1};
+  CHECK(summary_of(one, state, {}, 0)->apps.at("shop").blocked_by == std::vector{two});
+  state.apps["shop"].active_version = 2;
+  CHECK(summary_of(one, state, {}, 0)->apps.at("shop").blocked_by.empty());
+}
+
+TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
+  using namespace std::string_literals;
+  CHECK(encode_report({two, "1", "c"}) ==
+        "\xdc\0\x10\x02\xa1\x31\xa1\x63\x80\x80\x90\x80\x80\xc2\x90\x90\0\x80\x80\x80"
+        "\x9b\0\0\0\xc2\0\0\0\0\0\0\0"s);
+  auto report = placed().nodes[0];
+  report.not_ready = {"a: \xff"};
+  report.replicas["a"].problems = {{"stuck", "why"}};
+  report.rejections = {{two, "h:2", true, "clone", "why"}};
+  report.apps["shop"].overdue = {{"pay", two, 1, 2}};
+  report.apps["shop"].shards["shop:0"].pauses["operator"] = {1, 2, "t/k"};
+  const auto bytes = encode_report(report);
+  CHECK(encode_report(decode_report(bytes).value()) == bytes);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    REQUIRE_FALSE(decode_report(bytes.substr(0, size)));
+  }
+}
+
+}  // namespace troupe::health::testing

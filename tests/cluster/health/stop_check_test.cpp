@@ -1,0 +1,131 @@
+#include "tests/cluster/health/surveys.hpp"
+
+namespace troupe::health::testing {
+namespace {
+
+/// "GROUP REASON" of each obstacle.
+std::string obstacles(const survey& seen, node_id id, const std::set<std::string>& ignored = {}) {
+  const auto verdict = check_stop(seen, id, ignored).value();
+  std::string text;
+  for (const auto& each : verdict.obstacles) {
+    text.append(text.empty() ? "" : ", ").append(each.group).append(" ").append(each.reason);
+  }
+  return text;
+}
+
+}  // namespace
+
+TEST_CASE("any node of a healthy cluster can stop, and no other") {
+  CHECK(obstacles(placed(), one).empty());
+  CHECK(obstacles(placed(), {}).empty());
+  CHECK_FALSE(check_stop(placed(), four));
+}
+
+TEST_CASE("a replica counts only if it is running and can write") {
+  auto seen = placed();
+  auto& third = seen.nodes[2];
+  SECTION("it lags") {
+    seen.nodes[0].replicas["shop:0"].progress[three].match = raft::log_index{10};
+  }
+  SECTION("its program does not add the app") {
+    unregister(third, "shop:0");
+  }
+  SECTION("it restarts") {
+    third.replicas["shop:0"].is_available = false;
+  }
+  SECTION("it is not ready") {
+    third.not_ready = {"shop:0: catching up"};
+  }
+  SECTION("its processor is stuck") {
+    third.replicas["shop:0"].problems = {{"stuck", "why"}};
+  }
+  CHECK(obstacles(seen, two) == "shop:0 no_quorum");
+  CHECK(obstacles(seen, {}) == "shop:0 no_quorum");
+  CHECK(obstacles(seen, three).empty());
+  CHECK(obstacles(seen, two, {"shop"}).empty());
+}
+
+TEST_CASE("a node that is down or has a full disk counts in no group") {
+  auto seen = healthy();
+  if (GENERATE(true, false)) {
+    kill(seen, three);
+  } else {
+    seen.nodes[2].machine.is_disk_full = true;
+  }
+  CHECK(obstacles(seen, one) == "a no_quorum, b no_quorum");
+  CHECK(obstacles(seen, three).empty());
+}
+
+TEST_CASE("a node cannot stop if the others reach each other only through it") {
+  auto seen = healthy();
+  cut(seen, two, three);
+  CHECK(obstacles(seen, one) == "a no_quorum, b no_quorum");
+  CHECK(obstacles(seen, two).empty());
+}
+
+TEST_CASE("a fix can be deployed to replicas that all have a fault") {
+  auto seen = healthy();
+  for (const int node : {1, 2}) seen.nodes[node].replicas["a"].problems = {{"suspended", "why"}};
+  CHECK(obstacles(seen, two).empty());
+  CHECK(obstacles(seen, one) == "a no_quorum");
+}
+
+TEST_CASE("a node that has not reported counts only if it is too old to, and has the app") {
+  auto seen = placed();
+  lose_report(seen, three);
+  CHECK(obstacles(seen, two) == "a unknown, b unknown, shop:0 unknown");
+  lose_report(seen, three, true);
+  CHECK(obstacles(seen, two).empty());
+  seen.placement->apps["shop"].hosts = {one, two};
+  CHECK(obstacles(seen, two) == "shop:0 no_quorum");
+}
+
+TEST_CASE("a group that an older node leads is judged by what it told the planner") {
+  auto seen = placed();
+  lose_report(seen, one, true);
+  seen.placement->source = two;
+  CHECK(obstacles(seen, two, {"a", "b"}) == "shop:0 unknown");
+  auto& shard = seen.placement->groups["shop:0"];
+  shard.leader = one;
+  shard.peers.voters = shard.caught_up = shard.voters;
+  CHECK(obstacles(seen, two, {"a", "b"}).empty());
+}
+
+TEST_CASE("a group without a leader is an obstacle, unless no program runs it") {
+  auto seen = placed();
+  seen.placement->groups["a"] = {{}, {one, two, three}, {one, two, three}};
+  for (auto& node : seen.nodes) lose_leader(node, "a");
+  CHECK(obstacles(seen, two) == "a no_leader");
+  for (auto& node : seen.nodes) unregister(node, "a");
+  CHECK(obstacles(seen, {}).empty());
+  kill(seen, three);
+  CHECK(obstacles(seen, three).empty());
+}
+
+TEST_CASE("a node that knows no voters yet approves no stop") {
+  auto seen = healthy();
+  seen.nodes.resize(1);
+  for (auto& [name, replica] : seen.nodes[0].replicas) replica = {};
+  CHECK(obstacles(seen, two) == "a no_leader, b no_leader");
+}
+
+TEST_CASE("a learner cannot stop if it is about to become a voter that the quorum needs") {
+  auto seen = placed();
+  auto& led = seen.nodes[0].replicas["shop:0"];
+  led.peers.learners = {four};
+  led.progress[four] = {true, led.last};
+  seen.placement->nodes[four] = {};
+  seen.placement->apps["shop"].hosts.push_back(four);
+  seen.placement->groups["shop:0"].voters = {one, two, four};
+  CHECK(obstacles(seen, four).empty());
+  seen.placement->nodes[two].is_down = true;
+  CHECK(obstacles(seen, four) == "shop:0 no_quorum");
+}
+
+TEST_CASE("no node can stop while the directory may be out of date") {
+  auto seen = placed();
+  seen.placement->is_current = false;
+  CHECK(obstacles(seen, two) == "cluster:directory no_leader");
+}
+
+}  // namespace troupe::health::testing

@@ -1,0 +1,402 @@
+#include <functional>
+
+#include "groups/group_problem.hpp"
+#include "raft/rescue.hpp"
+#include "tests/cluster/health/surveys.hpp"
+
+namespace troupe::health::testing {
+
+using Catch::Contains;
+
+TEST_CASE("a healthy cluster has no finding, even if an older node omits its machine") {
+  auto seen = GENERATE(healthy(), placed());
+  seen.nodes[1].machine = {};
+  CHECK(lines_of(seen).empty());
+  CHECK(diagnose(seen).status() == "healthy");
+}
+
+TEST_CASE("a finding names the node whose machine is out of bounds") {
+  const auto with = [](std::uint64_t machine_report::*field, std::uint64_t value) {
+    auto seen = healthy();
+    seen.nodes[1].machine.*field = value;
+    return only_finding(seen);
+  };
+  using m = machine_report;
+  CHECK_THAT(with(&m::time_ms, now_ms - 5'000), Contains("1 is 5 s ahead of node 2"));
+  CHECK_THAT(with(&m::disk_free_bytes, 7 << 20), Contains("node 2 has 7 MiB left"));
+  CHECK_THAT(with(&m::sync_total_ms, 80'000), Contains("80 ms"));
+  CHECK_THAT(with(&m::open_files, 9'000), Contains("9000 of 10000"));
+  CHECK_THAT(with(&m::connections, 90), Contains("--http-connections-max"));
+  CHECK_THAT(with(&m::certificate_expiry_ms, now_ms + 3 * day_ms), Contains("2 expires in 3 days"));
+  CHECK_THAT(with(&m::certificate_expiry_ms, now_ms - 1), Contains("has expired"));
+}
+
+TEST_CASE("neither the collector's clock nor a slow response is taken for clock skew") {
+  auto seen = healthy();
+  for (auto& node : seen.nodes) node.machine.time_ms += 3'600'000;
+  seen.nodes[1].machine.time_ms += 5'000;
+  seen.nodes[1].machine.answered_ms += 6'000;
+  CHECK(lines_of(seen).empty());
+}
+
+TEST_CASE("unfinished changes are found") {
+  auto seen = healthy();
+  auto& led = seen.nodes[0].replicas["b"];
+  SECTION("a member that lags") {
+    led.progress[two].match = raft::log_index{10};
+    CHECK_THAT(only_finding(seen), Contains("node 2 at h:2 lags in b;"));
+  }
+  SECTION("a learner, which is normal only with placement") {
+    led.peers = raft::make_configuration({one, three}, {two});
+    CHECK_THAT(only_finding(seen), Contains("voter in b;") && Contains("add 2 h:2 --promote"));
+    seen.placement = {.source = one, .is_enabled = true};
+    CHECK(lines_of(seen).empty());
+  }
+  SECTION("a member of some groups") {
+    led.progress.erase(two);
+    CHECK_THAT(only_finding(seen), Contains("not a member of b;") && Contains("member remove 2"));
+  }
+  SECTION("an upgrade") {
+    seen.nodes[1].version = "1.1";
+    CHECK_THAT(only_finding(seen), Contains("1.0 on nodes 1, 3, 1.1 on node 2"));
+    CHECK_FALSE(diagnose(seen).findings[0].kind.is_notice);
+  }
+  SECTION("another build of the same version is only a notice") {
+    seen.nodes[1].commit = "abc";
+    CHECK_THAT(only_finding(seen), Contains("1.0 (abc) on node 2"));
+    CHECK(diagnose(seen).findings[0].kind.is_notice);
+  }
+  SECTION("a node that is too old to report") {
+    lose_report(seen, two, true);
+    CHECK_THAT(lines_of(seen), Contains("an older release on node 2"));
+  }
+}
+
+TEST_CASE("missing information is unknown, and neither healthy nor faulty") {
+  auto seen = placed();
+  SECTION("a node that others reach is up, and its shards have a leader") {
+    lose_report(seen, one);
+    seen.placement->source = two;
+    seen.placement->is_current = false;
+    seen.nodes[0].links[one] = false;
+    lose_leader(seen.nodes[0], "shop:0");
+    seen.nodes[1].has_directory_leader = true;
+    CHECK_THAT(lines_of(seen), Contains("not_examined: node 1") && !Contains("no quorum"));
+    CHECK(diagnose(seen).status() == "unknown");
+    CHECK(diagnose(seen).nodes[one].state == node_state::up);
+  }
+  SECTION("a minority cannot tell whether the others are down") {
+    kill(seen, two);
+    kill(seen, three);
+    for (const auto* group : {"a", "b", "shop:0"}) lose_leader(seen.nodes[0], group);
+    seen.nodes[0].not_ready = {"a: no leader", "b: no leader"};
+    CHECK(diagnose(seen).status() == "critical");
+    CHECK(diagnose(seen).nodes[two].state == node_state::unknown);
+    CHECK_THAT(lines_of(seen), Contains("start nodes 2, 3") && !Contains("shop:0"));
+  }
+  SECTION("a leader can") {
+    kill(seen, three);
+    CHECK(diagnose(seen).nodes[three].state == node_state::down);
+    CHECK_THAT(only_finding(seen), Contains("node_down: node 3"));
+  }
+  SECTION("an election is no fault until it takes too long") {
+    lose_leader(seen.nodes[1], "a");
+    seen.nodes[1].not_ready = {"a: no leader"};
+    CHECK_THAT(only_finding(seen), Contains("not_ready: node 2"));
+    seen.nodes[1].replicas["a"].is_electing = true;
+    CHECK_THAT(only_finding(seen), Contains("election: node 2"));
+  }
+  SECTION("a broken link between followers") {
+    cut(seen, two, three);
+    CHECK_THAT(only_finding(seen), Contains("nodes 2, 3 cannot reach each other"));
+  }
+}
+
+TEST_CASE("removing a node is suggested only while the others have a complete copy") {
+  auto seen = placed();
+  kill(seen, three);
+  const auto options = diagnose(seen).findings.at(0).remedy.options;
+  REQUIRE(options.size() == 2);
+  CHECK(options[0].at(0).what == action::start_node);
+  CHECK(command_of(options[1].at(0)) == "troupectl member remove 3");
+  SECTION("the reports may be from two clusters") {
+    seen.nodes[1].addresses[two] = "elsewhere:1";
+  }
+  SECTION("a group has no leader") {
+    seen.nodes[1].replicas["leaderless"] = {};
+  }
+  SECTION("no node that reported holds a shard") {
+    for (auto& node : seen.nodes) node.replicas.erase("shop:0");
+    seen.placement->groups["shop:0"].leader = four;
+  }
+  SECTION("the other follower cannot write") {
+    seen.nodes[1].machine.is_disk_full = true;
+  }
+  SECTION("a node has lost its data") {
+    seen.nodes[0].rejections.push_back({three, "h:3", false, "lost_data", "other data"});
+    CHECK_THAT(only_finding(seen), Contains("troupectl member replace 3 h:3"));
+    seen.nodes[1].replicas["leaderless"] = {};
+  }
+  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+}
+
+TEST_CASE("a member that was added with another's address is to be removed, not started") {
+  auto seen = healthy();
+  kill(seen, three);
+  seen.nodes[0].addresses[three] = "h:2";
+  CHECK_THAT(only_finding(seen), Contains("the address of node 2: troupectl member remove 3"));
+}
+
+TEST_CASE("of two nodes that reject each other, the one outside the cluster is blamed") {
+  auto seen = healthy();
+  cut(seen, one, two);
+  const bool is_by_peer = GENERATE(false, true);
+  seen.nodes[0].rejections.push_back({two, "h:2", is_by_peer, "other_cluster", ""});
+  seen.nodes[1].rejections.push_back({one, "h:1", !is_by_peer, "other_cluster", ""});
+  CHECK_THAT(only_finding(seen), Contains("rejected: node 2 at h:2") && !Contains("node 1"));
+}
+
+TEST_CASE("the nodes that a rescue gave up are blamed, although they have leaders") {
+  auto seen = healthy();
+  cut(seen, one, three);
+  cut(seen, two, three);
+  for (auto& [name, replica] : seen.nodes[2].replicas) {
+    replica.leader = three;
+    replica.term = raft::term{raft::rescue_term_leap + 2};
+    replica.peers = raft::make_configuration({three});
+    replica.progress = {{three, {true, replica.last}}};
+  }
+  const auto reject = [&seen](const char* reason) {
+    for (const int stale : {0, 1})
+      seen.nodes[stale].rejections = {{three, "h:3", true, reason, ""}};
+  };
+  SECTION("by their terms") {
+    reject("not_member");
+    CHECK_THAT(lines_of(seen), Contains("node 1 at h:1 was given up by a rescue, and may accept"));
+    CHECK(diagnose(seen).findings.size() == 2);
+  }
+  SECTION("by their own proof") {
+    reject("given_up");
+    lose_report(seen, three);
+    CHECK_THAT(lines_of(seen), Contains("node 2 at h:2 was given up by a rescue, and has stopped"));
+    CHECK(diagnose(seen).findings.size() == 2);
+    CHECK_FALSE(check_stop(seen, one)->obstacles.empty());
+  }
+  SECTION("and no side is blamed if only the stale one has reported") {
+    reject("not_member");
+    lose_report(seen, three);
+    CHECK_THAT(only_finding(seen), Contains("keep every data directory"));
+  }
+  CHECK_THAT(lines_of(seen), !Contains("member remove 3") && !Contains("member replace 3"));
+}
+
+TEST_CASE("an older node's advice to discard data is not repeated") {
+  auto seen = healthy();
+  seen.nodes[0].conflicts = {"node 1 has the data of another cluster: start it with an empty one"};
+  CHECK_THAT(only_finding(seen), Contains("another cluster") && !Contains("empty"));
+}
+
+TEST_CASE("a command quotes what a shell would interpret") {
+  CHECK(command_of({action::add_member, two, {}, "[::1]:7; it's"}) ==
+        R"(troupectl member add 2 '[::1]:7; it'\''s' --promote)");
+}
+
+TEST_CASE("a setting is compared between the nodes that report it") {
+  auto seen = healthy();
+  seen.nodes[0].settings = {{"auth", "false"}, {"heartbeat-ms", "100"}};
+  CHECK(lines_of(seen).empty());
+  SECTION("authentication is turned on, never off") {
+    seen.nodes[1].settings = {{"auth", "true"}};
+    CHECK_THAT(only_finding(seen), Contains("restart node 1 with --auth "));
+  }
+  SECTION("a node that denies access has authentication") {
+    seen.denied["h:8103"] = "no token";
+    CHECK_THAT(lines_of(seen), Contains("false on node 1 but true on h:8103"));
+  }
+  SECTION("only empty nodes change their cluster name") {
+    seen.nodes[0].settings = {{"cluster", "prod"}};
+    seen.nodes[1].settings = {{"cluster", "other"}};
+    CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("--data-dir"));
+    seen.nodes[1].replicas.clear();
+    CHECK_THAT(only_finding(seen), Contains("node 2 with a new --data-dir and --cluster=prod"));
+  }
+  SECTION("another token key changes all fingerprints") {
+    seen.nodes[0].fingerprints = {{"auth-token-key", "a"}, {"auth-identity-value", "b"}};
+    seen.nodes[1].fingerprints = {{"auth-token-key", "c"}, {"auth-identity-value", "d"}};
+    CHECK_THAT(only_finding(seen), Contains("--auth-token-key"));
+  }
+  SECTION("a level-max that the cluster has passed is only a notice") {
+    for (auto& node : seen.nodes) {
+      node.level = 2;
+      node.settings["level-max"] = node.id == one ? "1" : "2";
+    }
+    CHECK_THAT(only_finding(seen), Contains("level_max: --level-max on node 1 is below"));
+    seen.nodes[0].level = 1;
+    CHECK_THAT(only_finding(seen), Contains("setting: ") && Contains("troupectl finish-upgrade"));
+  }
+}
+
+TEST_CASE("each kind of problem is reported once per group, with its remedy") {
+  const std::map<std::string_view, std::string> remedies{
+      {"not_founded", "start every node"},
+      {"conflict", "keep every data directory"},
+      {"diverged", "troupectl group keep c"},
+      {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
+      {"replies_differ", "deterministic"},
+      {"suspended", "troupectl group skip c --index 7 --term 2"},
+      {"stuck", "restart nodes 1, 2"},
+      {"unsupported_version", "active version on nodes 1, 2"},
+      {"unregistered", "troupectl group remove c"}};
+  for (const auto name : problem_names) {
+    const std::string kind(name);
+    auto seen = healthy();
+    for (auto& node : seen.nodes) {
+      (kind == "unregistered" ? node.unregistered : node.replicas)["c"].problems = {
+          {kind, "why", raft::log_index{7}, raft::term{2}}};
+      if (find_kind(kind)->level == severity::critical) node.not_ready = {"c: why"};
+    }
+    CHECK_THAT(only_finding(seen),
+               Contains(kind + ": group c on nodes 1, 2") && Contains(remedies.at(name)));
+  }
+}
+
+TEST_CASE("skipping an entry that some replica has applied is not offered") {
+  auto seen = healthy();
+  seen.nodes[0].replicas["a"].applied = raft::log_index{7};
+  seen.nodes[1].replicas["a"].problems = {{"suspended", "why. Skip it", raft::log_index{7}}};
+  CHECK_THAT(only_finding(seen),
+             Contains("node 1 has applied") && !Contains("group skip") && !Contains("Skip it"));
+}
+
+TEST_CASE("removing a group or an app that some node still runs is not offered") {
+  const auto group = GENERATE(as<std::string>{}, "a", "shop:0");
+  auto seen = placed();
+  unregister(seen.nodes[1], group);
+  CHECK_THAT(only_finding(seen), Contains("still on nodes 1, 3") && !Contains("remove"));
+  if (group != "a") return;
+  seen.nodes[1].unregistered.clear();
+  CHECK_THAT(only_finding(seen), Contains("node 2 has no processor for a"));
+}
+
+TEST_CASE("each fault of an app is reported once, with its remedy") {
+  const auto with = [](const std::function<void(app_report&, shard_report&)>& change) {
+    auto seen = placed();
+    for (auto& node : seen.nodes) {
+      auto& app = node.apps["shop"];
+      app.shards["shop:0"] = {.cluster_time_ms = 90'000'000, .oldest_message_ms = 89'990'000};
+      change(app, app.shards["shop:0"]);
+      if (app.has_schema_conflict) node.not_ready = {"shop:0: " + app.problem};
+    }
+    return seen;
+  };
+  const auto with_value = [&with](std::uint64_t shard_report::*field, std::uint64_t value) {
+    return only_finding(with([&](auto&, auto& shard) { shard.*field = value; }));
+  };
+  const auto with_pause = [&with](const char* reason, const pause_report& pause) {
+    return lines_of(with([&](auto&, auto& shard) { shard.pauses[reason] = pause; }));
+  };
+  using s = shard_report;
+  CHECK_THAT(with_value(&s::time_ms, 90'060'000), Contains("60 s") && Contains("app reset-time"));
+  CHECK_THAT(with_value(&s::dead_letters, 3), Contains("(3); troupectl app dead-letters shop"));
+  CHECK_THAT(with_value(&s::oldest_message_ms, 89'900'000), Contains("late (the oldest by 100 s)"));
+  CHECK_THAT(with_value(&s::next_tick_ms, 89'900'000), Contains("timers are late"));
+  CHECK_THAT(with_value(&s::oldest_outgoing_ms, 89'000'000), Contains("other shards are late"));
+  CHECK_THAT(with_value(&s::oldest_effect_ms, 1'000'000), Contains("troupectl app effects shop"));
+  CHECK_THAT(with_value(&s::oldest_effect_attempts, 4), Contains("effect_failing"));
+  CHECK_THAT(with_value(&s::undeclared_results, 4), Contains("active version's schema (4)"));
+  CHECK_THAT(with_value(&s::last_gap_ms, 89'000'000), Contains("(to shop:0 from shard 0)"));
+  CHECK_THAT(with_pause("operator", {1, 90'000'000}), Contains("actor resume shop"));
+  CHECK_THAT(with_pause("own_sends", {2, 89'939'000, "t/k"}), Contains("(2 in all; t/k for 61 s)"));
+  CHECK_THAT(with_pause("shard_full", {1, 5}), Contains("actor purge|delete shop"));
+  CHECK(with_pause("own_sends", {1, 89'940'000}).empty());
+  CHECK(lines_of(with([](auto&, s& old) { old.dead_letters_dropped = old.last_gap_ms = 5; })) ==
+        "");
+  CHECK_THAT(lines_of(with([](auto&, s& x) { x.dead_letters = x.dead_letters_dropped = 5; })),
+             Contains("lost for lack of space (5 "));
+  CHECK_THAT(only_finding(with([](auto&, s& x) { x = {.is_stopped = true, .time_ms = 5}; })),
+             Contains("troupectl app start shop"));
+  CHECK_THAT(only_finding(with([](auto&, s& x) { x.is_stopped = x.is_restore_unfinished = true; })),
+             Contains("restore --replace") && !Contains("app start"));
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
+               app = {"x differs", true};
+             })),
+             Contains("schema_conflict: app shop on nodes 1, 2, 3: x"));
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) { app.do_clocks_disagree = true; })),
+             Contains("set-ntp"));
+  CHECK_THAT(only_finding(with([](app_report& app, auto&) {
+               app.overdue = {{"pay", two, 1, 9}};
+             })),
+             Contains("attempts of pay are overdue on node 2"));
+}
+
+TEST_CASE("a shard's leader is believed over a follower that is behind") {
+  auto seen = placed();
+  seen.nodes[1].apps["shop"].shards["shop:0"] = {.is_leading = true};
+  seen.nodes[0].apps["shop"].shards["shop:0"] = {.dead_letters = 1};
+  CHECK(lines_of(seen).empty());
+}
+
+TEST_CASE("each fault of placement is reported with its remedy") {
+  auto seen = placed();
+  auto& placement = *seen.placement;
+  auto& shard = placement.groups["shop:0"];
+  std::string expected;
+  SECTION("no quorum") {
+    placement.is_current = false;
+    expected = "directory: the directory has no quorum";
+  }
+  SECTION("a pause") {
+    placement.is_paused = true;
+    expected = "troupectl placement resume";
+  }
+  SECTION("no leader") {
+    for (auto& node : seen.nodes) lose_leader(node, "shop:0");
+    expected = "without a leader: shop:0";
+  }
+  SECTION("a missing replica, unless it is being repaired") {
+    shard.has_missing_replica = shard.is_moving = true;
+    CHECK(lines_of(seen).empty());
+    shard.is_moving = false;
+    expected = "missing replica: shop:0";
+  }
+  SECTION("a zone with a majority") {
+    shard.has_zone_majority = true;
+    expected = "majority of the voters of shop:0";
+  }
+  SECTION("an old move") {
+    shard.move_age_ms = 1'900'000;
+    expected = "group move shop:0 --cancel";
+  }
+  SECTION("a node without a zone") {
+    placement.nodes[four] = {};
+    expected = "restart node 4 with --zone";
+  }
+  SECTION("two zones") {
+    placement.nodes[three].zone = "a";
+    expected = "zone_layout: there are only two zones";
+  }
+  SECTION("two spellings of a zone") {
+    placement.nodes[four].zone = "A";
+    expected = "zone_layout: the zones A, a differ only in case";
+  }
+  SECTION("a version that a node blocks") {
+    placement.apps["shop"].blocked_by = {two};
+    expected = "app shop: version 2 is not supported by node 2";
+  }
+  SECTION("a replica that the directory does not know") {
+    seen.nodes[1].unaccounted = {"old:1"};
+    expected = "node 2 keeps replicas that the directory does not place there: old:1";
+  }
+  SECTION("a replica without a target") {
+    placement.waits = {{"shop:0", "no_disk_space", "full; add a node"}};
+    expected = "cannot place shop:0: full; add a node";
+  }
+  SECTION("a forgotten drain comes before a new node") {
+    placement.waits = {{"shop:0", "no_spare_node", "none; add a node"}};
+    placement.nodes[four] = {.zone = "a", .is_draining = true};
+    expected = "troupectl node drain 4 --cancel; or add a node";
+  }
+  CHECK_THAT(only_finding(seen), Contains(expected));
+}
+
+}  // namespace troupe::health::testing
