@@ -252,6 +252,11 @@ export const cluster = {
   modules: () => json("GET", "/console/modules", {}, { once: true }),
   node: () => json("GET", "/admin/v1/node"),
   /**
+   * @param {AbortSignal} signal
+   * @returns {Promise<import("./health.js").Verdict>}
+   */
+  health: (signal) => json("GET", "/admin/v1/health", {}, { once: true, signal }),
+  /**
    * @returns {Promise<{memory_bytes: number, disk_free_bytes: number | null, disk_bytes: number |
    * null}>}
    */

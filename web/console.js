@@ -3,15 +3,17 @@ import { linkTo, readAddress } from "./address.js";
 import { apps, namespaces, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { formatExact } from "./exact_json.js";
+import { health } from "./health.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
 import { loadModules, modules } from "./modules.js";
-import { button, h, nodesOf, notice } from "./page.js";
+import { button, h, nodesOf, notice, tag } from "./page.js";
 import { accountsPage } from "./pages/accounts.js";
 import { actorPage } from "./pages/actor.js";
 import { appPage } from "./pages/app.js";
 import { appsPage } from "./pages/apps.js";
 import { configurationPage } from "./pages/configuration.js";
 import { configurationsPage } from "./pages/configurations.js";
+import { findingsTable, healthTag } from "./pages/findings.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
 import { keysPage } from "./pages/keys.js";
@@ -26,7 +28,7 @@ import { session } from "./session.js";
 
 /**
  * @typedef {import("./page.js").Page & {asked: number, shown: string, timer: number, region:
- * HTMLElement}} Open
+ * HTMLElement, loaded?: {data: any}}} Open
  */
 
 const REFRESH_MS = 2000;
@@ -103,22 +105,35 @@ const isListed = (section) =>
     : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
 
 const main = h("main", { id: "main", tabindex: "-1" });
-const live = h(
-  "span",
-  { class: "live", role: "status", "aria-live": "polite" },
-  t("live.connecting"),
-);
+const indicator = h("span", { class: "indicator", role: "status", "aria-live": "polite" });
+const findings = h("section", { class: "findings", "aria-label": t("findings") });
 const navigation = h("nav", { "aria-label": t("pages") });
 const namespaceField = h("select", { id: "namespace", onchange: chooseNamespace });
 const user = h("span", { class: "bar tight" });
 /** @type {Open | null} */
 let current = null;
 
-/** @param {string} failure */
-function showLive(failure) {
-  live.classList.toggle("lost", failure !== "");
-  const text = failure || t("live");
-  if (live.textContent !== text) live.textContent = text;
+let isLost = false;
+
+/** Users who may not read the verdict see only whether the node has stopped responding. */
+function showIndicator() {
+  const link = { href: linkTo("start"), title: t("health"), "data-focus": "health" };
+  const shown = isLost
+    ? tag("bad", t("live.lost"))
+    : session.isAdministrator && h("a", link, healthTag(health.verdict.status));
+  // Screen readers announce every replacement.
+  if (indicator.textContent !== (shown ? shown.textContent : "")) replace(indicator, shown);
+}
+
+/** @param {boolean} responds */
+function noteResponse(responds) {
+  isLost = !responds;
+  showIndicator();
+}
+
+function showFindings() {
+  const concerns = current?.concerns;
+  replace(findings, concerns && findingsTable(health.verdict.findings.filter(concerns)));
 }
 
 /**
@@ -151,6 +166,18 @@ const rejectionNotice = (rejection) => [
 ];
 
 /**
+ * Does nothing unless the page's data, or the states in the verdict, have changed.
+ * @param {Open} page
+ */
+function render(page) {
+  if (!page.loaded) return;
+  const { status, nodes } = health.verdict;
+  const text = formatExact([page.loaded.data, page.concerns ? [status, nodes] : null]);
+  if (text !== page.shown) replace(page.region, page.show(page.loaded.data));
+  page.shown = text;
+}
+
+/**
  * Loads and renders a page. Responses for a closed page, and outdated ones, are dropped.
  * @param {Open} page
  */
@@ -161,23 +188,21 @@ async function refresh(page) {
   try {
     const data = await page.load();
     if (isOver()) return;
-    showLive("");
-    const text = formatExact(data);
-    if (text !== page.shown) {
-      replace(page.region, page.show(data));
-      page.shown = text;
-    }
+    noteResponse(true);
+    page.loaded = { data };
+    render(page);
   } catch (failure) {
     if (isOver()) return;
     if (failure instanceof Rejection) {
-      showLive("");
+      noteResponse(true);
+      page.loaded = undefined;
       const text = `rejected: ${failure.message}`;
       if (text !== page.shown) replace(page.region, rejectionNotice(failure));
       page.shown = text;
       // Retrying is pointless until another user signs in.
       if (failure.status === 403) return;
     } else {
-      showLive(t("live.lost"));
+      noteResponse(false);
       if (page.shown === "") replace(page.region, notice(t("live.lost"), true));
       if (!(failure instanceof TypeError)) console.error(failure);
     }
@@ -206,6 +231,8 @@ function open() {
   showNavigation(section, namespace);
   main.replaceChildren(...nodesOf(page.frame(page.region)));
   if (!page.region.isConnected) main.append(page.region);
+  main.querySelector("h1")?.after(findings);
+  showFindings();
   refresh(page);
 }
 
@@ -267,6 +294,7 @@ async function showNamespaces() {
 }
 
 function showUser() {
+  showIndicator();
   const name = session.who?.user;
   user.replaceChildren(
     ...nodesOf(
@@ -310,7 +338,7 @@ function begin() {
       ),
       navigation,
       h("span", { class: "grow" }),
-      live,
+      indicator,
       user,
       otherLanguage,
       h(
@@ -337,17 +365,18 @@ window.addEventListener("hashchange", () => {
 // A hidden tab does not poll.
 document.addEventListener("visibilitychange", () => {
   if (!current) return;
+  health.restart();
   if (document.hidden) clearTimeout(current.timer);
   else refresh(current);
 });
 
 begin();
 while (!(await loadModules())) {
-  showLive(t("live.lost"));
+  noteResponse(false);
   await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
 }
 if (modules.hasNacos) {
-  live.before(h("label", { class: "namespace" }, `${t("namespace")} `, namespaceField));
+  indicator.before(h("label", { class: "namespace" }, `${t("namespace")} `, namespaceField));
 }
 if (location.hash.length < 3) {
   history.replaceState(
@@ -357,12 +386,19 @@ if (location.hash.length < 3) {
   );
 }
 await session.begin();
+health.watch(() => {
+  showIndicator();
+  showFindings();
+  if (current) render(current);
+});
 session.watch(async () => {
+  health.restart();
   showUser();
   showNamespaces();
   await findShards();
   open();
 });
+health.restart();
 showUser();
 await findShards();
 open();

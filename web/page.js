@@ -12,6 +12,9 @@ import { locale, t } from "./language.js";
  * @property {(region: HTMLElement) => Child[]} frame
  * @property {() => Promise<any>} load
  * @property {(data: any) => Child} show
+ * @property {(finding: import("./health.js").Finding) => boolean} [concerns] selects the findings
+ *   that are listed below the heading, whether or not `load` succeeds. With it, `show` may also
+ *   use the verdict's status and nodes
  * @property {() => void} [close] called when the page is left
  */
 /** @typedef {{namespace: string, query: URLSearchParams, refresh: () => void}} Context */

@@ -90,7 +90,7 @@ class ConsoleListsTest(ConsoleCase):
                                ("config/public/DEFAULT_GROUP/app.yaml", "a: 1"),
                                ("namespaces", "public"), ("keys", label("keys.prefix")),
                                ("groups", "nacos_config"), ("group/kv", "leader"),
-                               ("nodes", "UP"), ("users", label("users.off"))):
+                               ("nodes", label("node.up")), ("users", label("users.off"))):
                 self.go(page)
                 browser.wait_text("main", text)
                 self.assertLessEqual(self.overflow_px(), 0, page)

@@ -41,7 +41,7 @@ class ConsoleOperationsTest(ConsoleCase):
         browser.wait_text("main", label("work.none"))
 
         self.go("apps")
-        browser.wait_text("main table", label("app.pausedCount", count=1))
+        browser.wait_text(".findings", "troupectl app paused unruly")
         self.go("app/unruly")
         self.click_in_page("main td button", label("actor.resume"))
         browser.wait_no_text("main", label("paused.operator"))

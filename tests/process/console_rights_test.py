@@ -99,6 +99,7 @@ class ConsoleRightsTest(ConsoleCase):
                 "return performance.getEntriesByType('resource').length") > n + 2, "asked again")
             self.assertEqual(browser.run("return document.querySelectorAll('dialog').length"), 0)
             self.assertNotIn("Users", browser.text("header nav"))
+            self.assertEqual(browser.text(".indicator"), "")
 
     def test_a_user_with_access_to_one_service_sees_only_that_one(self):
         browser = self.browser

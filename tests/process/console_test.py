@@ -210,7 +210,7 @@ class ConsoleTest(ConsoleCase):
             browser.press("enter")
             browser.wait_text("h1", wanted)
 
-    def test_a_leaderless_group_is_reported_until_it_has_a_leader_again(self):
+    def test_a_lost_quorum_is_reported_until_it_is_back(self):
         browser = self.browser
         self.go("groups")
         browser.wait_text("main table", "kv")
@@ -220,9 +220,13 @@ class ConsoleTest(ConsoleCase):
         lost = self.cluster.nodes[1:]
         for node in lost:
             node.kill()
-        browser.wait_text(".notice", "have no leader")
+        browser.wait_text(".indicator", label("health.critical"))
+        browser.wait_text(".findings", label("health.critical"))
         self.screenshot("leader-lost")
+        self.go("nodes")
+        wait_until(lambda: browser.text("[aria-label=Content] .tag.good") == label("node.up"),
+                   "only this node is up")
         for node in lost:
             node.start()
         self.cluster.wait_ready()
-        browser.wait_no_text("main", "have no leader")
+        browser.wait_no_text(".indicator", label("health.critical"))

@@ -5,7 +5,7 @@ import { confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, card, date, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
-import { bulkButtons, effectsTable, pausedSection, warningsOf } from "./app_operations.js";
+import { bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
 import { actorLink, pausedCount, shortJson, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
 
@@ -19,7 +19,6 @@ const statusOf = (app, refresh) => [
   app.restore_unfinished
     ? notice(t("app.restoringWhy"), true)
     : app.problem && notice(app.problem, true),
-  warningsOf(app),
   app.stopped &&
     !app.restore_unfinished &&
     notice([
@@ -205,6 +204,7 @@ export function appPage([name = ""], context) {
         h("button", { type: "submit" }, t("actor.open")),
       ),
     ],
+    concerns: (finding) => finding.app === name || finding.group?.split(":")[0] === name,
     load,
     show: (data) => {
       if (data.isUnknown) return notice(t("app.unknown"), true);

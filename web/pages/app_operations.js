@@ -21,17 +21,6 @@ const pauseOf = ({ reason, since_ms: since }) => [
   h("span", { class: "dim" }, date(since)),
 ];
 
-/** @param {any} app */
-export const warningsOf = (app) => [
-  (app.overdue_effects ?? []).map((/** @type {any} */ { name, node, count }) =>
-    notice(t("app.overdueWhy", { name, node, count }), true),
-  ),
-  app.undeclared_results > 0 &&
-    notice(t("app.undeclaredWhy", { count: number(app.undeclared_results) })),
-  app.dead_letters_dropped > 0 &&
-    notice(t("app.lostWhy", { count: number(app.dead_letters_dropped) })),
-];
-
 /**
  * A button that asks before it acts.
  * @param {{text: string, title: string, why: string, danger?: boolean}} words

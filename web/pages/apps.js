@@ -49,18 +49,9 @@ export const pausedCount = (app) =>
   Object.values(app.paused ?? {}).reduce((sum, { count }) => sum + count, 0);
 
 /** @param {any} app */
-const warningTags = (app) =>
-  [
-    pausedCount(app) > 0 && t("app.pausedCount", { count: number(pausedCount(app)) }),
-    app.overdue_effects?.length > 0 && t("app.overdue"),
-    app.undeclared_results > 0 && t("app.undeclared"),
-    app.dead_letters_dropped > 0 && t("app.lostCount", { count: number(app.dead_letters_dropped) }),
-  ].map((text) => text && [" ", tag("warn", text)]);
-
-/** @param {any} app */
 function stateTag(app) {
   if (app.restore_unfinished) return tag("bad", t("app.restoring"));
-  if (app.problem) return tag("bad", t("problem"));
+  if (app.problem) return h("span", { lang: "en" }, long(app.problem));
   return app.stopped ? tag("warn", t("app.stopped")) : tag("good", t("app.running"));
 }
 
@@ -88,10 +79,9 @@ const appsTable = (all) =>
       ),
     ],
     all.map((app) => ({
-      class: Boolean(app.problem) && "bad",
       cells: [
         appLink(app.name),
-        [stateTag(app), warningTags(app)],
+        stateTag(app),
         ...[app.version, app.actors, app.timers, app.messages, app.effects].map(number),
         app.dead_letters > 0 ? tag("bad", number(app.dead_letters)) : "0",
       ],
@@ -114,6 +104,7 @@ export function appsPage() {
   return {
     title: t("apps"),
     frame: () => [h("h1", {}, t("apps"))],
+    concerns: (finding) => finding.app !== null,
     load: async () =>
       isAdministrator ? apps.list() : (await apps.names()).filter((name) => session.mayUse(name)),
     show: isAdministrator ? appsTable : namesTable,

@@ -6,7 +6,6 @@ import { t } from "../language.js";
 import { button, card, h, long, notice, number, table, tag } from "../page.js";
 import { callsOf } from "./group_calls.js";
 import { graphsOf, record } from "./group_graphs.js";
-import { allGroups, hasLostLeader, problemsOf, problemsTable } from "./group_problems.js";
 
 /**
  * @param {any} group
@@ -110,23 +109,22 @@ export function groupPage([name], { refresh }) {
       h("h1", {}, name),
       calls.element,
     ],
+    concerns: (finding) => finding.group === name,
     load: async () => {
       const data = await cluster.groups();
       record(data.groups);
       // Not awaited: without a leader a query blocks, and that is when the rest matters most.
       calls.refresh();
-      const local = allGroups(data).find((/** @type {any} */ group) => group.name === name);
+      const stored = [...data.groups, ...(data.unregistered ?? [])];
+      const local = stored.find((/** @type {any} */ group) => group.name === name);
       return local ?? (data.placement ? findElsewhere(name) : null);
     },
     show: (group) => {
       if (group === null) return notice(t("group.none"));
       if (group.holders) return holdersTable(name, group);
-      const problems = problemsTable(problemsOf([group]));
-      if (group.role === "unregistered") return problems;
+      if (group.role === "unregistered") return notice(t("group.unregistered"));
       const graphs = graphsOf(name);
       return [
-        hasLostLeader(group) && notice(t("group.lost"), true),
-        problems,
         h(
           "div",
           { class: "cards" },

@@ -2,37 +2,28 @@
 import { linkTo } from "../address.js";
 import { cluster } from "../api.js";
 import { t } from "../language.js";
-import { card, h, long, notice, number, table, tag } from "../page.js";
+import { card, h, long, number, table, tag } from "../page.js";
 import { graphsOf, record } from "./group_graphs.js";
-import {
-  allGroups,
-  hasLostLeader,
-  problemTag,
-  problemsOf,
-  problemsTable,
-} from "./group_problems.js";
 
 /** @type {Record<string, string>} */
 const ROLES = { leader: "good", follower: "plain", candidate: "warn", pre_candidate: "warn" };
 
 /** @param {any} group */
 function leaderOf(group) {
-  if (!group.leader && group.problems.length > 0) return problemTag(group.problems[0].kind);
-  if (!group.available) return tag("bad", t("group.restarting"));
-  return group.leader ? t("node", { id: group.leader.id }) : tag("bad", t("group.noLeader"));
+  if (!group.available) return tag("bad", t("group.notRunning"));
+  return group.leader ? t("node", { id: group.leader.id }) : tag("plain", t("unknown"));
 }
 
 /**
  * Omits the values that change with every write; the graphs show those.
  * @param {any} group
  */
-const shownOf = ({ name, available, leader, term, role, members, problems }) => ({
+const shownOf = ({ name, available, leader, term, role, members }) => ({
   name,
   available,
   leader,
   term,
   role,
-  problems,
   members: members.map((/** @type {any} */ { id, voter }) => ({ id, voter })),
 });
 
@@ -40,7 +31,6 @@ const shownOf = ({ name, available, leader, term, role, members, problems }) => 
 export function groupsPage() {
   /** @param {any} group */
   const row = (group) => ({
-    class: hasLostLeader(group) && "bad",
     cells: [
       leaderOf(group),
       h("a", { href: linkTo("group", [group.name]), "data-focus": group.name }, long(group.name)),
@@ -57,6 +47,7 @@ export function groupsPage() {
   return {
     title: t("groups"),
     frame: () => [h("h1", {}, t("groups"))],
+    concerns: (finding) => finding.group !== null,
     load: async () => {
       const data = await cluster.groups();
       record(data.groups);
@@ -64,26 +55,20 @@ export function groupsPage() {
         node: data.node,
         isPlaced: "placement" in data,
         groups: data.groups.map(shownOf),
-        problems: problemsOf(allGroups(data)),
       };
     },
-    show: ({ node, isPlaced, groups, problems }) => {
-      const lost = groups.filter(hasLostLeader).length;
+    show: ({ node, isPlaced, groups }) => {
       const led = groups.filter((/** @type {any} */ g) => g.role === "leader").length;
       return [
-        lost > 0 && notice(t("groups.lost", { lost, all: groups.length }), true),
         h(
           "div",
           { class: "cards" },
           card(t("groups.count"), number(groups.length)),
-          card(t("groups.leaderless"), number(lost), lost > 0),
-          card(t("groups.problems"), number(problems.length), problems.length > 0),
           card(t("groups.led"), number(led)),
           card(t("thisNode"), node),
         ),
         isPlaced &&
           h("p", {}, `${t("shards.local")} `, h("a", { href: linkTo("shards") }, t("shards.all"))),
-        problemsTable(problems),
         table(
           t("groups"),
           [

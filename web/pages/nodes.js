@@ -1,11 +1,9 @@
 // The nodes of the cluster, and this node's metrics.
 import { cluster } from "../api.js";
 import { t } from "../language.js";
-import { bytes, card, date, h, long, number, table, tag } from "../page.js";
+import { bytes, card, date, h, long, number, table } from "../page.js";
+import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
-
-/** @type {Record<string, string>} */
-const STATES = { UP: "good", DOWN: "bad", SUSPICIOUS: "warn", STARTING: "warn" };
 
 /** @type {[string, import("../language.js").TextKey, (value: number) => string][]} */
 const METRICS = [
@@ -16,6 +14,26 @@ const METRICS = [
   ["troupe_push_subscriptions", "metric.subscriptions", number],
 ];
 
+/**
+ * @param {{id: number, address: string, peer: string, seen: string}} node
+ * @param {number} own the ID of this node
+ */
+function nodeRow({ id, address, peer, seen }, own) {
+  const { state, version, commit } = nodeState(Number(id)) ?? {};
+  return {
+    class: state === "down" && "bad",
+    cells: [
+      healthTag(state),
+      t(id === own ? "node.this" : "node", { id }),
+      version,
+      commit && h("span", { class: "mono" }, commit),
+      h("a", { href: `//${address}/console/#/nodes`, class: "mono" }, long(address)),
+      h("span", { class: "mono" }, long(peer)),
+      seen,
+    ],
+  };
+}
+
 /** @returns {import("../page.js").Page} */
 export function nodesPage() {
   /** @type {HTMLElement[]} */
@@ -23,6 +41,7 @@ export function nodesPage() {
   return {
     title: t("nodes"),
     frame: () => [h("h1", {}, t("nodes"))],
+    concerns: (finding) => finding.node !== null,
     load: async () => {
       const [nodes, own, room, metrics] = await Promise.all([
         cluster.nodes(),
@@ -35,7 +54,6 @@ export function nodesPage() {
         own: own.id,
         version: own.version,
         nodes: nodes.map((/** @type {any} */ { state, address, extendInfo }) => ({
-          state,
           address,
           id: extendInfo.nodeId,
           peer: extendInfo.raftAddress,
@@ -55,21 +73,16 @@ export function nodesPage() {
     show: (data) => [
       table(
         t("nodes"),
-        [t("state"), t("node.head"), t("node.http"), t("node.peer"), t("node.lastSeen")],
-        data.nodes.map((/** @type {any} */ node) => ({
-          class: node.state === "DOWN" && "bad",
-          cells: [
-            tag(STATES[node.state] ?? "plain", node.state),
-            node.id === data.own ? t("node.this", { id: node.id }) : t("node", { id: node.id }),
-            h(
-              "a",
-              { href: `//${node.address}/console/#/nodes`, class: "mono" },
-              long(node.address),
-            ),
-            h("span", { class: "mono" }, long(node.peer)),
-            node.seen,
-          ],
-        })),
+        [
+          t("state"),
+          t("node.head"),
+          t("version"),
+          t("node.commit"),
+          t("node.http"),
+          t("node.peer"),
+          t("node.lastSeen"),
+        ],
+        data.nodes.map((/** @type {any} */ node) => nodeRow(node, data.own)),
         "",
       ),
       data.nodes.length > 1 && h("p", { class: "dim" }, t("nodes.others")),

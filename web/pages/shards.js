@@ -4,6 +4,7 @@ import { placement } from "../api.js";
 import { t } from "../language.js";
 import { bytes, card, command, h, long, notice, number, table, tag } from "../page.js";
 import { filtersOf } from "./filters.js";
+import { healthTag, nodeState } from "./findings.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 
@@ -12,7 +13,7 @@ const ROWS_MAX = 50;
 const NAMES_MAX = 5;
 
 /**
- * The modes, states, faults and reasons that the server reports.
+ * The modes, states and reasons that the server reports.
  * @type {Record<string, TextKey>}
  */
 const TERMS = {
@@ -20,18 +21,14 @@ const TERMS = {
   running: "placement.running",
   paused: "placement.paused",
   joining: "placement.joining",
-  up: "placement.up",
-  down: "placement.down",
   lost: "placement.lost",
-  missing_replica: "fault.missingReplica",
-  zone_majority: "fault.zoneMajority",
   node_lost: "move.nodeLost",
   node_draining: "move.nodeDraining",
   requested: "move.requested",
   voter_count: "move.voterCount",
   zone_spread: "move.zoneSpread",
   load: "move.load",
-  missing_voter: "fault.missingReplica",
+  missing_voter: "move.missingVoter",
   placement_paused: "wait.paused",
   too_few_reports: "wait.tooFewReports",
   half_down: "wait.halfDown",
@@ -94,7 +91,8 @@ function nodeCard(node, shards) {
       "h3",
       {},
       t("node", { id: node.id }),
-      tag(node.state === "up" ? "good" : "bad", textOf(node.state)),
+      healthTag(nodeState(node.id)?.state),
+      ["joining", "lost"].includes(node.state) && tag("warn", textOf(node.state)),
       node.draining && tag("warn", t("placement.draining")),
     ),
     h("p", { class: "dim" }, t("shards.held", { count, leaders: leaders ?? "?", size, weight })),
@@ -162,20 +160,6 @@ const movesTable = (groups) =>
     ]),
   );
 
-/** @param {any[]} groups */
-const faultsTable = (groups) =>
-  listing(
-    "problems",
-    [t("group.name"), t("problem")],
-    groups.map(({ name, leader, faults }) => [
-      groupLink(name),
-      [...(leader === null ? ["no_leader"] : []), ...faults].map((fault) => [
-        tag("bad", textOf(fault)),
-        " ",
-      ]),
-    ]),
-  );
-
 /**
  * One row per reason and node.
  * @param {any[]} waits
@@ -228,7 +212,6 @@ function showPlacement({ mode, replicas, current, nodes, groups, waits, search }
   const all = groups;
   const shards = all.filter((group) => group.app !== null);
   const moving = all.filter((group) => group.move);
-  const faulty = all.filter((group) => group.leader === null || group.faults.length > 0);
   /** @param {any[]} some */
   const found = (some) => some.filter((group) => group.name.includes(search));
   const isDisabled = mode === "disabled";
@@ -241,7 +224,6 @@ function showPlacement({ mode, replicas, current, nodes, groups, waits, search }
       card(t("shards.count"), number(shards.length)),
       !isDisabled && card(t("shards.replicas"), number(replicas)),
       card(t("moves.count"), number(moving.length)),
-      card(t("shards.faulty"), number(faulty.length), faulty.length > 0),
     ),
     isDisabled &&
       h(
@@ -250,7 +232,6 @@ function showPlacement({ mode, replicas, current, nodes, groups, waits, search }
         h("p", {}, t("placement.disabledWhy")),
         command("troupectl placement enable"),
       ),
-    faultsTable(found(faulty)),
     movesTable(found(moving)),
     waitsTable(waits),
     h("div", { class: "zones" }, zones(nodes, found(shards))),
@@ -271,6 +252,7 @@ export function shardsPage(_, context) {
       h("h1", {}, t("shards")),
       h("div", { class: "bar" }, filters.text(t("shards.name"), "name")),
     ],
+    concerns: (finding) => finding.group !== null,
     load: async () => {
       const shown = await placement.show();
       const waits = shown.mode === "disabled" ? [] : (await placement.plan()).waits;

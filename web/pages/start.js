@@ -1,40 +1,27 @@
 // The overview: cluster health, the user's permissions, and first steps on an empty cluster.
 import { linkTo } from "../address.js";
-import { accounts, cluster, placement, services } from "../api.js";
+import { accounts, cluster, services } from "../api.js";
+import { health } from "../health.js";
 import { t } from "../language.js";
 import { modules } from "../modules.js";
 import { card, command, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
 import { actionText } from "./accounts.js";
+import { healthTag } from "./findings.js";
 import { curlPost, firstConfiguration, firstKey, firstService, tokenHint } from "./first_steps.js";
-import { allGroups, hasLostLeader, problemsOf } from "./group_problems.js";
 import { servicesTable } from "./services.js";
 
 const UNHEALTHY_SHOWN = 10;
 
-/** @param {any} data */
-function clusterCards({ nodes, lost, problems }) {
-  const up = nodes.filter((/** @type {string} */ state) => state === "UP").length;
+function clusterCards() {
+  const { status } = health.verdict;
+  const nodes = health.verdict.nodes.map((node) => node.state);
+  const count = nodes.filter((state) => state === "up").length;
+  const up = nodes.length > 0 ? t("start.ofAll", { count, all: nodes.length }) : t("unknown");
   return [
-    card(
-      t("start.nodes"),
-      h("a", { href: linkTo("nodes") }, t("start.ofAll", { count: up, all: nodes.length })),
-      up < nodes.length,
-    ),
-    card(t("groups.leaderless"), h("a", { href: linkTo("groups") }, number(lost)), lost > 0),
-    card(t("groups.problems"), h("a", { href: linkTo("groups") }, number(problems)), problems > 0),
+    card(t("start.health"), healthTag(status)),
+    card(t("start.nodes"), h("a", { href: linkTo("nodes") }, up), nodes.includes("down")),
   ];
-}
-
-/**
- * Includes the shards that this node does not hold.
- * @param {any} data what GET /admin/v1/groups returns
- * @returns {Promise<number>}
- */
-async function countLeaderless(data) {
-  if (!data.placement) return data.groups.filter(hasLostLeader).length;
-  const { groups } = await placement.show();
-  return groups.filter((/** @type {any} */ group) => group.leader === null).length;
 }
 
 /** For a user without permissions: how an administrator can grant some. */
@@ -120,32 +107,23 @@ export function startPage(_, { namespace }) {
       h("h1", {}, t("start")),
       h("p", { class: "dim" }, t(modules.hasNacos ? "start.aboutNacos" : "start.about")),
     ],
+    concerns: () => true,
     load: async () => {
-      const isAdministrator = session.isAdministrator;
-      const [state, nacos, nodes, groups] = await Promise.all([
+      const [state, nacos] = await Promise.all([
         cluster.state(),
         modules.hasNacos
           ? services.list({ namespace, unhealthy: true, size: UNHEALTHY_SHOWN })
           : null,
-        isAdministrator ? cluster.nodes() : [],
-        isAdministrator ? cluster.groups() : { groups: [] },
         // Without Nacos, no other request fails for a signed-out user and offers to sign in.
         session.who || modules.hasNacos ? null : accounts.me(),
       ]);
-      return {
-        isAdministrator,
-        version: state.troupe_version,
-        nacos,
-        nodes: nodes.map((/** @type {any} */ node) => node.state),
-        lost: await countLeaderless(groups),
-        problems: problemsOf(allGroups(groups)).length,
-      };
+      return { isAdministrator: session.isAdministrator, version: state.troupe_version, nacos };
     },
     show: (data) => [
       h(
         "div",
         { class: "cards" },
-        data.isAdministrator && clusterCards(data),
+        data.isAdministrator && clusterCards(),
         data.nacos && nacosCards(namespace, data.nacos),
         card(t("start.version"), data.version),
       ),

@@ -1,0 +1,116 @@
+"""How the console shows the health verdict, and the version and exceptions of groups."""
+
+import unittest
+
+from console_case import PHONE, WIDE, ConsoleCase, label
+
+EVIDENCE = "threw <img src=x onerror=alert(1)> " + "x" * 200
+REMEDY = "troupectl group skip '<b>kv</b>' 7"
+# Replaces what the node reports; the console polls, so it shows this after its next request.
+REPLACE_VERDICT = """
+const verdict = arguments[0];
+window.fetchFromNode ??= window.fetch;
+window.fetch = async (target, ...more) => {
+  if (/admin.v1.health$/.test(target)) {
+    if (verdict === "unreachable") throw new TypeError("Failed to fetch");
+    return typeof verdict === "number" ? new Response("", { status: verdict })
+                                       : Response.json(verdict);
+  }
+  const response = await fetchFromNode.call(window, target, ...more);
+  if (!/admin.v1.groups(\\?|$)/.test(target)) return response;
+  const all = await response.json();
+  const kv = all.groups.find((group) => group.name === "kv");
+  all.unregistered = [{ ...kv, name: "orders_old", role: "unregistered" }];
+  kv.version = { active: 2, lowest: 1, highest: 3, pinned: 2 };
+  kv.processor_exceptions = 17;
+  return Response.json(all);
+};
+"""
+
+
+def finding(severity, evidence, **more):
+    return {"kind": "some_kind", "severity": severity, "node": None, "group": None, "app": None,
+            "evidence": evidence, "remedy": "", **more}
+
+
+def verdict(status, findings=(), state="up"):
+    return {"status": status, "findings": list(findings),
+            "nodes": [{"id": 1, "state": state, "version": "9.8.7", "commit": "0123abcd"}]}
+
+
+FAULTY = verdict("critical", [
+    finding("unknown", "no report", node=1),
+    finding("warning", "no processor", group="orders_old"),
+    finding("warning", "dead letters", app="shop"),
+    finding("critical", EVIDENCE, group="kv", remedy=REMEDY)], state="unknown")
+
+
+class ConsoleHealthTest(ConsoleCase):
+    def setUp(self):
+        super().setUp()
+        self.browser.resize(*WIDE)
+        self.browser.open("about:blank")
+        self.go("start")
+        self.browser.wait_text("main", label("start.nodes"))
+
+    def show(self, shown, text):
+        self.browser.run(REPLACE_VERDICT, shown)
+        self.browser.wait_text(".indicator", text)
+
+    def assert_findings(self, page, heading, expected):
+        self.go(page)
+        self.browser.wait_text("h1", heading)
+        listed = self.browser.text(".findings td:nth-child(3) [lang]")
+        self.assertEqual(listed.split("\n"), expected)
+
+    def test_findings_are_listed_as_text_with_the_worst_first_in_both_languages(self):
+        browser = self.browser
+        self.show(FAULTY, label("health.critical"))
+        self.assert_findings("start", label("start"),
+                             [EVIDENCE, "no processor", "dead letters", "no report"])
+        self.assertEqual(browser.text(".findings pre"), REMEDY)
+        self.assertIsNone(browser.run("return document.querySelector('main img, .findings b')"))
+        self.screenshot("findings")
+        browser.resize(*PHONE)
+        self.assertLessEqual(self.overflow_px(), 0)
+        browser.resize(*WIDE)
+
+        browser.click("header button", "中文")
+        self.addCleanup(browser.run, "localStorage.clear()")
+        browser.wait_text("main", label("start.nodes", "chinese"))
+        self.show(FAULTY, label("health.critical", "chinese"))
+        self.assertIn(label("finding.app", "chinese", app="shop"), browser.text(".findings a"))
+
+    def test_each_page_lists_its_own_findings(self):
+        browser = self.browser
+        self.show(FAULTY, label("health.critical"))
+        browser.click(".findings a", "kv")
+        browser.wait_text("main", "supports 1 to 3, pinned to 2")
+        self.assertIn("17", browser.text(".card.bad"))
+        self.assert_findings("group/kv", "kv", [EVIDENCE])
+        self.assert_findings("group/orders_old", "orders_old", ["no processor"])
+        browser.wait_text("main", label("group.unregistered"))
+        self.assert_findings("app/shop", "shop", ["dead letters"])
+        self.assert_findings("keys", label("keys"), [""])
+        self.assert_findings("nodes", label("nodes"), ["no report"])
+        browser.wait_text("main td", "0123abcd")
+        self.assertIn("9.8.7", browser.text("main td"))
+        self.assertEqual(browser.text(".tag.good"), "")
+
+    def test_a_long_list_is_cut_after_the_worst_findings(self):
+        many = [finding("warning", "late")] * 10_000 + [finding("critical", "lost")]
+        self.show(verdict("critical", many), label("health.critical"))
+        self.assert_findings("start", label("start"), ["lost"] + ["late"] * 49)
+        self.assertIn(label("findings.more", count="9,951"), self.browser.text(".findings"))
+
+    def test_nothing_is_green_without_a_verdict(self):
+        for failure in (403, 404, 503, "unreachable", verdict("a_newer_status", state="unknown")):
+            with self.subTest(failure):
+                self.show(verdict("healthy"), label("healthy"))
+                self.assertIn(label("healthy"), self.browser.text("main .tag.good"))
+                self.show(failure, label("unknown"))
+                self.assertEqual(self.browser.text(".tag.good"), "")
+
+
+if __name__ == "__main__":
+    unittest.main()

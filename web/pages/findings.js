@@ -1,0 +1,81 @@
+// Shows the parts of the health verdict: its status, its findings and the states of nodes.
+import { linkTo } from "../address.js";
+import { health } from "../health.js";
+import { t } from "../language.js";
+import { command, h, long, number, table, tag } from "../page.js";
+
+/** @typedef {import("../health.js").Finding} Finding */
+
+const FINDINGS_MAX = 50;
+const WORST_FIRST = ["critical", "warning", "unknown"];
+
+/**
+ * Statuses, severities and node states.
+ * @type {Map<string | undefined, [string, import("../language.js").TextKey]>}
+ */
+const LOOKS = new Map([
+  ["healthy", ["good", "healthy"]],
+  ["warning", ["warn", "health.warning"]],
+  ["critical", ["bad", "health.critical"]],
+  ["up", ["good", "node.up"]],
+  ["down", ["bad", "node.down"]],
+]);
+
+/** @param {string | undefined} term anything else than a key of LOOKS is shown as unknown */
+export function healthTag(term) {
+  const [kind, text] = LOOKS.get(term) ?? ["plain", "unknown"];
+  return tag(kind, t(text));
+}
+
+/** @param {Finding} finding */
+function affectedBy({ kind, node, group, app }) {
+  /**
+   * @param {string} href
+   * @param {string} text
+   */
+  const link = (href, text) => h("a", { href, "data-focus": `${kind} ${text}` }, long(text));
+  const links = [
+    app && link(linkTo("app", [app]), t("finding.app", { app })),
+    group && link(linkTo("group", [group]), t("finding.group", { group })),
+    node && link(linkTo("nodes"), t("node", { id: node })),
+  ];
+  return links.some(Boolean) ? links : t("cluster");
+}
+
+/**
+ * Nothing if there are no findings.
+ * @param {Finding[]} findings
+ */
+export function findingsTable(findings) {
+  /** @param {Finding} finding */
+  const rank = (finding) => WORST_FIRST.indexOf(finding.severity);
+  const rows = [...findings]
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, FINDINGS_MAX)
+    .map((finding) => ({
+      cells: [
+        healthTag(finding.severity),
+        affectedBy(finding),
+        [h("div", { lang: "en" }, finding.evidence), h("code", { class: "dim" }, finding.kind)],
+        finding.remedy && h("div", { lang: "en" }, command(finding.remedy)),
+      ],
+    }));
+  const hidden = findings.length - rows.length;
+  return (
+    rows.length > 0 && [
+      table(
+        t("findings"),
+        [t("finding.severity"), t("finding.affected"), t("finding.evidence"), t("finding.remedy")],
+        rows,
+        "",
+      ),
+      hidden > 0 && h("p", { class: "dim" }, t("findings.more", { count: number(hidden) })),
+    ]
+  );
+}
+
+/**
+ * Undefined if the verdict does not have the node.
+ * @param {number} id
+ */
+export const nodeState = (id) => health.verdict.nodes.find((node) => node.id === id);
