@@ -4,7 +4,7 @@ import { session } from "./session.js";
 
 /**
  * @typedef {{kind: string, severity: string, node: number | null, group: string | null, app: string
- * | null, evidence: string, remedy: string}} Finding
+ * | null, evidence: string, remedy: string, groups?: string[]}} Finding
  */
 /** @typedef {{id: number, state: string, version: string | null, commit: string | null}} Member */
 /** @typedef {{status: string, findings: Finding[], nodes: Member[]}} Verdict */

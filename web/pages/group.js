@@ -109,7 +109,7 @@ export function groupPage([name], { refresh }) {
       h("h1", {}, name),
       calls.element,
     ],
-    concerns: (finding) => finding.group === name,
+    concerns: (finding) => (finding.groups ?? [finding.group]).includes(name),
     load: async () => {
       const data = await cluster.groups();
       record(data.groups);
