@@ -74,6 +74,19 @@ class MetricsTest(unittest.TestCase):
         self.assertGreater(len(asked), 10)
         self.assertEqual(asked - names, set())
 
+    def test_an_apps_fault_is_a_finding_and_alerts_select_only_existing_kinds(self):
+        with Cluster(1) as cluster:
+            node = cluster.nodes[0]
+            node.program = program("unruly_app")
+            cluster.start()
+            series = 'troupe_health_findings{kind="dead_letters",severity="warning"}'
+            self.assertEqual(metric(node, series), 0)
+            ctl(cluster.endpoints(), "actor", "call", "unruly", "worker", "a", "post", '{"to":"b"}')
+            wait_until(lambda: metric(node, series) == 1, "the finding", poll_s=0.5)
+            kinds = re.findall(r'^troupe_health_findings{kind="(\w+)"', scraped(node), re.M)
+        selected = "|".join(re.findall(r'kind[=!]~?"(.*?)"', ALERTS.read_text()))
+        self.assertEqual(set(selected.split("|")) - set(kinds), set())
+
     def test_prometheus_accepts_the_alerts_and_they_fire_when_they_should(self):
         with tempfile.TemporaryDirectory() as directory:
             for file in (ALERTS, ROOT / "tests" / "deploy" / "alerts_test.yml"):
