@@ -85,6 +85,7 @@ hello_reply take_hello_reply(cursor& c) {
   }
   h.level = take_level(c, "hello_reply.level");
   h.lineage = take_lineage(c, "hello_reply.lineage");
+  if (count > reply_fields) h.rescue = c.binary("hello_reply.rescue");
   return h;
 }
 
@@ -116,7 +117,7 @@ std::string encode(const hello_reply& h) {
   string_sink sink{out};
   string_packer p(sink);
   const bool is_newest = h.protocol > protocol_oldest;
-  p.pack_array(is_newest ? reply_fields : reply_fields_of_2);
+  p.pack_array(is_newest ? reply_fields + (h.rescue.empty() ? 0U : 1U) : reply_fields_of_2);
   p.pack_uint16(static_cast<std::uint16_t>(code_for(h.protocol, h.code)));
   pack_text(p, cut_text(h.message, message_bytes_max));
   pack_text(p, cut_text(h.cluster, cluster_bytes_max));
@@ -128,6 +129,7 @@ std::string encode(const hello_reply& h) {
     p.pack_uint32(static_cast<std::uint32_t>(h.level));
     pack(p, h.lineage.group);
     p.pack_uint64(h.lineage.number);
+    if (!h.rescue.empty()) pack_binary(p, h.rescue);
   }
   return out;
 }

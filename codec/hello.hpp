@@ -44,6 +44,7 @@ struct hello_reply {
   // From protocol 3 on; as in `hello`.
   group_level level = group_level::first;
   codec::lineage lineage;
+  std::string rescue{};  ///< with a rejection: empty, or an encoded rescue_notice
   friend bool operator==(const hello_reply&, const hello_reply&) = default;
 };
 

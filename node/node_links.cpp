@@ -4,6 +4,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "actors/logging.hpp"
+#include "cluster/founding/roster_keeper.hpp"
 #include "codec/cluster_name.hpp"
 #include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
@@ -16,9 +17,31 @@ constexpr int pings_per_timeout = 5;
 /// After this many rejections the reconnect backoff exceeds half a second.
 constexpr std::uint32_t rejections_before_transfer = 6;
 
+void log_if_fenced(const groups::node_facts& facts) {
+  const auto rescuer = facts.nodes->fenced_by();
+  if (!rescuer.is_none()) actors::log_critical("{}", groups::why_fenced(facts.self, rescuer));
+}
+
+/// Each replica restarts, and finds the fence. So does each link, which then accepts no peer.
+void stop_serving(const groups::node_parts& node) {
+  log_if_fenced(*node.facts);
+  for (const auto& entry : node.groups->all()) {
+    entry->set_takes_part(false);
+    if (const auto member = entry->actor()) actors::send_urgent(*member, actors::due{});
+  }
+  for (const auto& [id, known] : node.facts->nodes->remembered()) {
+    if (const auto link = node.links->find(id)) actors::kill(*link);
+  }
+}
+
 }  // namespace
 
 std::optional<start_failure> node::internals::listen() {
+  auto rescues = groups::read_rescues(options.data_directory, {options.id, facts->birth});
+  if (!rescues) return start_failure{"data-dir", rescues.error()};
+  nodes_->set_rescues(std::move(*rescues));
+  log_if_fenced(*facts);
+
   const auto at = *groups::split_address(options.listen);
   actors::listener_options l;
   l.queues = figures->queues;
@@ -44,6 +67,9 @@ std::optional<start_failure> node::internals::listen() {
       hosts.push_back(last_met_at.at(n).host);
     }
     return hosts;
+  };
+  l.rescue_notice_for = [nodes = nodes_](const codec::hello& said) {
+    return nodes->notice_for({said.node, said.birth});
   };
   l.check_client = options.check_client;
   if (!options.client_memory) {
@@ -125,7 +151,7 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
     *has_responded = true;
     auto rejected = nodes->admit({peer, reply.birth, reply.level, reply.lineage});
     if (!rejected) return true;
-    actors::log_error("{}", rejected->message);
+    if (nodes->fenced_by().is_none()) actors::log_error("{}", rejected->message);
     reject(std::move(*rejected));
     return false;
   };
@@ -145,6 +171,7 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
 
 /// Each replica decides for itself what a rejection means: see groups/peers/standing.hpp.
 void node::internals::refused_by(raft::node_id peer, const codec::hello_reply& reply) {
+  if (nodes_->fence_if_given_up(peer, reply, facts->birth)) stop_serving(*this);
   const auto in_a_row = nodes_->rejected_by(peer, reply);
   const bool is_about_us = groups::reason_of(reply.code) != groups::rejection_reason::other;
   // The peer may be checking our certificate against the host of the node that this one replaced.

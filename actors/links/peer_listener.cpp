@@ -151,7 +151,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     heard_at_ = std::chrono::steady_clock::now();
     if (!greeted_) return on_hello(kind, body);
     if (!peer_.is_none() && !service_->heard(hello_)) {
-      return connection_->close("another process runs as this node");
+      return connection_->close("this process is no longer accepted");
     }
     switch (kind) {
       case codec::frame_kind::raft_messages:
@@ -207,6 +207,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (objection.code == error_code::ok) {
       answer.incarnation = options_.identity.incarnation;
       answer.level = level;
+    } else if (refused.code == error_code::ok && options_.rescue_notice_for) {
+      answer.rescue = options_.rescue_notice_for(said);
     }
     answer.code = objection.code;
     answer.message = objection.message;

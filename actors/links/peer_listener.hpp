@@ -90,6 +90,8 @@ struct listener_options {
   tls_ptr tls{};  ///< null: no TLS
   /// Where a member is known; nowhere for any other node. Its certificate has to name one of them.
   std::function<std::vector<std::string>(raft::node_id)> hosts_of{};
+  /// hello_reply::rescue for a node of this cluster's name that is rejected.
+  std::function<std::string(const codec::hello&)> rescue_notice_for{};
   std::shared_ptr<queue_table> queues = std::make_shared<queue_table>();
 };
 

@@ -1,10 +1,6 @@
 #include "cluster/founding/founding_file.hpp"
 
-#include <filesystem>
-#include <utility>
-
-#include "persistence/durable_file.hpp"
-#include "persistence/sealed_record.hpp"
+#include "cluster/founding/sealed_file.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -22,24 +18,12 @@ codec::founding_state durable_part(codec::founding_state state) {
 }
 
 persistence::status write_foundings(const std::string& path, const codec::founding_state& state) {
-  return persistence::replace_file(
-      path, persistence::seal(foundings_seal, codec::encode_founding_state(state)));
+  return write_sealed(path, foundings_seal, codec::encode_founding_state(state));
 }
 
 raft::expected<codec::founding_state, std::string> read_foundings(const std::string& path) {
-  std::error_code unknown;
-  if (!std::filesystem::exists(path, unknown) && !unknown) return codec::founding_state{};
-  const auto text = persistence::read_file(path);
-  if (!text) return raft::unexpected(text.error().message());
-  const auto body = persistence::unseal(foundings_seal, *text);
-  if (!body) {
-    return raft::unexpected(path +
-                            " is corrupt; remove it and restart, and it is rebuilt from the log "
-                            "and the other nodes");
-  }
-  auto state = codec::decode_founding_state(*body);
-  if (!state) return raft::unexpected(path + ": " + state.error().what);
-  return std::move(*state);
+  return read_sealed(path, foundings_seal, codec::decode_founding_state,
+                     "remove it and restart, and it is rebuilt from the log and the other nodes");
 }
 
 }  // namespace troupe::groups

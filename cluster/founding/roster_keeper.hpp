@@ -1,6 +1,7 @@
 // roster_keeper: writes the roster to disk when it changes, so that a node that was removed or
-// wiped is known as such after a restart; the lineage that this node is known by; and which
-// logs of a copied data directory are still doubted.
+// wiped is known as such after a restart; the lineage that this node is known by; the rescues
+// that it has made or been given up by; and which logs of a copied data directory are still
+// doubted.
 //
 //   accepts  nodes_changed
 //   blocks   yes: detached
@@ -26,5 +27,7 @@ roster_keeper_actor spawn_roster_keeper(caf::actor_system& system, roster_files 
 
 /// What the keeper wrote; empty when there is nothing yet. Fails with the reason.
 raft::expected<codec::known_nodes, std::string> read_roster(const std::string& path);
+raft::expected<rescue_records, std::string> read_rescues(const std::string& data,
+                                                         const codec::node_storage& self);
 
 }  // namespace troupe::groups

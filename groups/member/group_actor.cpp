@@ -165,6 +165,7 @@ group_actor::behavior_type make_group(self_pointer self, services node, group_sp
       [=](const actors::log_compacted& c) { step(self, [&](auto& m) { m.compacted(c); }); },
       [=](actors::due) {
         if (!self->state.is_loading) return load(self, node, spec);
+        if (member().is_outdated_by_fence()) return self->quit(caf::exit_reason::user_shutdown);
         step(self, [](auto& m) { m.woken(); });
       },
       [=](const actors::peer_lost& p) {

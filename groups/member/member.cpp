@@ -124,15 +124,18 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   keep("fsm_caller", caf::actor_cast<caf::actor>(*fsm_caller_));
   keep("election_timer", caf::actor_cast<caf::actor>(*timer_));
   candidacy_->stand_soon(core_->peers(), now);
+  fenced_by_ = node_.facts->nodes->fenced_by();
+  if (is_fenced()) membership_.set_removed();
   if (entry_) {
     entry_->loaded_behind(base);
-    entry_->set_takes_part(true);
+    entry_->set_takes_part(!is_fenced());
     entry_->set_lacks_data(false);
   }
   rearm();
 }
 
 void member::advance(clock::time_point now) {
+  if (is_fenced()) return;
   writes_.poll(*core_);
   const bool is_stalled = candidacy_->look_at_disk(node_.writing->under_way(now));
   const bool leads = core_->soft().role == raft::role::leader;
@@ -142,6 +145,7 @@ void member::advance(clock::time_point now) {
 }
 
 void member::arrived(actors::peer_messages& m) {
+  if (is_fenced()) return;
   for (auto& message : m.messages) {
     // As if it were lost on the way: the leader sends it again until there is room.
     if (node_.room->is_spent() && brings_commands(message)) continue;
@@ -166,7 +170,8 @@ void member::arrived(actors::peer_messages& m) {
 }
 
 void member::query(query_request&& r) {
-  if (r.consistency == consistency::linearizable || is_out_of_service(monitor_->state())) {
+  if (r.consistency == consistency::linearizable || is_fenced() ||
+      is_out_of_service(monitor_->state())) {
     queries_.push_back(std::move(r));
     return;
   }
@@ -372,6 +377,11 @@ void member::peer_gone(raft::node_id peer, clock::time_point now) {
 }
 
 void member::flush(clock::time_point now) {
+  if (is_fenced()) {
+    refuse_collected();
+    carry_out(now);  // applies what is known to be committed, so that administrators can sign in
+    return;
+  }
   // A candidate's votes may be on their way.
   const bool stands = candidacy_->is_due(!core_->soft().leader.is_none(), now);
   if (stands && !spec_.is_stand_in && core_->soft().role != raft::role::candidate)

@@ -69,6 +69,8 @@ class member {
   void found(const found_groups& groups);
   /// It began without members, and has since been founded with this node: it has to start again.
   [[nodiscard]] bool is_outdated_by_founding() const;
+  /// The node has been fenced since it began (groups/peers/fence.hpp): it has to start again.
+  [[nodiscard]] bool is_outdated_by_fence() const;
   void reconfigured(const actors::reconfigured& now);
   void agreed(const codec::agreement& on);
   void exported(const actors::exported& e);
@@ -116,6 +118,8 @@ class member {
   void pass_on(Request&& r, raft::node_id leader);
   void refuse_transfer(transfer_request&& r, const raft::refusal& why);
   void refuse_change(change_request&& r, const raft::refusal& why);
+  /// It shows its log and state, but takes no step in Raft and serves no request.
+  [[nodiscard]] bool is_fenced() const { return !fenced_by_.is_none(); }
   void update_membership(clock::time_point now);
   [[nodiscard]] error not_a_member() const;
   void refuse_collected();
@@ -197,6 +201,7 @@ class member {
   /// The generation last reported to the directory; the pointer expires with the response.
   std::pair<placement::generation, std::weak_ptr<void>> reporting_;
   membership_watch membership_;
+  raft::node_id fenced_by_;
   last_leader last_leader_;
 
   std::shared_ptr<actors::apply_monitor> monitor_;

@@ -280,7 +280,11 @@ group_status member::status(clock::time_point now) {
   s.app = spec_.app;
   s.available = serving() || !node_.facts->nodes->founding_of(spec_.id).start;
   s.core.self = node_.facts->self;
-  if (auto problem = founding_problem()) s.problems.push_back(std::move(*problem));
+  if (is_fenced()) {
+    s.problems.push_back({problem_kind::conflict, why_fenced(s.core.self, fenced_by_)});
+  } else if (auto problem = founding_problem()) {
+    s.problems.push_back(std::move(*problem));
+  }
   if (monitor_) describe_processor(*monitor_, s);
   if (!serving()) return s;
   writes_.poll(*core_);
@@ -300,6 +304,9 @@ group_status member::status(clock::time_point now) {
 }
 
 std::string member::not_ready() const {
+  if (const auto rescuer = node_.facts->nodes->fenced_by(); !rescuer.is_none()) {
+    return spec_.name + ": given up by a rescue on node " + to_string(rescuer);
+  }
   const auto founding = node_.facts->nodes->founding_of(spec_.id);
   if (spec_.is_stand_in || !founding.without_processor.empty()) return {};
   if (!serving() && !founding.start) return founding_waits_for();

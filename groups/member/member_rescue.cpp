@@ -91,6 +91,8 @@ bool member::rescue(const rescue_request& r, clock::time_point now) {
   auto context = context_of(node_.facts->nodes->book_of(peers.members()), to_vote_);
   actors::log_warning("group {}: rescued after entry {}; continuing without {}", spec_.name,
                       to_string(view.last_index), listed(missing));
+  // The original of a copy may still run with the other nodes, so a rescue on it proves nothing.
+  if (origin_ == raft::log_origin::own) node_.facts->nodes->give_up(view.lost, node_.facts->birth);
   write(raft::forced_configuration(core_->status().hard, view.last_index, std::move(peers),
                                    std::move(context)),
         now);

@@ -49,8 +49,13 @@ void member::update_membership(clock::time_point now) {
   }
 }
 
+bool member::is_outdated_by_fence() const {
+  return serving() && fenced_by_ != node_.facts->nodes->fenced_by();
+}
+
 /// Fails at once, because another node can serve the request.
 error member::not_a_member() const {
+  if (is_fenced()) return {error_code::no_leader, why_fenced(node_.facts->self, fenced_by_), {}};
   return {error_code::no_leader,
           "this node is not a member of group '" + spec_.name + "': use another node",
           {}};

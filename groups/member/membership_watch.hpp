@@ -18,6 +18,9 @@ class membership_watch {
   void update(const raft::core& core, const node_facts& facts, bool heeds_rejections,
               clock::time_point now);
 
+  /// For a replica that knows it by other means, and no longer calls update().
+  void set_removed() { status_ = standing::removed; }
+
   [[nodiscard]] standing status() const { return status_; }
   [[nodiscard]] bool is_member() const { return status_ == standing::belongs; }
   /// A node that is being added first receives old configurations, which do not include it. If it

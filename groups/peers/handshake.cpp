@@ -58,7 +58,9 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
 }
 
 error_code code_of(rejection_reason reason) {
-  if (reason == rejection_reason::not_member) return error_code::unknown_peer;
+  if (reason == rejection_reason::not_member || reason == rejection_reason::given_up) {
+    return error_code::unknown_peer;
+  }
   if (reason == rejection_reason::lost_data) return error_code::wiped_node;
   return error_code::invalid_argument;
 }

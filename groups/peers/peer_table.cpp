@@ -196,6 +196,8 @@ std::optional<rejection_reason> peer_table::meet(node_id n, std::uint64_t birth,
     std::lock_guard lock(guard_);
     if (const auto rejected = check_membership(n, birth, nodes_)) return rejected;
     is_first = std::exchange(nodes_.at(n).birth, birth) != birth;
+    // An operator has added it again with the data that a rescue gave up.
+    if (is_first) std::erase(rescues_.made.given_up, codec::node_storage{n, birth});
   }
   if (is_first) notify(on_stored_);
   move(n, address);

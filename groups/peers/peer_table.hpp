@@ -18,6 +18,7 @@
 #include "codec/hello.hpp"
 #include "codec/membership.hpp"
 #include "codec/raft_codec.hpp"
+#include "codec/rescue_notice.hpp"
 #include "groups/peers/handshake.hpp"
 #include "groups/peers/process_choice.hpp"
 #include "groups/peers/rejection.hpp"
@@ -57,6 +58,13 @@ enum class node_source : std::uint8_t {
   unknown,         ///< the directory is not loaded, or does not exist: all groups but shards
   all_groups,      ///< placement is disabled
   directory_only,  ///< placement is enabled
+};
+
+struct rescue_records {
+  codec::rescue_notice made;   ///< whom the rescues on this node have given up
+  codec::rescue_notice fence;  ///< the proof that this node was given up, if it has one
+
+  [[nodiscard]] bool is_fenced() const { return !fence.given_up.empty(); }
 };
 
 class peer_table {
@@ -129,13 +137,29 @@ class peer_table {
 
   /// At most 64 are kept, as any process that reaches the port can cause them; more are dropped.
   void note(rejection what, clock::time_point now = clock::now());
-  /// Those of the last 10 s, unless the same process has been accepted since.
+  /// Those of the last 10 s, unless the same process has been accepted since. A fenced node lists
+  /// only that by its rescuer, which causes all others.
   [[nodiscard]] std::vector<rejection> rejections(clock::time_point now = clock::now()) const;
   [[nodiscard]] std::vector<std::string> rejection_messages() const;
 
+  // ---- rescues; see fence.hpp -------------------------------------------------------------------
+
+  /// Before the first handshake.
+  void set_rescues(rescue_records stored);
+  [[nodiscard]] rescue_records rescues() const;
+  /// A rescue on this node continues without these nodes. The oldest records make room for them.
+  void give_up(const std::vector<raft::node_id>& lost, std::uint64_t own_storage);
+  /// The encoded notice that accompanies a rejection of this peer; empty if there is none.
+  [[nodiscard]] std::string notice_for(const codec::node_storage& peer) const;
+  /// True if this rejection fences the node. It accepts no peer from then on.
+  bool fence_if_given_up(raft::node_id peer, const codec::hello_reply& rejection,
+                         std::uint64_t own_storage);
+  /// The node whose rescue has given this one up; none unless it is fenced.
+  [[nodiscard]] raft::node_id fenced_by() const;
+
   // ---- processes; see process_choice.hpp --------------------------------------------------------
 
-  /// A frame has arrived. False if another process runs as that node.
+  /// A frame has arrived. False if another process runs as that node, or this one is fenced.
   bool heard(const codec::hello& from, clock::time_point now = clock::now());
   /// Drops the messages of a process that is not accepted, and those from other foundings.
   void filter(const codec::hello& from, std::vector<codec::group_message>& messages) const;
@@ -221,6 +245,7 @@ class peer_table {
   cluster_identity cluster_;
   std::map<raft::node_id, link> links_;
   std::map<rejection_key, rejection> rejections_;
+  rescue_records rescues_;
   process_choice processes_;
   std::map<raft::group_id, founding_status> foundings_;
   std::map<raft::group_id, clock::time_point> requested_;
@@ -232,6 +257,9 @@ class peer_table {
 
 /// For operators: why a copy gives its groups no leader, and what they can do.
 std::string refusal_of_copy(raft::log_origin origin);
+
+/// For operators: why a fenced node does not serve, and what they can do.
+std::string why_fenced(raft::node_id self, raft::node_id rescuer);
 
 /// E.g. "node 2, node 3".
 std::string node_names(const std::vector<raft::node_id>& nodes);

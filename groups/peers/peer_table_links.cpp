@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "groups/peers/fence.hpp"
 #include "groups/peers/peer_table.hpp"
 
 namespace troupe::groups {
@@ -23,7 +24,16 @@ process_choice::time choice_time(peer_table::clock::time_point now) {
 std::optional<rejection> peer_table::admit(const introduction& peer, clock::time_point now) {
   {
     const std::lock_guard lock(guard_);
+    if (rescues_.is_fenced()) {
+      return rejection{peer.node, peer.address, false, rejection_reason::other,
+                       why_fenced(self_, rescues_.fence.rescuer.node)};
+    }
     if (auto rejected = check_handshake(self_, peer, cluster_, nodes_)) {
+      if (still_given_up(rescues_.made, nodes_).names({peer.node, peer.storage})) {
+        rejected->reason = rejection_reason::given_up;
+        rejected->message = "node " + to_string(peer.node) + " was given up by a rescue on node " +
+                            to_string(self_) + "; stop it and keep its data directory";
+      }
       // A cluster counts this node as a member, although --members here does not list its nodes.
       const bool is_unlisted = !nodes_.contains(peer.node) && !peer.lineage.is_none();
       if (is_unlisted && links_.size() < nodes_.size() + rejections_max) {
@@ -159,6 +169,9 @@ void peer_table::note(rejection what, clock::time_point now) {
 }
 
 std::vector<rejection> peer_table::rejections(clock::time_point now) const {
+  if (const auto by = fenced_by(); !by.is_none()) {
+    return {{by, address_of(by), true, rejection_reason::given_up, why_fenced(self_, by), now}};
+  }
   const std::lock_guard lock(guard_);
   std::vector<rejection> current;
   for (const auto& [key, each] : rejections_) {
@@ -178,6 +191,7 @@ std::vector<std::string> peer_table::rejection_messages() const {
 std::string peer_table::rival_of(const introduction& peer, clock::time_point now) {
   {
     const std::lock_guard lock(guard_);
+    if (rescues_.is_fenced()) return peer.address;  // no process is accepted
     const auto round = processes_.round();
     auto rival = processes_.heard(peer.node, peer.address, peer.incarnation, choice_time(now));
     if (processes_.round() == round) return rival;

@@ -18,12 +18,13 @@ enum class rejection_reason : std::uint8_t {
   not_member,     ///< the rejected node is in no group that the other node knows
   old_level,      ///< the rejected node does not support the cluster's feature level
   other,          ///< TLS, cluster name, protocol; also a peer's reason that has no error code
+  given_up,       ///< a rescue has continued without the rejected node, whose data is stale
 };
 
 /// The names appear in JSON: never rename them.
 constexpr std::string_view name_of(rejection_reason reason) {
-  constexpr std::array<std::string_view, 6> names{"other_cluster", "lost_data", "clone",
-                                                  "not_member",    "old_level", "other"};
+  constexpr std::array<std::string_view, 7> names{
+      "other_cluster", "lost_data", "clone", "not_member", "old_level", "other", "given_up"};
   return names.at(static_cast<std::size_t>(reason));
 }
 

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "codec/frame.hpp"
+#include "codec/rescue_notice.hpp"
 #include "tests/codec/samples.hpp"
 
 namespace hello_test {
@@ -109,9 +110,22 @@ TEST_CASE("fields that a later version adds to a hello or its answer are passed 
   REQUIRE(hello);
   CHECK(hello->lineage.number == 7);
   const auto reply =
-      codec::decode_hello_reply(samples::from_hex("9b 00 a0 a0 00 00 05 03 01 09 07 c3"));
+      codec::decode_hello_reply(samples::from_hex("9c 00 a0 a0 00 00 05 03 01 09 07 c4 00 c3"));
   REQUIRE(reply);
   CHECK(reply->lineage.number == 7);
+}
+
+TEST_CASE("a rescue notice is one more field of a rejection, and only if there is one") {
+  const codec::rescue_notice notice{{raft::node_id{1}, 11}, {{raft::node_id{2}, 22}}};
+  const auto plain = samples::from_hex("9a 00 a0 a0 00 00 05 03 01 09 07");
+  auto reply = codec::decode_hello_reply(plain).value();
+  CHECK(codec::encode(reply) == plain);
+  reply.rescue = codec::encode_rescue_notice(notice);
+  CHECK(codec::encode(reply) ==
+        samples::from_hex("9b 00 a0 a0 00 00 05 03 01 09 07 c4 08 92 92 01 0b 91 92 02 16"));
+  CHECK(codec::decode_hello_reply(codec::encode(reply)).value() == reply);
+  CHECK(codec::decode_rescue_notice(reply.rescue).value() == notice);
+  CHECK_FALSE(codec::decode_rescue_notice(samples::from_hex("92 92 01 0b 91 92 02 00")));
 }
 
 TEST_CASE("whoever knows later levels counts as knowing ours") {
@@ -140,6 +154,10 @@ TEST_CASE("the longest hello fits the limit of its frame") {
   h.address.assign(500, 'a');
   codec::hello_reply r = accepted_reply();
   r.message.assign(50'000, 'm');
+  r.cluster = h.cluster;
+  const codec::node_storage widest{raft::node_id{UINT64_MAX}, UINT64_MAX};
+  r.rescue = codec::encode_rescue_notice(
+      {widest, std::vector(codec::rescue_notice::given_up_max, widest)});
   CHECK(codec::encode(h).size() <= codec::hello_body_bytes_max);
   CHECK(codec::encode(r).size() <= codec::hello_body_bytes_max);
   CHECK(codec::decode_hello_reply(codec::encode(r))->message.size() == 4096);

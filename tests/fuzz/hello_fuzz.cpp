@@ -1,6 +1,7 @@
 // How the two ends of a connection introduce themselves.
 #include "codec/credentials.hpp"
 #include "codec/hello.hpp"
+#include "codec/rescue_notice.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
 
@@ -19,6 +20,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
   } else {
     fuzz::demand_form(rest, codec::decode_hello_reply, encode);
+    if (const auto reply = codec::decode_hello_reply(rest); reply && !reply->rescue.empty()) {
+      fuzz::demand_form(reply->rescue, codec::decode_rescue_notice, codec::encode_rescue_notice);
+    }
   }
   return 0;
 }

@@ -8,6 +8,7 @@ import network
 from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
+from http_client import kv_target
 from programs import program
 from waiting import PATIENCE_S, wait_until
 
@@ -133,21 +134,70 @@ class RescueTest(unittest.TestCase):
         answer = client.request("POST", RESCUE, json.dumps({"plan": view["plan"]}))
         self.assertIn(b"has a quorum or a leader", answer.body)
 
-    def test_nodes_that_a_rescue_removed_do_not_disturb_the_survivor(self):
+    def assert_fenced(self, rescuer, *nodes):
+        reason = f"given up by a rescue on node {rescuer.id}"
+        for node in nodes:
+            wait_until(lambda: any(reason in each["message"]
+                                   for each in (node.group(KV) or {}).get("problems", [])),
+                       "the fence")
+            client = node.client()
+            self.addCleanup(client.close)
+            ready = client.request("GET", "/health/ready")
+            self.assertEqual(ready.status, 503)
+            self.assertIn(f"{KV}: {reason}", ready.json()["reasons"])
+            self.assertEqual([(each["peer"], each["by_peer"], each["reason"])
+                              for each in node.get_json("/admin/v1/conflicts")["rejections"]],
+                             [(rescuer.id, True, "given_up")])
+            key = kv_target("theirs")
+            for answer in (client.request("PUT", key, b"x"), client.request("GET", key),
+                           client.request("GET", key + "?consistency=local")):
+                self.assertEqual(answer.status, 503)
+                self.assertIn(reason, answer.json()["message"])
+
+    def test_nodes_that_a_rescue_gave_up_stop_serving_until_an_operator_chooses_them(self):
         left, *lost = self.begin()
         self.lose(*lost)
         self.ask("rescue", "--yes")
+        self.put("ours", left)
+        left.terminate()
         for node in lost:
             node.start()
-        self.cluster.wait_ready(lost)
+        self.cluster.wait_ready(lost)  # they have no proof yet
         self.put("theirs", lost[0])
-        self.assertIn("second cluster: stop it", self.rescue(code=3, timeout="2"))
-        left.kill()
-        left.start()
+        usual_port, left.peer_port = left.peer_port, free_port()
+        start_with_current_addresses(self.cluster, left)  # where they do not look for it
         self.cluster.wait_ready([left])
-        self.put("ours", left)
+        self.assertIn("second cluster: stop it", self.rescue(code=3, timeout="2"))
+        left.terminate()
+        lost[1].terminate()
+
+        left.peer_port = usual_port
+        start_with_current_addresses(self.cluster, left)
+        self.assert_fenced(left, lost[0])
+        self.cluster.wait_ready([left])
+        self.assert_has("ours", left)
         self.ask("kv", "get", "theirs", at=left, code=1)
         self.assert_voters(left)
+
+        # The proof outlasts a restart, and reaches a node that never meets the rescued one.
+        files = [node.data / "given-up" for node in lost]
+        wait_until(files[0].exists, "the stored proof")
+        self.cluster.kill_all()
+        for node in lost:
+            node.start()
+        self.assert_fenced(left, *lost)
+
+        wait_until(files[1].exists, "the stored proof")
+        self.cluster.kill_all()
+        for node, file in zip(lost, files):
+            file.unlink()
+            node.start()
+        self.cluster.wait_ready(lost)
+        left.lose_data()
+        left.start("--join")
+        self.ask("member", "replace", "1", left.peer_address)
+        self.cluster.wait_ready()
+        self.assert_has("theirs", left, *lost)
 
     def test_a_group_that_has_its_quorum_back_is_not_rescued(self):
         left, *lost = self.begin()
