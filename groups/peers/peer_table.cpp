@@ -77,9 +77,7 @@ codec::address_book peer_table::book_of(const std::vector<node_id>& members) con
 }
 
 bool peer_table::has_group(node_id n) const {
-  const auto* peers = placement::lookup(configurations_, placement::directory_group);
-  if (peers != nullptr && peers->contains(n)) return true;
-  return source_ != node_source::directory_only && group_counts_.contains(n);
+  return is_in_groups(n, source_ == node_source::directory_only);
 }
 
 /// The group's word counts over our own: whom we met first may have been the successor of a lost
@@ -134,7 +132,7 @@ void peer_table::follow(raft::group_id group, const raft::configuration& peers) 
       for (const auto id : peers.members()) is_news = learn({id, {}, 0}) || is_news;
     }
     // A group on every node may have added a former member before the directory was loaded.
-    const bool may_drop = may_add || !is_shard(group);
+    const bool may_drop = may_add || !founding_of(group).is_shard;
     for (const auto id : before) {
       if (!may_drop || peers.contains(id) || has_group(id)) continue;
       nodes_[id].removed = true;
@@ -142,34 +140,6 @@ void peer_table::follow(raft::group_id group, const raft::configuration& peers) 
     }
   }
   if (is_news) notify(on_stored_);
-}
-
-std::vector<node_id> peer_table::set_configuration(raft::group_id group,
-                                                   raft::configuration peers) {
-  auto& known = configurations_[group];
-  auto before = known.members();
-  if (known == peers) return before;
-  if (group != placement::directory_group) {
-    for (const auto id : peers.members()) ++group_counts_[id];
-    for (const auto id : before) {
-      if (--group_counts_[id] == 0) group_counts_.erase(id);
-    }
-  }
-  known = std::move(peers);
-  ++groups_version_;
-  return before;
-}
-
-void peer_table::announce(voter_change change) {
-  const std::lock_guard lock(guard_);
-  announced_ = std::move(change);
-  ++groups_version_;
-}
-
-std::vector<node_id> peer_table::voters_after(const std::vector<node_id>& voters,
-                                              clock::time_point now) const {
-  const std::lock_guard lock(guard_);
-  return announced_.from == voters && now < announced_.expires ? announced_.to : voters;
 }
 
 void peer_table::set_source(node_source source) {
@@ -181,12 +151,7 @@ void peer_table::set_source(node_source source) {
 bool peer_table::may_add_nodes(raft::group_id group) const {
   const std::lock_guard lock(guard_);
   return group == placement::directory_group || source_ == node_source::all_groups ||
-         (source_ == node_source::unknown && !is_shard(group));
-}
-
-bool peer_table::is_shard(raft::group_id group) const {
-  const auto* founding = placement::lookup(foundings_, group);
-  return founding != nullptr && founding->is_shard;
+         (source_ == node_source::unknown && !founding_of(group).is_shard);
 }
 
 std::optional<rejection_reason> peer_table::meet(node_id n, std::uint64_t birth,
@@ -212,6 +177,39 @@ void peer_table::move(node_id n, const std::string& address) {
     if (std::exchange(node->second.address, address) == address) return;
   }
   notify(on_stored_);
+}
+
+bool peer_table::agreed(codec::group_level level, const codec::lineage& lineage) {
+  const std::lock_guard lock(guard_);
+  cluster_.level = std::max(cluster_.level, level);
+  const auto before = cluster_.id();
+  if (!lineage.is_none()) cluster_.lineages.emplace(lineage.group, lineage.number);
+  return cluster_.id() != before;
+}
+
+codec::group_level peer_table::agreed() const {
+  const std::lock_guard lock(guard_);
+  return cluster_.level;
+}
+
+codec::lineage peer_table::cluster_id() const {
+  const std::lock_guard lock(guard_);
+  return cluster_.id();
+}
+
+void peer_table::forget(raft::group_id group) {
+  {
+    const std::lock_guard lock(guard_);
+    cluster_.lineages.erase(group);
+    forget_replica(group);
+  }
+  notify(on_stored_);
+}
+
+std::string node_names(const std::vector<raft::node_id>& nodes) {
+  std::string names;
+  for (const auto id : nodes) names += (names.empty() ? "node " : ", node ") + to_string(id);
+  return names;
 }
 
 }  // namespace troupe::groups

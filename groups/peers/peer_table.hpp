@@ -1,7 +1,8 @@
 // peer_table: what this node knows about its cluster: the nodes with their addresses and storage
-// IDs, the links to them, who rejects whom, and how each replica here may start. Readable and
+// IDs, the links to them, and who rejects whom. One lock covers these, because a handshake checks
+// and changes them together; replica_table has its own, which is taken second. Readable and
 // writable from every thread; never blocks. It stores facts; the decisions are in handshake.hpp,
-// process_choice.hpp and founder.hpp. Independent of actors and sockets.
+// fence.hpp and process_choice.hpp.
 #pragma once
 
 #include <chrono>
@@ -22,8 +23,7 @@
 #include "groups/peers/handshake.hpp"
 #include "groups/peers/process_choice.hpp"
 #include "groups/peers/rejection.hpp"
-#include "groups/replica_start.hpp"
-#include "persistence/copied_directory.hpp"
+#include "groups/peers/replica_table.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::groups {
@@ -43,16 +43,6 @@ enum class reach : std::uint8_t {
   rejects_with_data,  ///< the peer rejects this node, and its response shows that it has history
 };
 
-/// How far the founding of one group has come.
-struct founding_status {
-  std::optional<replica_start> start;  ///< none: the replica is not to be loaded yet
-  bool is_founded = false;
-  /// The nodes that may lack its processor; while there are any, readiness ignores the group.
-  std::vector<raft::node_id> without_processor{};
-  bool is_shard = false;
-  friend bool operator==(const founding_status&, const founding_status&) = default;
-};
-
 /// Which groups decide who belongs to the cluster.
 enum class node_source : std::uint8_t {
   unknown,         ///< the directory is not loaded, or does not exist: all groups but shards
@@ -67,10 +57,8 @@ struct rescue_records {
   [[nodiscard]] bool is_fenced() const { return !fence.given_up.empty(); }
 };
 
-class peer_table {
+class peer_table : public replica_table {
  public:
-  using clock = std::chrono::steady_clock;
-
   /// What the settings say, over what was remembered: a node that was removed stays removed.
   /// `timeout` is that of process_choice.
   peer_table(const std::map<raft::node_id, std::string>& configured, codec::known_nodes remembered,
@@ -132,6 +120,9 @@ class peer_table {
   [[nodiscard]] codec::group_level common_level(codec::group_level own) const;
   /// The peers whose latest response was a rejection.
   [[nodiscard]] std::map<raft::node_id, rejection_reason> rejecting_peers() const;
+  void set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups);
+  /// The peers whose replica of the group is from another founding.
+  [[nodiscard]] std::vector<raft::node_id> other_foundings_of(raft::group_id group) const;
 
   // ---- rejections, for operators ----------------------------------------------------------------
 
@@ -170,47 +161,6 @@ class peer_table {
                clock::time_point now);
   std::vector<raft::node_id> settle(clock::time_point now);
 
-  // ---- replicas on this node --------------------------------------------------------------------
-
-  /// True if that is a change.
-  bool set_founding(raft::group_id group, founding_status status);
-  [[nodiscard]] founding_status founding_of(raft::group_id group) const;
-  /// As last applied here; empty if no replica has had one since the node started.
-  [[nodiscard]] raft::configuration configuration_of(raft::group_id group) const;
-  /// The members of those configurations, except the directory's. Sorted.
-  [[nodiscard]] std::vector<raft::node_id> nodes_of_groups() const;
-  /// See founder::oldest().
-  void set_oldest_group(raft::group_id group);
-  [[nodiscard]] raft::group_id oldest_group() const;
-  /// A change of voters that waits on this node for the directory (directory_follower.hpp).
-  struct voter_change {
-    std::vector<raft::node_id> from;
-    std::vector<raft::node_id> to;
-    clock::time_point expires;
-  };
-  /// Replaces the previous one.
-  void announce(voter_change change);
-  /// The announced successors of `voters`, or else `voters`.
-  [[nodiscard]] std::vector<raft::node_id> voters_after(const std::vector<raft::node_id>& voters,
-                                                        clock::time_point now) const;
-  /// Increases whenever a founding or a configuration changes, or a change is announced.
-  [[nodiscard]] std::uint64_t groups_version() const;
-  /// A client has tried to write to a group that is not founded.
-  void requested(raft::group_id group, clock::time_point now = clock::now());
-  [[nodiscard]] std::optional<clock::time_point> requested_since(raft::group_id group) const;
-  /// Why groups cannot be founded at present, e.g. "node 3 (host:port)"; empty if unknown.
-  void set_founding_waits_for(std::string nodes);
-  [[nodiscard]] std::string founding_waits_for() const;
-  void set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups);
-  /// The peers whose replica of the group is from another founding.
-  [[nodiscard]] std::vector<raft::node_id> other_foundings_of(raft::group_id group) const;
-
-  /// The logs that may be missing entries because the data directory is a copy.
-  void set_copied(persistence::copied_logs logs);
-  [[nodiscard]] persistence::copied_logs copied() const;
-  [[nodiscard]] raft::log_origin origin_of(raft::group_id group) const;
-  void clear_copied(raft::group_id group);
-
  private:
   struct link {
     reach outcome = reach::untried;
@@ -226,9 +176,6 @@ class peer_table {
   bool learn(const codec::member_record& record);
   bool learn_birth(const codec::address_book& in, const codec::member_record& told);
   [[nodiscard]] bool has_group(raft::node_id n) const;
-  [[nodiscard]] bool is_shard(raft::group_id group) const;
-  /// Returns the group's former members. The caller holds the lock.
-  std::vector<raft::node_id> set_configuration(raft::group_id group, raft::configuration peers);
   void notify(const std::function<void()>& listener) const;
   std::string rival_of(const introduction& peer, clock::time_point now);
   void move(raft::node_id n, const std::string& address);
@@ -237,26 +184,14 @@ class peer_table {
   mutable std::mutex guard_;
   codec::known_nodes nodes_;
   node_source source_ = node_source::unknown;
-  std::map<raft::group_id, raft::configuration> configurations_;
-  std::map<raft::node_id, std::size_t> group_counts_;  ///< without the directory; never 0
-  raft::group_id oldest_group_;
-  voter_change announced_;
-  std::uint64_t groups_version_ = 0;
   cluster_identity cluster_;
   std::map<raft::node_id, link> links_;
   std::map<rejection_key, rejection> rejections_;
   rescue_records rescues_;
   process_choice processes_;
-  std::map<raft::group_id, founding_status> foundings_;
-  std::map<raft::group_id, clock::time_point> requested_;
-  std::string founding_waits_for_;
-  persistence::copied_logs copied_;
   std::function<void()> on_stored_;
   std::function<void()> on_contact_;
 };
-
-/// For operators: why a copy gives its groups no leader, and what they can do.
-std::string refusal_of_copy(raft::log_origin origin);
 
 /// For operators: why a fenced node does not serve, and what they can do.
 std::string why_fenced(raft::node_id self, raft::node_id rescuer);

@@ -155,6 +155,20 @@ std::map<raft::node_id, rejection_reason> peer_table::rejecting_peers() const {
   return all;
 }
 
+void peer_table::set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups) {
+  const std::lock_guard lock(guard_);
+  links_[peer].other_foundings = std::move(groups);
+}
+
+std::vector<raft::node_id> peer_table::other_foundings_of(raft::group_id group) const {
+  const std::lock_guard lock(guard_);
+  std::vector<raft::node_id> peers;
+  for (const auto& [id, known] : links_) {
+    if (known.level && known.other_foundings.contains(group)) peers.push_back(id);
+  }
+  return peers;
+}
+
 // ---- rejections ---------------------------------------------------------------------------------
 
 void peer_table::note(rejection what, clock::time_point now) {

@@ -1,0 +1,154 @@
+#include "groups/peers/replica_table.hpp"
+
+#include <utility>
+
+#include "placement/directory/records.hpp"
+
+namespace troupe::groups {
+
+bool replica_table::set_founding(raft::group_id group, founding_status status) {
+  const std::lock_guard lock(replicas_guard_);
+  auto& known = foundings_[group];
+  if (known == status) return false;
+  known = std::move(status);
+  ++groups_version_;
+  return true;
+}
+
+founding_status replica_table::founding_of(raft::group_id group) const {
+  const std::lock_guard lock(replicas_guard_);
+  const auto found = foundings_.find(group);
+  return found == foundings_.end() ? founding_status{} : found->second;
+}
+
+raft::configuration replica_table::configuration_of(raft::group_id group) const {
+  const std::lock_guard lock(replicas_guard_);
+  const auto found = configurations_.find(group);
+  return found == configurations_.end() ? raft::configuration{} : found->second;
+}
+
+std::vector<raft::node_id> replica_table::set_configuration(raft::group_id group,
+                                                            raft::configuration peers) {
+  const std::lock_guard lock(replicas_guard_);
+  auto& known = configurations_[group];
+  auto before = known.members();
+  if (known == peers) return before;
+  if (group != placement::directory_group) {
+    for (const auto id : peers.members()) ++group_counts_[id];
+    for (const auto id : before) {
+      if (--group_counts_[id] == 0) group_counts_.erase(id);
+    }
+  }
+  known = std::move(peers);
+  ++groups_version_;
+  return before;
+}
+
+void replica_table::announce(voter_change change) {
+  const std::lock_guard lock(replicas_guard_);
+  announced_ = std::move(change);
+  ++groups_version_;
+}
+
+std::vector<raft::node_id> replica_table::voters_after(const std::vector<raft::node_id>& voters,
+                                                       clock::time_point now) const {
+  const std::lock_guard lock(replicas_guard_);
+  return announced_.from == voters && now < announced_.expires ? announced_.to : voters;
+}
+
+void replica_table::forget_replica(raft::group_id group) {
+  set_configuration(group, {});
+  const std::lock_guard lock(replicas_guard_);
+  configurations_.erase(group);
+  foundings_.erase(group);
+  copied_.groups.erase(group);
+  ++groups_version_;
+}
+
+bool replica_table::is_in_groups(raft::node_id n, bool counts_only_directory) const {
+  const std::lock_guard lock(replicas_guard_);
+  const auto* peers = placement::lookup(configurations_, placement::directory_group);
+  if (peers != nullptr && peers->contains(n)) return true;
+  return !counts_only_directory && group_counts_.contains(n);
+}
+
+std::vector<raft::node_id> replica_table::nodes_of_groups() const {
+  const std::lock_guard lock(replicas_guard_);
+  std::vector<raft::node_id> nodes;
+  nodes.reserve(group_counts_.size());
+  for (const auto& [id, count] : group_counts_) nodes.push_back(id);
+  return nodes;
+}
+
+void replica_table::set_oldest_group(raft::group_id group) {
+  const std::lock_guard lock(replicas_guard_);
+  if (std::exchange(oldest_group_, group) != group) ++groups_version_;
+}
+
+raft::group_id replica_table::oldest_group() const {
+  const std::lock_guard lock(replicas_guard_);
+  return oldest_group_;
+}
+
+std::uint64_t replica_table::groups_version() const {
+  const std::lock_guard lock(replicas_guard_);
+  return groups_version_;
+}
+
+void replica_table::requested(raft::group_id group, clock::time_point now) {
+  const std::lock_guard lock(replicas_guard_);
+  const auto found = foundings_.find(group);
+  if (found == foundings_.end() || found->second.start) return;
+  if (!found->second.without_processor.empty()) requested_.try_emplace(group, now);
+}
+
+std::optional<replica_table::clock::time_point> replica_table::requested_since(
+    raft::group_id group) const {
+  const std::lock_guard lock(replicas_guard_);
+  const auto found = requested_.find(group);
+  return found == requested_.end() ? std::nullopt : std::optional(found->second);
+}
+
+void replica_table::set_founding_waits_for(std::string nodes) {
+  const std::lock_guard lock(replicas_guard_);
+  founding_waits_for_ = std::move(nodes);
+}
+
+std::string replica_table::founding_waits_for() const {
+  const std::lock_guard lock(replicas_guard_);
+  return founding_waits_for_;
+}
+
+void replica_table::set_copied(persistence::copied_logs logs) {
+  const std::lock_guard lock(replicas_guard_);
+  copied_.origin = logs.origin;
+  copied_.groups.merge(logs.groups);
+}
+
+persistence::copied_logs replica_table::copied() const {
+  const std::lock_guard lock(replicas_guard_);
+  return copied_;
+}
+
+raft::log_origin replica_table::origin_of(raft::group_id group) const {
+  const std::lock_guard lock(replicas_guard_);
+  return copied_.groups.contains(group) ? copied_.origin : raft::log_origin::own;
+}
+
+void replica_table::clear_copied(raft::group_id group) {
+  const std::lock_guard lock(replicas_guard_);
+  copied_.groups.erase(group);
+}
+
+std::string refusal_of_copy(raft::log_origin origin) {
+  const std::string why =
+      origin == raft::log_origin::moved
+          ? "the data directory is a copy, and cannot vote until all other voters are up. "
+          : "the data directory was restored from an old copy, and is rejected unless nodes with "
+            "their own data bring it up to date. ";
+  return why +
+         "To return to earlier data, use troupectl restore on empty nodes. To continue with the "
+         "copy, discarding later writes, create the file accept-copy in it and restart";
+}
+
+}  // namespace troupe::groups
