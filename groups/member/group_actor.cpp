@@ -12,7 +12,7 @@ namespace {
 struct group_state {
   static inline const char* name = "group";
   group_state() = default;
-  groups::member member;
+  std::optional<groups::member> member;
   bool is_loading = false;  ///< false until the founding says how the replica starts
   bool flush_sent = false;
   bool waits_for_data = false;  ///< until another node has sent its own
@@ -22,7 +22,7 @@ using self_pointer = group_actor::stateful_pointer<group_state>;
 
 /// Acts behind everything that the mailbox holds now, so that one output covers it all.
 void flush_later(self_pointer self) {
-  if (self->state.flush_sent || !self->state.member.serving()) return;
+  if (self->state.flush_sent || !self->state.member->serving()) return;
   self->state.flush_sent = true;
   actors::send(group_actor(self), actors::flush{});
 }
@@ -30,11 +30,11 @@ void flush_later(self_pointer self) {
 void flush_now(self_pointer self) {
   auto& state = self->state;
   state.flush_sent = false;
-  if (!state.member.serving()) return;
+  if (!state.member->serving()) return;
   const auto now = self->clock().now();
-  state.member.advance(now);
-  state.member.flush(now);
-  if (state.member.is_outdated_by_founding()) self->quit(caf::exit_reason::user_shutdown);
+  state.member->advance(now);
+  state.member->flush(now);
+  if (state.member->is_outdated_by_founding()) self->quit(caf::exit_reason::user_shutdown);
 }
 
 role_host host_of(self_pointer self) {
@@ -84,7 +84,7 @@ void begin(self_pointer self, actors::loaded_member& loaded, const services& nod
   if (!loaded.status.ok()) {
     return node.fatal("a group cannot be loaded: " + persistence::with_remedy(loaded.status));
   }
-  self->state.member.begin(std::move(loaded), start, self->clock().now());
+  self->state.member->begin(std::move(loaded), start, self->clock().now());
   flush_later(self);
 }
 
@@ -100,7 +100,7 @@ void load(self_pointer self, const services& node, const group_spec& spec) {
 /// Gives an input to the member. While the stores are read inputs are dropped: peers repeat theirs.
 template <class Input>
 void step(self_pointer self, Input&& input) {
-  auto& member = self->state.member;
+  auto& member = *self->state.member;
   if (!member.serving()) return;
   input(member);
   flush_later(self);
@@ -118,7 +118,7 @@ void step_at_present(self_pointer self, Input&& input) {
 }
 
 void take(self_pointer self, request_batch& together) {
-  auto& member = self->state.member;
+  auto& member = *self->state.member;
   if (together.open) together.proposals = together.open->take();
   if (!member.serving()) {
     for (auto& r : together.proposals) member.refuse_while_loading(std::move(r));
@@ -131,9 +131,9 @@ void take(self_pointer self, request_batch& together) {
 }
 
 group_actor::behavior_type make_group(self_pointer self, services node, group_spec spec) {
-  self->state.member.configure(node, spec, host_of(self));
+  self->state.member.emplace(node, spec, host_of(self));
   load(self, node, spec);
-  const auto member = [self]() -> groups::member& { return self->state.member; };
+  const auto member = [self]() -> groups::member& { return *self->state.member; };
   // CAF tries them one after the other: what comes most often stands first.
   return {
       [=](request_batch& together) { take(self, together); },

@@ -60,40 +60,31 @@ bool brings_commands(const raft::message& m) {
 
 }  // namespace
 
-void member::configure(services node, group_spec spec, role_host host) {
-  node_ = std::move(node);
-  spec_ = std::move(spec);
-  host_ = std::move(host);
-}
-
 /// From now on the role and this member end together.
 void member::keep(const char* role, const caf::actor& who) {
-  host_->link(who);
+  host_.link(who);
   node_.roles->add(role, who);
 }
 
 /// The role ends, and this member goes on.
 void member::release(const caf::actor& role) {
-  host_->unlink(role);
+  host_.unlink(role);
   actors::stop(role);
 }
 
 void member::begin(actors::loaded_member loaded, replica_start start, clock::time_point now) {
-  auto& system = *host_->system;
+  auto& system = *host_.system;
   applied_ = loaded.state->applied;
   const auto base = loaded.state->snapshot.index;
   entry_ = node_.groups->find(spec_.id);
   follow_book(*loaded.data);
   agreed(persistence::agreement_of(*loaded.data->own_view()));
-  start_ = std::move(start);
-  data_ = loaded.data;
-  // An earlier release may have stored its flags with a vote.
-  if (loaded.state->last.is_none()) loaded.state->snapshot.peers = start_.initial;
-  if (base.is_none()) logged_initial_ = loaded.state->snapshot.peers;
+  founding_.begin(std::move(start), loaded);
   compaction_.loaded(loaded.log_bytes, node_.logs);
   last_term_ = raft::term_runs(*loaded.state).last_term();
-  core_.emplace(options_for(node_, spec_, level_.level(), start_), std::move(*loaded.state));
-  report_replica();
+  core_.emplace(options_for(node_, spec_, level_.level(), founding_.start()),
+                std::move(*loaded.state));
+  founding_.report(core_);
   if (spec_.gate) {
     spec_.gate->configured(core_->peers());
     if (auto prefix = spec_.gate->cluster_key_prefix(); !prefix.empty()) {
@@ -106,7 +97,7 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   story_.emplace(node_.facts->self, node_.facts->election_timeout_ticks * node_.facts->tick);
   story_->changed(core_->soft(), false, false, now);  // without a leader from now on
   proposal_times_.emplace(node_.figures->stages);
-  const actors::member_actor self = host_->self;
+  const actors::member_actor self = host_.self;
   monitor_ =
       entry_ ? entry_->monitor() : std::make_shared<actors::apply_monitor>(spec_.name, spec_.id);
   loaded.data = actors::monitored_state::open(std::move(loaded.data), monitor_, node_.monitors);
@@ -119,6 +110,8 @@ void member::begin(actors::loaded_member loaded, replica_start start, clock::tim
   if (spec_.gate) caller.skipped_prefix = spec_.gate->skipped_prefix();
   if (entry_) caller.hold = entry_->hold();
   fsm_caller_ = actors::spawn_fsm_caller(system, std::move(caller));
+  control_.emplace(processor_control::replica{node_, spec_, level_, *core_, *monitor_, *fsm_caller_,
+                                              entry_.get()});
   timer_ = actors::spawn_election_timer(system, node_.ticker, self);
   keep("processor", caf::actor_cast<caf::actor>(*processor_));
   keep("fsm_caller", caf::actor_cast<caf::actor>(*fsm_caller_));
@@ -149,7 +142,7 @@ void member::arrived(actors::peer_messages& m) {
   for (auto& message : m.messages) {
     // As if it were lost on the way: the leader sends it again until there is room.
     if (node_.room->is_spent() && brings_commands(message)) continue;
-    if (is_foreign_election(message)) continue;
+    if (founding_.is_foreign_election(message)) continue;
     if (const auto* prepared = prepared_in(message)) {
       if (may_take(message, core_->status(), level_.level())) return install(*prepared);
       actors::log_warning("group {}: ignoring a backup's state because the group has advanced",
@@ -304,7 +297,7 @@ void member::decline(propose_request&& r, const raft::refusal& why) {
 }
 
 void member::refuse_while_loading(propose_request&& r) {
-  node_.facts->nodes->requested(spec_.id);
+  node_.facts->nodes->requested(spec_.id, host_.system->clock().now());
   decline(std::move(r), raft::refusal{});
 }
 
@@ -345,7 +338,7 @@ void member::agreed(const codec::agreement& on) {
   const auto lineage = spec_.is_shard() ? codec::lineage{} : codec::lineage{spec_.id, on.lineage};
   if (node_.facts->nodes->agreed(on.level, lineage)) send(node_.registry, nodes_changed{});
   reconciler_.look_soon();
-  report_replica();
+  founding_.report(core_);
 }
 
 void member::clear_copy() {
@@ -423,7 +416,7 @@ bool member::carry_out(clock::time_point now) {
     if (out.write) write(std::move(*out.write), now);
     fetch(out.fetches);
     want_snapshots(out.snapshots);
-    note_generations(out.committed);
+    reconciler_.committed(out.committed);
     if (!out.committed.empty()) send(*fsm_caller_, actors::committed{std::move(out.committed)});
     serve_reads(out.reads);
     for (const auto id : out.reads_failed) retry_queries(reads_.failed(id));
@@ -460,8 +453,8 @@ actors::replicator_actor& member::replicator_for(raft::node_id peer) {
   const auto found = replicators_.find(peer);
   if (found != replicators_.end()) return found->second;
   auto fresh = actors::spawn_replicator(
-      *host_->system, {spec_.id, peer, node_.links, node_.log_reader, host_->self,
-                       [figures = node_.figures](auto took) { figures->stages.encode.add(took); }});
+      *host_.system, {spec_.id, peer, node_.links, node_.log_reader, host_.self,
+                      [figures = node_.figures](auto took) { figures->stages.encode.add(took); }});
   keep("replicator", caf::actor_cast<caf::actor>(fresh));
   return replicators_.emplace(peer, std::move(fresh)).first->second;
 }
@@ -472,7 +465,7 @@ void member::fetch(const std::vector<raft::fetch>& wanted) {
       if (core_->soft().role != raft::role::leader) continue;  // stepped down within this output
       send(replicator_for(f.to), f);
     } else {
-      send(node_.log_reader, actors::fetch_job{spec_.id, f, host_->self});
+      send(node_.log_reader, actors::fetch_job{spec_.id, f, host_.self});
     }
   }
 }
@@ -564,7 +557,7 @@ void member::write(raft::write&& w, clock::time_point now) {
   job.group = spec_.id;
   job.mark = writes_.add(w.sequence, now);
   job.write = std::make_shared<const raft::write>(std::move(w));
-  job.member = host_->self;
+  job.member = host_.self;
   send(node_.log_writer, std::move(job));
 }
 

@@ -1,9 +1,7 @@
 // member: the state of a group actor: the core, the roles around it, and what waits for the next
 // flush. member.cpp interprets outputs, member_administration.cpp serves operators,
-// member_standing.cpp tells whether the node takes part at all, member_rescue.cpp goes on without a
-// quorum, member_processor.cpp handles a faulty processor, member_founding.cpp
-// connects it to the founder, member_placement.cpp to the directory; group_actor.cpp routes
-// messages.
+// member_standing.cpp rejects what the replica cannot serve, member_rescue.cpp goes on without a
+// quorum; group_actor.cpp routes messages.
 #pragma once
 
 #include <functional>
@@ -23,9 +21,11 @@
 #include "groups/member/membership_watch.hpp"
 #include "groups/member/pending_reads.hpp"
 #include "groups/member/pending_writes.hpp"
+#include "groups/member/processor_control.hpp"
 #include "groups/member/proposal_times.hpp"
 #include "groups/member/recent_longest.hpp"
 #include "groups/member/reconciler.hpp"
+#include "groups/member/replica_founding.hpp"
 #include "groups/member/snapshot_export.hpp"
 #include "groups/member/traced_entries.hpp"
 #include "groups/messages.hpp"
@@ -45,11 +45,12 @@ struct role_host {
 
 class member {
  public:
-  static inline const char* name = "group";
+  member(services node, group_spec spec, role_host host)
+      : node_(std::move(node)), spec_(std::move(spec)), host_(std::move(host)) {}
+  /// Its parts refer to its fields.
+  member(const member&) = delete;
+  member& operator=(const member&) = delete;
 
-  member() = default;
-
-  void configure(services node, group_spec spec, role_host host);
   /// The stores have answered: makes the core and the roles. `now` starts its time.
   void begin(actors::loaded_member loaded, replica_start start, clock::time_point now);
   [[nodiscard]] bool serving() const { return core_.has_value(); }
@@ -65,10 +66,11 @@ class member {
   /// After flush(). True: the member has to start again, from what it has written.
   bool rescue(const rescue_request& r, clock::time_point now);
   /// True: the member has to start again.
-  bool control(control_request&& r);
-  void found(const found_groups& groups);
-  /// It began without members, and has since been founded with this node: it has to start again.
-  [[nodiscard]] bool is_outdated_by_founding() const;
+  bool control(control_request&& r) { return control_->carry_out(std::move(r)); }
+  void found(const found_groups& groups) {
+    if (level_.level() >= codec::group_level::third) replica_founding::propose(*core_, groups);
+  }
+  [[nodiscard]] bool is_outdated_by_founding() const { return founding_.is_outdated(*core_); }
   /// The node has been fenced since it began (groups/peers/fence.hpp): it has to start again.
   [[nodiscard]] bool is_outdated_by_fence() const;
   void reconfigured(const actors::reconfigured& now);
@@ -132,27 +134,9 @@ class member {
                                        placement::generation generation = {}) const;
   /// Tells the node once the core no longer takes its log for a copy.
   void clear_copy();
-  [[nodiscard]] bool is_foreign_election(const raft::message& m) const;
-  void report_replica();
-  [[nodiscard]] std::optional<group_problem> founding_problem() const;
-  [[nodiscard]] std::string founding_waits_for() const;
   [[nodiscard]] rescue_view what_is_left() const;
-
-  /// A leader has taken a step towards a desired placement.
-  [[nodiscard]] bool is_placed() const { return reconciler_.recorded() != placement::generation{}; }
-  [[nodiscard]] std::optional<placement::group_record> desired_placement() const;
-  void note_generations(const raft::entries& committed);
-  void note_generation(const raft::bytes& context);
   void reconcile(clock::time_point now);
-  void propose_step(raft::configuration_change change, placement::generation generation);
-  void report_converged(const placement::report_converged& report);
-  [[nodiscard]] error objection_of_placement(const codec::membership_request& wanted) const;
-
   void tend_processor(clock::time_point now);
-  void activate_version(std::uint32_t version);
-  raft::expected<raft::proposed, raft::refusal> propose_control(const codec::control& c);
-  void commit_control(control_request&& r);
-  bool keep_replica(actors::promise& done);
 
   bool carry_out(clock::time_point now);
   void write(raft::write&& w, clock::time_point now);
@@ -182,13 +166,11 @@ class member {
 
   services node_;
   group_spec spec_;
-  std::optional<role_host> host_;
+  role_host host_;
   group_entry_ptr entry_;  ///< null where the group is in no directory
   std::optional<raft::core> core_;
   change_gate gate_;
-  replica_start start_;
-  raft::configuration logged_initial_;  ///< empty if the log no longer begins at index 1
-  std::shared_ptr<const persistence::group_state> data_;
+  replica_founding founding_{node_, spec_};
   std::optional<actors::tick_counter> ticks_;
   clock::time_point armed_ = clock::time_point::max();
   std::optional<candidacy> candidacy_;
@@ -197,16 +179,13 @@ class member {
   level_agreement level_;
   std::vector<raft::node_id> to_vote_;  ///< learners, as soon as they have caught up
   clock::time_point look_at_learners_at_{};
-  reconciler reconciler_;
-  /// The generation last reported to the directory; the pointer expires with the response.
-  std::pair<placement::generation, std::weak_ptr<void>> reporting_;
+  reconciler reconciler_{node_, spec_};
   membership_watch membership_;
   raft::node_id fenced_by_;
   last_leader last_leader_;
 
   std::shared_ptr<actors::apply_monitor> monitor_;
-  std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term
-  clock::time_point next_hand_over_{};               ///< of a faulty replica, at the earliest
+  std::optional<processor_control> control_;  ///< as long as the core
   std::optional<actors::processor_actor> processor_;
   std::optional<actors::fsm_caller_actor> fsm_caller_;
   std::optional<actors::election_timer_actor> timer_;

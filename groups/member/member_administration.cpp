@@ -87,7 +87,7 @@ error member::objection_to(const codec::wanted_change& c) const {
 
 void member::change(change_request&& r) {
   if (!membership_.is_member()) return r.done->answer(raft::unexpected(not_a_member()));
-  if (auto why = objection_of_placement(r.wanted); why.code != error_code::ok) {
+  if (auto why = reconciler_.objection_to(r.wanted, *core_); why.code != error_code::ok) {
     return r.done->fail(why.code, std::move(why.message));
   }
   const auto step = staged(r.wanted, core_->peers(), to_vote_);
@@ -142,7 +142,7 @@ void member::promote_learner(clock::time_point now) {
   const bool leads = core_->soft().role == raft::role::leader;
   if (to_vote_.empty() || !leads || now < look_at_learners_at_) return;
   look_at_learners_at_ = now + node_.facts->heartbeat_ticks * node_.facts->tick;
-  if (desired_placement()) return;
+  if (reconciler_.desired()) return;
   const auto ready =
       raft::next_to_vote(core_->status(), to_vote_, node_.facts->core.promotion_lag_max);
   const auto prepare = [this](const raft::configuration& next) {
@@ -160,6 +160,53 @@ void member::promote_learner(clock::time_point now) {
   if (!at) return;
   actors::log_info("group {}: node {} has caught up; promoting it to voter at index {}", spec_.name,
                    to_string(ready), to_string(at->first));
+}
+
+namespace {
+
+std::string described(const raft::configuration_change& change) {
+  std::string text;
+  for (const auto& [kind, id] : change.changes) {
+    if (kind == raft::change_kind::update) continue;
+    text += (text.empty() ? "node " : ", node ") + to_string(id);
+    if (kind == raft::change_kind::remove) {
+      text += " leaves";
+    } else {
+      text += kind == raft::change_kind::add_voter ? " becomes a voter" : " becomes a learner";
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+void member::reconcile(clock::time_point now) {
+  if (now < reconciler_.next_look()) return;
+  // Older programs cannot read a generation. The group's level is being raised already.
+  const bool may_act =
+      core_->soft().role == raft::role::leader && level_.level() >= codec::group_level::third;
+  const auto group = may_act ? reconciler_.desired() : std::nullopt;
+  if (!group) return reconciler_.rest();
+  // The replicas that it would drop may be the only ones with a usable state.
+  if (is_out_of_service(monitor_->state())) {
+    return reconciler_.rest_until(now + node_.facts->election_timeout_ticks * node_.facts->tick);
+  }
+
+  auto action = reconciler_.decide(*core_, *group, now);
+  if (const auto* leaving = std::get_if<reconciler::hand_over>(&action)) {
+    actors::log_info("group {}: this node is to stop voting; transferring leadership to node {}",
+                     spec_.name, to_string(leaving->to));
+    if (core_->transfer_leadership(leaving->to)) story_->hands_over(true);
+  } else if (auto* change = std::get_if<raft::configuration_change>(&action)) {
+    const auto target = raft::next_configuration(core_->peers(), *change);
+    if (!target) return;
+    change->context =
+        context_of(node_.facts->nodes->book_of(target->members()), {}, group->generation);
+    const auto at = core_->propose_configuration(*change);
+    if (const auto text = described(*change); at && !text.empty()) {
+      actors::log_info("group {}: {} at index {}", spec_.name, text, to_string(at->first));
+    }
+  }
 }
 
 void member::refuse_change(change_request&& r, const raft::refusal& why) {
@@ -187,7 +234,7 @@ void member::refuse_while_loading(change_request&& r) {
 void member::follow_book(const persistence::group_state& data) {
   const auto told = data.own_view()->get(actors::address_book_key);
   const raft::bytes context(told.value_or(std::string{}));
-  note_generation(context);
+  reconciler_.committed(context);
   reconfigured({data.point().peers, context});
 }
 
@@ -216,7 +263,7 @@ void member::reconfigured(const actors::reconfigured& now) {
   read_book(now.book);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !now.peers.is_learner(id); });
   node_.facts->nodes->follow(spec_.id, now.peers);
-  report_replica();
+  founding_.report(core_);
   if (spec_.gate) spec_.gate->configured(now.peers);
 }
 
@@ -282,7 +329,7 @@ group_status member::status(clock::time_point now) {
   s.core.self = node_.facts->self;
   if (is_fenced()) {
     s.problems.push_back({problem_kind::conflict, why_fenced(s.core.self, fenced_by_)});
-  } else if (auto problem = founding_problem()) {
+  } else if (auto problem = founding_.problem(core_)) {
     s.problems.push_back(std::move(*problem));
   }
   if (monitor_) describe_processor(*monitor_, s);
@@ -309,7 +356,10 @@ std::string member::not_ready() const {
   }
   const auto founding = node_.facts->nodes->founding_of(spec_.id);
   if (spec_.is_stand_in || !founding.without_processor.empty()) return {};
-  if (!serving() && !founding.start) return founding_waits_for();
+  if (!serving() && !founding.start) {
+    const auto nodes = node_.facts->nodes->founding_waits_for();
+    return spec_.name + (nodes.empty() ? ": no leader" : ": waits for " + nodes);
+  }
   if (!serving()) {
     const auto entry = node_.groups->find(spec_.id);
     const auto why = entry ? held_up(*entry) : std::string{};

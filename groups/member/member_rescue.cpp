@@ -49,7 +49,7 @@ rescue_view member::what_is_left() const {
     view.plan += "-" + to_string(id);
   }
   // On an initial member an empty log is that of a group which has never had a leader.
-  const bool has_no_data = known.last.is_none() && start_.may_have_lost_all;
+  const bool has_no_data = known.last.is_none() && founding_.start().may_have_lost_all;
   // A learner never forgets an unresponsive leader.
   const bool is_led =
       known.peers.is_voter(known.self) ? !known.soft.leader.is_none() : known.hears_leader;

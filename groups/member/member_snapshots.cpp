@@ -32,7 +32,7 @@ void member::want_snapshots(const std::vector<raft::snapshot_wanted>& wanted) {
   }
   for (const auto& w : wanted) {
     if (export_.add_follower(w.to))
-      send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
+      send(node_.snapshotter, actors::export_job{spec_.id, host_.self});
   }
 }
 
@@ -40,7 +40,7 @@ void member::want_snapshots(const std::vector<raft::snapshot_wanted>& wanted) {
 void member::heal_another() {
   const auto node = entry_ ? entry_->take_to_heal() : raft::node_id{};
   if (node.is_none() || senders_.contains(node)) return;
-  if (export_.add_repair(node)) send(node_.snapshotter, actors::export_job{spec_.id, host_->self});
+  if (export_.add_repair(node)) send(node_.snapshotter, actors::export_job{spec_.id, host_.self});
 }
 
 void member::exported(const actors::exported& e) {
@@ -72,13 +72,13 @@ void member::send_snapshot(raft::message&& announcement) {
   o.announcement = std::move(announcement);
   o.snapshot = export_.latest();
   o.links = node_.links;
-  o.member = host_->self;
+  o.member = host_.self;
   o.transfer = name_of_transfer();
   o.bytes_per_second = node_.facts->snapshot_bytes_per_second;
   o.pace = node_.snapshot_pace;
   if (const auto last = senders_.find(to); last != senders_.end())
     release(caf::actor_cast<caf::actor>(last->second));
-  auto sender = actors::spawn_snapshot_sender(*host_->system, std::move(o));
+  auto sender = actors::spawn_snapshot_sender(*host_.system, std::move(o));
   keep("snapshot_sender", caf::actor_cast<caf::actor>(sender));
   senders_.insert_or_assign(to, std::move(sender));
 }
@@ -127,12 +127,13 @@ void member::install(const raft::install_snapshot& snapshot) {
   release(caf::actor_cast<caf::actor>(*processor_));
   for (auto& [peer, replicator] : std::exchange(replicators_, {}))
     release(caf::actor_cast<caf::actor>(replicator));
+  control_.reset();
   core_.reset();
   for (auto& r : std::exchange(proposals_, {})) refuse_while_loading(std::move(r));
   for (auto& q : std::exchange(queries_, {})) refuse_while_loading(std::move(q));
   retry_queries(reads_.take_all());
   send(node_.snapshotter,
-       actors::install_job{spec_.id, snapshot.point, snapshot.source, host_->self});
+       actors::install_job{spec_.id, snapshot.point, snapshot.source, host_.self});
 }
 
 /// After a failure the old state is back, with whatever was wrong with it.
@@ -164,7 +165,7 @@ void member::compact_if_long() {
 }
 
 void member::compact_up_to(std::optional<raft::log_index> limit) {
-  if (limit) send(node_.snapshotter, actors::compact_job{spec_.id, *limit, host_->self});
+  if (limit) send(node_.snapshotter, actors::compact_job{spec_.id, *limit, host_.self});
 }
 
 void member::snapshot(const snapshot_request& r) {

@@ -1,9 +1,11 @@
-// What a replica does when its node is not, or no longer, a member of the group.
+// What a replica does when it cannot serve: its node is not, or no longer, a member of the group,
+// or its processor has a fault.
 
 #include <algorithm>
 
 #include "actors/logging.hpp"
 #include "groups/member/member.hpp"
+#include "groups/replicas/problems.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -23,7 +25,7 @@ group_entry::service service_of(const raft::core& core, const group_spec& spec,
 
 void member::update_membership(clock::time_point now) {
   if (entry_) entry_->set_serves(service_of(*core_, spec_, node_.facts->self));
-  const bool may_move = spec_.is_shard() && is_placed();
+  const bool may_move = spec_.is_shard() && reconciler_.is_placed();
   const auto before = membership_.status();
   membership_.update(*core_, *node_.facts, !may_move, now);
   if (membership_.status() == before) return;
@@ -64,6 +66,44 @@ error member::not_a_member() const {
 void member::refuse_collected() {
   for (auto& r : std::exchange(proposals_, {})) r.done->answer(raft::unexpected(not_a_member()));
   for (auto& q : std::exchange(queries_, {})) q.done->answer(raft::unexpected(not_a_member()));
+}
+
+/// Requests get no further while the processor is out of service.
+void member::tend_processor(clock::time_point now) {
+  const auto state = monitor_->state();
+  const bool is_faulty =
+      state != codec::replica_state::healthy && state != codec::replica_state::loading;
+  if (!is_faulty && !monitor_->has_version_to_activate()) return;
+  const auto facts = monitor_->facts();
+  if (core_->soft().role == raft::role::leader && control_->lead(facts, is_faulty, now)) {
+    story_->hands_over(true);
+  }
+  if (!is_out_of_service(state)) return;
+
+  // A group that has yet to reach its processor's lowest version does so within a moment.
+  const bool awaits_version = state == codec::replica_state::unsupported_version &&
+                              facts.version.active < facts.supported.lowest &&
+                              facts.halted.state == codec::replica_state::healthy;
+  const auto why = out_of_service(spec_.name, state);
+  for (auto& q : std::exchange(queries_, {})) {
+    if (awaits_version) {
+      refuse_while_loading(std::move(q));
+    } else {
+      q.done->answer(raft::unexpected(error(why)));
+    }
+  }
+  const auto leader = core_->soft().leader;
+  const bool is_led_in_vain =
+      leader == node_.facts->self || facts.advice.out_of_service.contains(leader);
+  for (auto& r : std::exchange(proposals_, {})) {
+    if (is_led_in_vain && facts.advice.successor.is_none() && !awaits_version) {
+      r.done->answer(raft::unexpected(error(why)));
+    } else {
+      decline(std::move(r), {.leader = leader == node_.facts->self ? raft::node_id{} : leader,
+                             .term = {},
+                             .why = {}});
+    }
+  }
 }
 
 }  // namespace troupe::groups

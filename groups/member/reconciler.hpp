@@ -1,13 +1,16 @@
-// reconciler: applies placement/reconcile.hpp to a leader's core. It finds out which members
-// respond, lets a leader that is to leave hand over first, and decides when to look again.
-// Independent of how the directory is read and of what a configuration entry carries.
+// reconciler: a replica's part in placement. On the leader it applies placement/reconcile.hpp: it
+// finds out which members respond, lets a leader that is to leave hand over first, reports to the
+// directory when the group has converged, and decides when to look again.
+// docs/internals/placement.md.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <utility>
 #include <variant>
 
+#include "actors/links/backoff.hpp"
 #include "groups/tables/node_parts.hpp"
 #include "placement/directory/commands.hpp"
 #include "placement/reconcile.hpp"
@@ -20,12 +23,22 @@ class reconciler {
   struct hand_over {
     raft::node_id to;
   };
-  using action = std::variant<std::monostate, raft::configuration_change, hand_over,
-                              placement::report_converged>;
+  using action = std::variant<std::monostate, raft::configuration_change, hand_over>;
 
-  /// A committed configuration entry carries this generation.
-  void committed(placement::generation g) { recorded_ = std::max(recorded_, g); }
+  reconciler(const node_parts& node, const group_spec& spec);
+
+  /// The record in the directory; none unless this group has to follow it.
+  [[nodiscard]] std::optional<placement::group_record> desired() const;
+  /// Why an operator may not make this change; code ok if they may.
+  [[nodiscard]] error objection_to(const codec::membership_request& wanted,
+                                   const raft::core& core) const;
+
+  /// Records the generations that committed configuration entries carry.
+  void committed(const raft::entries& entries);
+  void committed(const raft::bytes& context);
   [[nodiscard]] placement::generation recorded() const { return recorded_; }
+  /// A leader has taken a step towards a desired placement.
+  [[nodiscard]] bool is_placed() const { return recorded_ != placement::generation{}; }
 
   /// The directory may have changed, or this replica has become the leader.
   void look_soon() { next_look_ = {}; }
@@ -35,9 +48,8 @@ class reconciler {
   /// When to call decide().
   [[nodiscard]] clock::time_point next_look() const { return next_look_; }
 
-  /// What the leader must do now. May send heartbeats.
-  action decide(raft::core& core, const placement::group_record& group, const node_facts& facts,
-                clock::time_point now);
+  /// What the leader must do now. May send heartbeats. A step that the core rejects is repeated.
+  action decide(raft::core& core, const placement::group_record& group, clock::time_point now);
 
  private:
   /// Thesis §4.2.1: a learner has caught up if it gets, within one election timeout, everything
@@ -51,12 +63,16 @@ class reconciler {
   [[nodiscard]] placement::leader_view view_of(const raft::core& core,
                                                const raft::core_status& status) const;
   action prepare_leaving(const placement::group_record& group, const placement::leader_view& view,
-                         raft::configuration_change change, const node_facts& facts,
-                         clock::time_point now);
+                         raft::configuration_change change, clock::time_point now);
+  void report_converged(const placement::report_converged& report);
 
+  const node_parts& node_;
+  const group_spec& spec_;
   placement::generation recorded_;
   clock::time_point next_look_ = clock::time_point::max();
-  clock::duration pause_{};  ///< between looks while the leader waits; it grows
+  actors::backoff pauses_;  ///< between looks while the leader waits
+  /// The generation last reported to the directory; the pointer expires with the response.
+  std::pair<placement::generation, std::weak_ptr<void>> reporting_;
   std::optional<round> round_;
   clock::time_point next_hand_over_{};  ///< at the earliest
   std::uint32_t hand_overs_ = 0;        ///< each attempt takes another successor

@@ -1,0 +1,136 @@
+#include "groups/member/processor_control.hpp"
+
+#include <utility>
+
+#include "actors/logging.hpp"
+#include "groups/replicas/control.hpp"
+#include "groups/replicas/replica_watch.hpp"
+#include "groups/replicas/watched_replica.hpp"
+#include "groups/requests/neighbours.hpp"
+
+namespace troupe::groups {
+
+using codec::control_kind;
+using codec::replica_state;
+
+/// A faulty replica campaigns like any other, because it may be the only one whose log can win.
+/// It then transfers leadership to a healthy replica, if there is one.
+bool processor_control::lead(const actors::replica_facts& facts, bool is_faulty,
+                             clock::time_point now) {
+  activate_version(facts.advice.version_to_activate);
+  const auto successor = facts.advice.successor;
+  const bool hands_over = is_faulty && !successor.is_none() && now >= next_hand_over_ &&
+                          of_.core.status().transferee.is_none() &&
+                          of_.core.transfer_leadership(successor);
+  if (!hands_over) return false;
+  // The successor may be faulty too by now, and transfer back until its next report shows it.
+  next_hand_over_ = now + watch_interval;
+  actors::log_warning("group {}: this replica is faulty; transferring leadership to node {}",
+                      of_.spec.name, to_string(successor));
+  return true;
+}
+
+void processor_control::activate_version(std::uint32_t version) {
+  const std::pair wanted{of_.core.soft().term, version};
+  if (version == 0 || wanted == activating_) return;
+  if (of_.level.level() < codec::group_level::third) return;
+  const auto at = propose({control_kind::activate, version});
+  if (!at) return;
+  activating_ = wanted;
+  actors::log_info("group {}: all nodes support version {}; activating it at entry {}",
+                   of_.spec.name, version, to_string(at->first));
+}
+
+raft::expected<raft::proposed, raft::refusal> processor_control::propose(const codec::control& c) {
+  const std::vector<raft::bytes> entry{raft::bytes(codec::encode_control(c))};
+  return of_.core.propose(entry, std::nullopt, raft::entry_type::control);
+}
+
+bool processor_control::carry_out(control_request&& r) {
+  const bool is_keep = r.wanted.kind == control_kind::keep;
+  const auto target = is_keep ? raft::node_id{r.wanted.number} : of_.core.soft().leader;
+  const auto& group = of_.spec.name;
+  if (is_keep && !of_.core.peers().contains(target)) {
+    r.done->fail(error_code::unknown_peer,
+                 "node " + to_string(target) + " is not a member of group '" + group + "'");
+  } else if (target == of_.node.facts->self) {
+    if (is_keep) return keep_replica(*r.done);
+    commit(std::move(r));
+  } else if (target.is_none() || !r.may_forward) {
+    r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
+  } else {
+    ask_part(*of_.node.links, target, control_question,
+             raft::bytes(codec::encode_group_control({of_.spec.id, r.wanted})),
+             r.deadline - control_timeout, control_timeout,
+             [done = std::move(r.done), target](result answer) {
+               if (answer || answer.error().code != error_code::unknown_group) {
+                 return done->answer(std::move(answer));
+               }
+               done->fail(error_code::refused,
+                          "node " + to_string(target) + " runs an older release; upgrade it first");
+             });
+  }
+  return false;
+}
+
+void processor_control::commit(control_request&& r) {
+  const auto& wanted = r.wanted;
+  const auto reject = [&](const std::string& why) {
+    r.done->fail(error_code::refused, "group '" + of_.spec.name + "': " + why);
+  };
+  if (of_.level.level() < codec::group_level::third) {
+    return reject("this needs level 2. Upgrade every node, and start it without --level-max");
+  }
+  if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
+  const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};
+  if (wanted.kind == control_kind::skip) {
+    const auto facts = of_.monitor.facts();
+    if (facts.to_skip.contains(entry)) return r.done->answer(response{});
+    // The advice is up to two watch intervals old, but this replica's status is shown at once.
+    const bool is_suspended_here =
+        facts.fault() == actors::replica_fault{replica_state::suspended, entry};
+    if (!is_suspended_here && !facts.advice.suspended.contains(entry)) {
+      return reject("no replica has reported that it is suspended at entry " +
+                    to_string(entry.index) + " of term " + to_string(entry.term) +
+                    "; a report takes up to a second. See troupectl doctor");
+    }
+  }
+  const auto at = propose(wanted);
+  if (!at) return r.done->fail(error_code::no_leader, "group '" + of_.spec.name + "' is busy");
+  activating_ = {};  // a pin may have kept the last activation from taking effect
+  r.done->if_dropped(std::make_shared<const error>(
+      error{error_code::outcome_unknown, "the member was restarted", {}}));
+  actors::expect_applied expected{at->first, at->term, {}};
+  expected.proposals.push_back({r.deadline, std::move(r.done)});
+  actors::send(of_.fsm_caller, std::move(expected));
+}
+
+bool processor_control::keep_replica(actors::promise& done) {
+  const auto facts = of_.monitor.facts();
+  const auto state = facts.fault().state;
+  const bool has_lost = state == replica_state::diverged || state == replica_state::applied_skipped;
+  const auto who =
+      "the replica of group '" + of_.spec.name + "' on node " + to_string(of_.node.facts->self);
+  if (state == replica_state::healthy && !facts.kept_at.is_none()) {
+    done.answer(response{});
+    return false;
+  }
+  if (state != replica_state::no_majority && !has_lost) {
+    done.fail(error_code::refused, who + " is not out of service because of diverged data");
+    return false;
+  }
+  if (has_lost && !facts.advice.successor.is_none()) {
+    done.fail(error_code::refused, who + " is about to be rebuilt: node " +
+                                       to_string(facts.advice.successor) + " has a healthy one");
+    return false;
+  }
+  actors::log_warning("group {}: an operator chose this replica; the others are rebuilt from it",
+                      of_.spec.name);
+  if (of_.entry != nullptr) of_.entry->set_differs(std::nullopt);
+  of_.monitor.update([](actors::replica_facts& f) { f.kept_at = f.applied; });
+  of_.monitor.clear_difference();
+  done.answer(response{});
+  return has_lost;  // it has left entries unapplied
+}
+
+}  // namespace troupe::groups
