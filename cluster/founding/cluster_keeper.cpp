@@ -29,8 +29,10 @@ constexpr int handshakes_per_timeout = 5;
 constexpr std::size_t legacy_probes_max = 1024;
 
 struct peer_exchange {
+  explicit peer_exchange(clock::time_point now) : outcome_at(now) {}
+
   reach outcome = reach::untried;
-  clock::time_point outcome_at = clock::now();
+  clock::time_point outcome_at;
   bool is_asked = false;
   bool is_legacy = false;
   clock::time_point ask_at;
@@ -47,8 +49,10 @@ struct peer_exchange {
 
 class keeper {
  public:
-  keeper(node_parts node, std::string path, codec::founding_state stored)
-      : node_(std::move(node)),
+  keeper(const caf::actor_clock& time, node_parts node, std::string path,
+         codec::founding_state stored)
+      : clock_(time),
+        node_(std::move(node)),
         path_(std::move(path)),
         stored_(stored),
         founder_(facts().self, facts().birth, std::move(stored), placement::directory_group),
@@ -61,7 +65,7 @@ class keeper {
   }
 
   void added() {
-    const auto now = clock::now();
+    const auto now = clock_.now();
     first_added_ = std::min(first_added_, now);
     register_at_ = std::min(now + (registration_ticks * facts().tick), first_added_ + timeout());
     const bool may_found_cluster = stored_.groups.empty() && !facts().listed.empty();
@@ -92,16 +96,16 @@ class keeper {
       return question.done->fail(error_code::unknown_peer, "not a member");
     }
     receive(*report, 0);
-    question.done->answer(response{raft::bytes(report_for(peers_[report->node])), {}, {}});
+    question.done->answer(response{raft::bytes(report_for(exchange_of(report->node))), {}, {}});
   }
 
   void take(const peer_response& answered, const cluster_keeper_actor& self) {
-    auto& peer = peers_[answered.peer];
+    auto& peer = exchange_of(answered.peer);
     peer.is_asked = false;
     if (answered.code == error_code::unknown_group) return receive_legacy(answered, self);
     const auto report = codec::decode_peer_report(answered.report.view());
     if (report && report->node == answered.peer) return receive(*report, answered.round);
-    peer.ask_at = peer.retry_at = clock::now() + facts().tick;
+    peer.ask_at = peer.retry_at = clock_.now() + facts().tick;
   }
 
   /// True once that is durable.
@@ -112,7 +116,7 @@ class keeper {
 
   /// Acts on all events so far. Returns the time by which it is to be called again.
   clock::time_point act(const cluster_keeper_actor& self) {
-    const auto now = clock::now();
+    const auto now = clock_.now();
     bool is_postponed = false;
     const auto give_up_at = give_up_on_handshakes(now);
     follow_links(now);
@@ -120,7 +124,7 @@ class keeper {
     if (now >= register_at_) register_groups();
     if (now >= decide_at_) {
       decide(now);
-      decide_at_ = now + (pause_per_work * (clock::now() - now - std::exchange(writing_, {})));
+      decide_at_ = now + (pause_per_work * (clock_.now() - now - std::exchange(writing_, {})));
     } else {
       is_postponed = true;
     }
@@ -143,9 +147,13 @@ class keeper {
 
   // ---- peers ------------------------------------------------------------------------------------
 
+  peer_exchange& exchange_of(raft::node_id id) {
+    return peers_.try_emplace(id, clock_.now()).first->second;
+  }
+
   void follow_links(clock::time_point now) {
     for (const auto& [id, outcome] : table().reaches(now)) {
-      auto& peer = peers_[id];
+      auto& peer = exchange_of(id);
       if (std::exchange(peer.outcome, outcome) == outcome) continue;
       has_changed_ = true;
       peer.outcome_at = now;
@@ -188,7 +196,7 @@ class keeper {
 
   [[nodiscard]] std::string report_for(const peer_exchange& peer) const {
     return codec::encode_peer_report(
-        {facts().self, facts().address_of(facts().self), table().claims(clock::now()), version_,
+        {facts().self, facts().address_of(facts().self), table().claims(clock_.now()), version_,
          peer.seen_version, peer.acked_version == version_ ? std::string{} : encoded_, wanted_});
   }
 
@@ -217,9 +225,9 @@ class keeper {
   }
 
   void receive(const codec::peer_report& report, std::uint64_t asked_in_round) {
-    const auto now = clock::now();
+    const auto now = clock_.now();
     follow_links(now);
-    auto& peer = peers_[report.node];
+    auto& peer = exchange_of(report.node);
     peer.is_legacy = false;
     peer.acked_version = report.seen_version;
     if (report.version != peer.seen_version) {
@@ -247,14 +255,14 @@ class keeper {
   }
 
   void receive_legacy(const peer_response& answered, const cluster_keeper_actor& self) {
-    auto& peer = peers_[answered.peer];
+    auto& peer = exchange_of(answered.peer);
     peer.answered_round = std::max(peer.answered_round, answered.round);
     if (!std::exchange(peer.is_legacy, true)) {
       peer.seen_version = 0;
       peer.other_foundings = 0;
       table().set_other_foundings(answered.peer, {});
     }
-    table().receive({answered.peer, {}}, answered.round, clock::now());
+    table().receive({answered.peer, {}}, answered.round, clock_.now());
     if (unfounded_.empty()) return;
     probe_legacy_peer(
         *node_.links, facts().self, answered.peer, unfounded_, timeout(),
@@ -263,7 +271,7 @@ class keeper {
 
   void compare_foundings(raft::node_id id) {
     auto groups = founder_.conflicts_with(id);
-    peers_[id].other_foundings = groups.size();
+    exchange_of(id).other_foundings = groups.size();
     table().set_other_foundings(id, std::move(groups));
   }
 
@@ -273,7 +281,8 @@ class keeper {
                          " hold groups that were founded separately, and exchange no messages for "
                          "them; keep both data directories and run troupectl doctor";
     actors::log_error("{}", message);
-    table().note({id, facts().address_of(id), false, rejection_reason::other_cluster, message});
+    table().note({id, facts().address_of(id), false, rejection_reason::other_cluster, message},
+                 clock_.now());
   }
 
   // ---- founding ---------------------------------------------------------------------------------
@@ -323,9 +332,9 @@ class keeper {
     if (founder_.version() == published_) return true;
     auto durable = durable_part(founder_.state());
     if (durable == stored_) return true;
-    const auto before = clock::now();
+    const auto before = clock_.now();
     const auto written = write_foundings(path_, durable);
-    writing_ = clock::now() - before;
+    writing_ = clock_.now() - before;
     if (!written.ok()) {
       actors::log_warning("no group can be founded: {}", written.message());
       return false;
@@ -417,9 +426,10 @@ class keeper {
     }
   }
 
+  const caf::actor_clock& clock_;
   node_parts node_;
   std::string path_;
-  clock::time_point started_ = clock::now();
+  clock::time_point started_ = clock_.now();
   codec::founding_state stored_;  ///< in the file
   founder founder_;
   bool has_changed_ = true;  ///< an input of the founder that its version does not show
@@ -462,7 +472,7 @@ void act_now(cluster_keeper_self self) {
   auto& state = self->state;
   state.flush_sent = false;
   const auto next = state.rules->act(cluster_keeper_actor(self));
-  const auto now = clock::now();
+  const auto now = self->clock().now();
   if (state.wakes_at > now && state.wakes_at <= next) return;
   state.wakes_at = next;
   self->delayed_send(cluster_keeper_actor(self),
@@ -478,7 +488,7 @@ cluster_keeper_actor::behavior_type make_cluster_keeper(cluster_keeper_self self
     node.fatal(stored.error());
     return cluster_keeper_actor::behavior_type::make_empty_behavior();
   }
-  self->state.rules = std::make_unique<keeper>(node, path, std::move(*stored));
+  self->state.rules = std::make_unique<keeper>(self->clock(), node, path, std::move(*stored));
   auto* const rules = self->state.rules.get();
   rules->added();
   act_soon(self);
