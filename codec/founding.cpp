@@ -1,5 +1,6 @@
 #include "codec/founding.hpp"
 
+#include "codec/fields.hpp"
 #include "codec/limits.hpp"
 #include "codec/packing.hpp"
 #include "codec/tape.hpp"
@@ -9,7 +10,6 @@ namespace {
 
 constexpr std::uint32_t founding_state_fields = 6;
 constexpr std::uint32_t group_record_fields = 7;
-constexpr std::uint32_t peer_report_fields = 7;
 constexpr std::uint32_t group_records_max = 1U << 20U;
 /// Distinct foundings, and distinct confirmations, in one state.
 constexpr std::uint32_t distinct_values_max = 4096;
@@ -141,26 +141,13 @@ founding_state take_founding_state(cursor& c) {
   return state;
 }
 
-peer_report take_peer_report(cursor& c) {
-  peer_report report;
-  c.array("report", peer_report_fields, peer_report_fields);
-  report.node = raft::node_id{c.number("report.node")};
-  report.address = c.text("report.address", address_bytes_max);
-  for (auto n = c.array("report.claims", 0, members_max); n > 0 && c.ok(); --n) {
-    c.array("claim", 3, 3);
-    auto& claim = report.claims.emplace_back();
-    claim.node = raft::node_id{c.number("claim.node")};
-    claim.address = c.text("claim.address", address_bytes_max);
-    claim.accepted_round = c.number("claim.accepted_round");
+/// Too long an address is cut, since the receiver would reject the whole report.
+struct as_address : as::text {
+  as_address() : as::text{address_bytes_max} {}
+  static void write(field_writer& w, std::string_view value) {
+    w.text(cut_text(value, address_bytes_max));
   }
-  report.version = c.number("report.version");
-  report.seen_version = c.number("report.seen_version");
-  report.state = c.binary("report.state");
-  for (auto n = c.array("report.wanted", 0, wanted_groups_max); n > 0 && c.ok(); --n) {
-    report.wanted.emplace_back(c.text("report.wanted.name", request_group_bytes_max));
-  }
-  return report;
-}
+};
 
 }  // namespace
 
@@ -205,32 +192,33 @@ raft::expected<founding_state, decode_error> decode_founding_state(std::string_v
   return decode_whole(record, "founding state", record.size(), take_founding_state);
 }
 
+void fields(auto& f, is<process_claim> auto& m) {
+  f("claim.node", m.node);
+  f("claim.address", m.address, as_address{});
+  f("claim.accepted_round", m.accepted_round);
+}
+
+void fields(auto& f, is<peer_report> auto& m) {
+  f.tuple("report", 7);
+  f("report.node", m.node);
+  f("report.address", m.address, as_address{});
+  f("report.claims", m.claims, as::list{members_max, "claim", as::tuple{3}});
+  f("report.version", m.version);
+  f("report.seen_version", m.seen_version);
+  f("report.state", m.state, as::binary{});
+  f("report.wanted", m.wanted,
+    as::list{wanted_groups_max, "report.wanted.name", as::text{request_group_bytes_max}});
+}
+
 std::string encode_peer_report(const peer_report& report) {
-  std::string out;
-  string_sink sink{out};
-  string_packer p(sink);
-  p.pack_array(peer_report_fields);
-  pack(p, report.node);
-  pack_text(p, cut_text(report.address, address_bytes_max));
-  pack_size(p, report.claims);
-  for (const auto& claim : report.claims) {
-    p.pack_array(3);
-    pack(p, claim.node);
-    pack_text(p, cut_text(claim.address, address_bytes_max));
-    p.pack_uint64(claim.accepted_round);
-  }
-  p.pack_uint64(report.version);
-  p.pack_uint64(report.seen_version);
-  pack_binary(p, report.state);
-  pack_size(p, report.wanted);
-  for (const auto& name : report.wanted) pack_text(p, name);
-  return out;
+  field_writer w;
+  fields(w, report);
+  return std::move(w).take();
 }
 
 raft::expected<peer_report, decode_error> decode_peer_report(std::string_view record) {
-  constexpr std::size_t tokens_max =
-      1 + peer_report_fields + wanted_groups_max + (4 * std::size_t{members_max});
-  return decode_whole(record, "peer report", tokens_max, take_peer_report);
+  field_reader r(record);
+  return r.finish(r.read<peer_report>());
 }
 
 }  // namespace troupe::codec
