@@ -20,6 +20,7 @@ using groups::call_result;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
+constexpr std::size_t app_views_max = 256;
 constexpr int view_attempts_max = 4;
 /// For the messages of resync_command to arrive.
 constexpr milliseconds view_attempt_pause{500};
@@ -32,7 +33,7 @@ bool is_healthy_replica(const groups::group_entry& entry) {
   return held_up(entry).empty() && !groups::is_out_of_service(entry.monitor()->state());
 }
 
-nlohmann::json describe_pinned(const pinned_shard& shard) {
+nlohmann::json describe_pinned(const pinned_group& shard) {
   auto channels = nlohmann::json::array();
   for (const auto& c : shard.channels().channels) {
     channels.push_back({c.peer, c.sent, c.acknowledged, c.received});
@@ -213,11 +214,22 @@ class app_views::attempt {
 
 app_views::app_views(std::shared_ptr<node> running)
     : node_(std::move(running)),
+      local_(node_->inside().system(), app_views_max),
       calls_(*node_, "#views", [this](const call_message& m) { return answer(m); }) {}
 
 void app_views::stop() {
   calls_.stop();
-  local_.clear();
+  local_.stop();
+}
+
+std::map<std::string, std::uint32_t> app_views::shard_counts() const {
+  std::map<std::string, std::uint32_t> counts;
+  if (const auto& directory = node_->inside().cluster) {
+    directory->read([&](const placement::directory& state) {
+      for (const auto& [name, app] : state.apps) counts[name] = app.shard_count;
+    });
+  }
+  return counts;
 }
 
 raft::expected<app_view, error> app_views::pin(const std::string& app) {
@@ -259,11 +271,7 @@ raft::expected<std::string, error> app_views::part(const std::string& view, raft
 }
 
 void app_views::tell_all(const char* ask, const std::string& view) const {
-  std::vector<groups::pending_call> calls;
-  for (const auto id : calls_.reached()) {
-    calls.push_back(calls_.start(id, {{{"ask", ask}, {"view", view}}}, pin_call_timeout));
-  }
-  for (auto& call : calls) static_cast<void>(call.wait());
+  static_cast<void>(calls_.call_all({{{"ask", ask}, {"view", view}}}, pin_call_timeout));
 }
 
 // ---- on the nodes that hold the shards ---------------------------------------------------------
@@ -315,9 +323,8 @@ call_result app_views::pin_here(const std::string& view, const nlohmann::json& s
     }
     if (!state || state->point.index < held_at) continue;
     const auto number = shard.at("shard").get<std::uint32_t>();
-    if (local_.add(view, number, std::make_shared<pinned_shard>(id, *std::move(state)))) {
-      pinned.push_back(number);
-    }
+    auto saved = std::make_shared<pinned_group>(id, *std::move(state), saved_as::stopped_shard);
+    if (local_.add(view, number, std::move(saved))) pinned.push_back(number);
   }
   return call_message{{{"pinned", std::move(pinned)}}};
 }

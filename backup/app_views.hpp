@@ -8,12 +8,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "backup/node_calls.hpp"
-#include "backup/shard_views.hpp"
+#include "backup/pinned_views.hpp"
 
 namespace troupe::durable {
 
@@ -29,11 +30,13 @@ class app_views {
  public:
   explicit app_views(std::shared_ptr<node> running);
 
+  /// By app. Does not block.
+  [[nodiscard]] std::map<std::string, std::uint32_t> shard_counts() const;
   /// Every write that was acknowledged before this call is in the view. Errors: unknown_group; a
   /// retriable one if a shard has no leader or no healthy replica; refused if the channels do not
   /// fit together after several attempts.
   raft::expected<app_view, error> pin(const std::string& app);
-  /// See pinned_shard::part().
+  /// See pinned_group::part().
   raft::expected<std::string, error> part(const std::string& view, raft::node_id holder,
                                           std::uint32_t shard, std::uint64_t number) const;
   /// Keeps the view from expiring.
@@ -48,7 +51,7 @@ class app_views {
   groups::call_result pin_here(const std::string& view, const nlohmann::json& shards);
 
   std::shared_ptr<node> node_;
-  shard_views local_;
+  pinned_views local_;
   groups::node_calls calls_;  ///< last: its handlers use the others
 };
 

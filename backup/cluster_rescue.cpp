@@ -114,8 +114,7 @@ error cluster_rescue::try_directory_rescue() {
   raft::node_id best;
   nlohmann::json best_view;
   bool has_leader = false;
-  for (const auto id : calls_.reached()) {
-    const auto view = calls_.start(id, {{{"ask", "directory"}}}).wait();
+  for (const auto& [id, view] : calls_.call_all({{{"ask", "directory"}}})) {
     // A node of an earlier release has no directory.
     if (!view && view.error().code != error_code::unknown_group) return view.error();
     if (!view || view->fields.empty()) continue;
@@ -181,8 +180,7 @@ call_result cluster_rescue::local_replicas() const {
 raft::expected<cluster_remains, error> cluster_rescue::remains(const placement::directory& state) {
   std::vector<surviving_replica> replicas;
   std::map<raft::group_id, raft::node_id> idle;
-  for (const auto id : calls_.reached()) {
-    const auto reply = calls_.start(id, {{{"ask", "replicas"}}}).wait();
+  for (const auto& [id, reply] : calls_.call_all({{{"ask", "replicas"}}})) {
     if (!reply) return raft::unexpected(reply.error());
     for (const auto& r : reply->fields.at("replicas")) replicas.push_back(survivor_in(id, r));
     for (const auto& group : reply->fields.at("idle")) {

@@ -1,11 +1,10 @@
 #include "backup/node_calls.hpp"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 
-#include "backup/lazy_work.hpp"
 #include "codec/bounded_json.hpp"
+#include "groups/requests/ask_all.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -49,10 +48,7 @@ call_result pending_call::wait() {
 }
 
 node_calls::node_calls(node& running, std::string part, handler answer)
-    : self_(running.inside().facts->self),
-      peers_(running.inside().others),
-      part_(std::move(part)),
-      work_(std::make_shared<lazy_work>(2)) {
+    : self_(running.inside().facts->self), peers_(running.inside().others), part_(std::move(part)) {
   peers_->serve(part_, [work = work_, answer = std::move(answer)](const raft::bytes& payload,
                                                                   const completion& done) {
     if (work->post([answer, payload, done] { done(handle_call(answer, payload.view())); })) return;
@@ -77,13 +73,18 @@ pending_call node_calls::start(raft::node_id to, const call_message& request,
   return call;
 }
 
+// Not ask_all(): these handlers block, so this node's own needs the timeout too.
+std::map<raft::node_id, call_result> node_calls::call_all(const call_message& request,
+                                                          std::chrono::milliseconds timeout) const {
+  std::map<raft::node_id, pending_call> calls;
+  for (const auto id : reached()) calls.emplace(id, start(id, request, timeout));
+  std::map<raft::node_id, call_result> replies;
+  for (auto& [id, call] : calls) replies.emplace(id, call.wait());
+  return replies;
+}
+
 std::vector<raft::node_id> node_calls::reached() const {
-  std::vector nodes{self_};
-  for (const auto& other : peers_->others()) {
-    if (other.is_connected) nodes.push_back(other.node);
-  }
-  std::ranges::sort(nodes);
-  return nodes;
+  return nodes_to_ask(*peers_, self_, asked_nodes::connected);
 }
 
 nlohmann::json json_of(const std::vector<raft::node_id>& nodes) {

@@ -1,16 +1,18 @@
 // node_calls: requests between the backup, restore and rescue code of different nodes, whose
 // handlers may block. Independent of what they ask. See docs/internals/backup.md.
 //
-// Thread-safe. Bound: that of lazy_work; beyond it a request fails with overloaded.
+// Thread-safe. Bound: 64 requests, running or waiting; beyond it a request fails with overloaded.
 #pragma once
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
+#include "actors/blocking_work.hpp"
 #include "backup/awaited.hpp"
 #include "raft/types.hpp"
 #include "troupe/group.hpp"
@@ -21,7 +23,6 @@ class node;
 
 namespace troupe::groups {
 
-class lazy_work;
 class neighbours;
 
 /// A request or its reply. On the wire: the fields as JSON, a line feed, and the bytes.
@@ -45,6 +46,8 @@ class pending_call {
 
 class node_calls {
  public:
+  static constexpr std::chrono::seconds default_timeout{10};
+
   /// An exception, as for a missing field, rejects the request.
   using handler = std::function<call_result(const call_message&)>;
 
@@ -56,8 +59,10 @@ class node_calls {
 
   /// `to` may be this node.
   [[nodiscard]] pending_call start(raft::node_id to, const call_message& request,
-                                   std::chrono::milliseconds timeout = std::chrono::seconds{
-                                       10}) const;
+                                   std::chrono::milliseconds timeout = default_timeout) const;
+  /// Asks all of reached() at once, and blocks until each has replied or timed out.
+  [[nodiscard]] std::map<raft::node_id, call_result> call_all(
+      const call_message& request, std::chrono::milliseconds timeout = default_timeout) const;
   [[nodiscard]] raft::node_id self() const { return self_; }
   /// This node and those that it is connected to, sorted.
   [[nodiscard]] std::vector<raft::node_id> reached() const;
@@ -68,7 +73,7 @@ class node_calls {
   raft::node_id self_;
   std::shared_ptr<neighbours> peers_;
   std::string part_;
-  std::shared_ptr<lazy_work> work_;
+  std::shared_ptr<actors::blocking_work> work_ = std::make_shared<actors::blocking_work>(2, 64);
 };
 
 nlohmann::json json_of(const std::vector<raft::node_id>& nodes);

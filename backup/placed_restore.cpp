@@ -43,19 +43,13 @@ std::shared_ptr<const placement::directory> placed_restore::directory() const {
 }
 
 error placed_restore::other_restore() const {
-  const auto nodes = calls_.reached();
-  std::vector<pending_call> calls;
-  calls.reserve(nodes.size());
-  for (const auto id : nodes) calls.push_back(calls_.start(id, {{{"ask", "busy"}}}));
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const auto reply = calls[i].wait();
+  for (const auto& [id, reply] : calls_.call_all({{{"ask", "busy"}}})) {
     if (!reply) continue;  // like a node that is not reached
-    const bool is_other = nodes[i] != calls_.self() && reply->fields.at("coordinating") == true;
+    const bool is_other = id != calls_.self() && reply->fields.at("coordinating") == true;
     if (is_other || reply->fields.at("share") == true) {
-      return {
-          error_code::change_pending,
-          "node " + to_string(nodes[i]) + " is restoring a backup; list all nodes in --endpoints",
-          {}};
+      return {error_code::change_pending,
+              "node " + to_string(id) + " is restoring a backup; list all nodes in --endpoints",
+              {}};
     }
   }
   return {};

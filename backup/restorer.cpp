@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <random>
+#include <thread>
 #include <utility>
 
 #include "actors/logging.hpp"
@@ -13,7 +14,7 @@
 #include "backup/cluster_survey.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/restore_marks.hpp"
-#include "node/node.hpp"
+#include "node/node_internals.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"
@@ -208,7 +209,7 @@ restorer::restorer(std::shared_ptr<node> running, std::shared_ptr<state_copies> 
   std::filesystem::remove_all(incoming(), ignored);
   if (std::filesystem::exists(accepted(), ignored)) {
     report(restore_state::restoring);
-    start_worker([this] { carry_out(); });
+    wake();
   } else {
     progress_.backup = last_restored(directory_).value_or("");
   }
@@ -219,14 +220,7 @@ restorer::~restorer() {
 }
 
 void restorer::stop() {
-  {
-    const std::lock_guard lock(guard_);
-    stopping_ = true;
-  }
-  woken_.notify_all();
-  if (worker_.joinable()) {
-    worker_.join();
-  }
+  loop_.stop_and_wait();
 }
 
 restore_progress restorer::progress() const {
@@ -244,23 +238,17 @@ void restorer::report(restore_state state, std::string why) {
   const std::lock_guard lock(guard_);
   progress_.state = state;
   progress_.why = std::move(why);
+  if (placed_) placed_->set_coordinating(progress_.is_busy());
 }
 
-/// The previous worker must have finished its work.
-void restorer::start_worker(std::function<void()> work) {
-  if (worker_.joinable()) {
-    worker_.join();
-  }
-  if (placed_) placed_->set_coordinating(true);
-  worker_ = std::thread([this, work = std::move(work)] {
-    work();
-    if (placed_) placed_->set_coordinating(false);
-  });
+void restorer::wake() {
+  loop_.start(node_->inside().system(), [this](auto /*now*/) { return step(); });
+  loop_.wake();
 }
 
-bool restorer::pause(milliseconds length) {
-  std::unique_lock lock(guard_);
-  return !woken_.wait_for(lock, length, [this] { return stopping_.load(); });
+bool restorer::pause() const {
+  std::this_thread::sleep_for(poll_interval);
+  return !loop_.is_stopped();
 }
 
 node_status restorer::status_now() {
@@ -387,21 +375,14 @@ error restorer::take(std::uint64_t offset, std::string_view bytes) {
 
 error restorer::commit() {
   const std::lock_guard turn(receiving_);
-  const std::lock_guard lock(guard_);
-  if (stopping_) {
+  if (loop_.is_stopped()) {
     return {error_code::shutting_down, "the node is stopping", {}};
   }
-  if (progress_.state != restore_state::receiving) {
+  if (progress().state != restore_state::receiving) {
     return {error_code::invalid_argument, "no backup is being uploaded; start again", {}};
   }
-  progress_.state = restore_state::checking;
-  start_worker([this] {
-    if (auto why = accept(); !why.empty()) {
-      return report(restore_state::failed, std::move(why));
-    }
-    report(restore_state::restoring);
-    carry_out();
-  });
+  report(restore_state::checking);
+  wake();
   return {};
 }
 
@@ -409,7 +390,7 @@ std::string restorer::check_voters(const std::vector<restored_group>& groups) {
   for (int polls = 0;; ++polls) {
     const auto down = missing_voter(groups, reached_nodes(*node_));
     if (down.empty()) return {};
-    if (polls == connection_polls_max || !pause(poll_interval)) {
+    if (polls == connection_polls_max || !pause()) {
       return down + ", or remove it with troupectl member remove";
     }
   }
@@ -417,7 +398,7 @@ std::string restorer::check_voters(const std::vector<restored_group>& groups) {
 
 std::string restorer::check_level(std::uint32_t needed) {
   int polls = 0;
-  while (is_level_rising(*node_) && polls < level_polls_max && pause(poll_interval)) ++polls;
+  while (is_level_rising(*node_) && polls < level_polls_max && pause()) ++polls;
   const auto level = static_cast<std::uint32_t>(agreed_level(*node_));
   if (level >= needed) return {};
   return "the backup needs feature level " + std::to_string(needed) +
@@ -509,54 +490,82 @@ std::string restorer::accept() {
 
 // ---- restoring ---------------------------------------------------------------------------------
 
-void restorer::carry_out() {
-  const auto plan = read_plan(accepted() + "/plan");
+actors::loop_actor::time_point restorer::step() {
+  if (progress().state == restore_state::checking) {
+    plan_.reset();
+    const auto why = accept();
+    report(why.empty() ? restore_state::restoring : restore_state::failed, why);
+  }
+  if (progress().state != restore_state::restoring || (!plan_ && !load_plan())) {
+    return actors::loop_actor::idle;
+  }
+  const auto wait = advance(*plan_);
+  return std::chrono::steady_clock::now() + wait;  // the step may have blocked for long
+}
+
+bool restorer::load_plan() {
+  auto plan = read_plan(accepted() + "/plan");
   if (!plan) {
     actors::log_error("{}/plan {}: the restore cannot continue; start again with new nodes",
                       accepted(), plan.error());
-    return report(restore_state::failed, accepted() + "/plan " + plan.error());
-  }
-  {
-    const std::lock_guard lock(guard_);
-    progress_.backup = plan->backup;
-    progress_.groups = plan->groups.size();
+    report(restore_state::failed, accepted() + "/plan " + plan.error());
+    return false;
   }
   actors::log_info("restoring a backup of {} groups", plan->groups.size());
-  if (!mark_shards(*plan, false)) return;
-  if (!plan->attempt.empty() && placed_) return carry_out_placed(*plan);
-  do {
-    const auto now = status_now();
-    if (is_carried_out(*plan, now)) {
-      return finish(*plan);
-    }
-    wait_for(missing_voter(plan->groups, reached_nodes(*node_)));
-    carry_out(*plan, next_steps(*plan, now), now);
-  } while (pause(poll_interval));
+  plan_ = *std::move(plan);
+  phase_ = phase::marking;
+  const std::lock_guard lock(guard_);
+  progress_.backup = plan_->backup;
+  progress_.groups = plan_->groups.size();
+  return true;
 }
 
-void restorer::carry_out_placed(restore_plan plan) {
-  for (milliseconds wait{}; pause(wait);) {
-    if (plan.number != 0 && marks_) {
-      // This node may have been paused for so long that another restore has finished meanwhile.
-      const auto highest = marks_->highest(shards_in(plan));
-      if (highest && *highest > plan.number) return give_way(plan);
-      if (!highest) {
-        wait_for(highest.error().message);
-        wait = between_changes;
-        continue;
-      }
-    }
-    auto restored = placed_->advance(plan, file_in(accepted()));
-    wait_for(restored ? std::string() : restored.error().message);
-    wait = restored ? poll_interval : between_changes;
-    if (!restored) continue;
-    if (restored->size() == plan.groups.size()) {
-      plan.groups = *std::move(restored);
-      return finish(plan);
-    }
-    const std::lock_guard lock(guard_);
-    progress_.restored = restored->size();
+milliseconds restorer::advance(restore_plan& plan) {
+  if (phase_ == phase::marking && mark_shards(plan, false)) phase_ = phase::restoring;
+  if (phase_ == phase::restoring) {
+    return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
   }
+  if (phase_ == phase::unmarking && mark_shards(plan, true)) finish(plan);
+  return between_changes;
+}
+
+milliseconds restorer::carry_out_here(const restore_plan& plan) {
+  const auto now = status_now();
+  if (is_carried_out(plan, now)) {
+    phase_ = phase::unmarking;
+    return {};
+  }
+  wait_for(missing_voter(plan.groups, reached_nodes(*node_)));
+  const auto due = next_steps(plan, now);
+  carry_out(plan, due, now);
+  const bool is_bringing_back = !due.empty() && due.front().step == restore_step::bring_back;
+  return is_bringing_back ? between_changes : poll_interval;
+}
+
+milliseconds restorer::carry_out_placed(restore_plan& plan) {
+  if (plan.number != 0 && marks_) {
+    // This node may have been paused for so long that another restore has finished meanwhile.
+    const auto highest = marks_->highest(shards_in(plan));
+    if (!highest) {
+      wait_for(highest.error().message);
+      return between_changes;
+    }
+    if (*highest > plan.number) {
+      give_way(plan);
+      return {};
+    }
+  }
+  auto restored = placed_->advance(plan, file_in(accepted()));
+  wait_for(restored ? std::string() : restored.error().message);
+  if (!restored) return between_changes;
+  if (restored->size() == plan.groups.size()) {
+    plan.groups = *std::move(restored);
+    phase_ = phase::unmarking;
+    return {};
+  }
+  const std::lock_guard lock(guard_);
+  progress_.restored = restored->size();
+  return poll_interval;
 }
 
 void restorer::wait_for(std::string obstacle) {
@@ -569,17 +578,15 @@ void restorer::wait_for(std::string obstacle) {
 bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
   if (plan.number == 0 || !marks_) return true;
   const auto shards = shards_in(plan);
-  for (milliseconds wait{}; pause(wait); wait = between_changes) {
-    const auto highest = marks_->highest(shards);
-    if (highest && *highest > plan.number) {
-      give_way(plan);
-      return false;
-    }
-    const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
-    if (why.code == error_code::ok) return true;
-    const auto down = missing_voter(plan.groups, reached_nodes(*node_));
-    wait_for(down.empty() ? why.message : down);
+  const auto highest = marks_->highest(shards);
+  if (highest && *highest > plan.number) {
+    give_way(plan);
+    return false;
   }
+  const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
+  if (why.code == error_code::ok) return true;
+  const auto down = missing_voter(plan.groups, reached_nodes(*node_));
+  wait_for(down.empty() ? why.message : down);
   return false;
 }
 
@@ -599,7 +606,6 @@ void restorer::discard_accepted() {
 }
 
 void restorer::finish(const restore_plan& plan) {
-  if (!mark_shards(plan, true)) return;
   auto noted = persistence::replace_file(directory_ + "/last-plan",
                                          persistence::seal(plan_key, encode_plan(plan)));
   if (noted.ok()) {
@@ -611,10 +617,11 @@ void restorer::finish(const restore_plan& plan) {
   }
   discard_accepted();
   actors::log_info("the backup is restored");
-  const std::lock_guard lock(guard_);
-  progress_.restored = progress_.groups;
-  progress_.state = restore_state::done;
-  progress_.why.clear();
+  {
+    const std::lock_guard lock(guard_);
+    progress_.restored = progress_.groups;
+  }
+  report(restore_state::done);
 }
 
 void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& due,
@@ -650,9 +657,6 @@ void restorer::carry_out(const restore_plan& plan, const std::vector<due_step>& 
       actors::log_debug("restoring a backup: group {}: {}", group.name, why.message);
     }
   }
-  if (due.front().step == restore_step::bring_back) {
-    pause(between_changes);
-  }
 }
 
 std::string restorer::take_states(const restore_plan& plan, const std::vector<due_step>& due) {
@@ -661,7 +665,7 @@ std::string restorer::take_states(const restore_plan& plan, const std::vector<du
   if (!head) {
     return head.error();
   }
-  while (!stopping_) {
+  while (!loop_.is_stopped()) {
     const auto saved = reader.next_group();
     if (!saved) {
       return saved.error();
@@ -716,11 +720,11 @@ std::string restorer::take_state(const restored_group& wanted, const group_statu
     if (!*more) {
       break;
     }
-    if (stopping_ || !all.is_sound()) {
+    if (loop_.is_stopped() || !all.is_sound()) {
       break;
     }
   }
-  if (stopping_) {
+  if (loop_.is_stopped()) {
     return {};
   }
   if (const auto finished = all.finish(); !finished.ok()) {

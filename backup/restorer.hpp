@@ -2,22 +2,20 @@
 // this node's disk and verified, the restore runs to completion by itself, even across restarts.
 // Independent of HTTP; backup/restore_plan.hpp has the steps.
 //
-// Thread-safe. One backup at a time. The steps run on the restorer's own thread.
+// Thread-safe. One backup at a time. The steps run on a detached loop, which starts with the
+// first restore.
 #pragma once
 
-#include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
+#include "actors/loop_actor.hpp"
 #include "backup/restore_plan.hpp"
 #include "backup/state_copies.hpp"
 #include "codec/backup_format.hpp"
@@ -94,12 +92,16 @@ class restorer {
   void stop();
 
  private:
+  /// Of an accepted backup. Each phase is repeated until it is complete.
+  enum class phase : std::uint8_t { marking, restoring, unmarking };
+
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
   [[nodiscard]] placement::placement_mode mode() const;
   [[nodiscard]] raft::expected<placed_groups, error> admit(const wanted_restore& wanted);
   [[nodiscard]] persistence::status make_ready();
-  void start_worker(std::function<void()> work);
+  void wake();
+  actors::loop_actor::time_point step();
   void report(restore_state state, std::string why = {});
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string accept();
@@ -110,9 +112,12 @@ class restorer {
   [[nodiscard]] std::string check_voters(const std::vector<restored_group>& groups);
   [[nodiscard]] raft::expected<restore_plan, std::string> with_number(restore_plan plan,
                                                                       std::uint64_t now_ms);
-  void carry_out();
-  void carry_out_placed(restore_plan plan);
-  /// Retries until all shards have the mark. False if the restore does not continue.
+  [[nodiscard]] bool load_plan();
+  // These three return the pause before the next step.
+  std::chrono::milliseconds advance(restore_plan& plan);
+  std::chrono::milliseconds carry_out_here(const restore_plan& plan);
+  std::chrono::milliseconds carry_out_placed(restore_plan& plan);
+  /// False unless all shards have the mark.
   [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);
@@ -126,8 +131,8 @@ class restorer {
                                        const codec::backup_group& saved, std::uint32_t level_min,
                                        codec::backup_reader& from);
   [[nodiscard]] node_status status_now();
-  /// False if the node is stopping.
-  bool pause(std::chrono::milliseconds length);
+  /// Sleeps for one poll. False if the node is stopping.
+  [[nodiscard]] bool pause() const;
 
   std::shared_ptr<node> node_;
   std::shared_ptr<state_copies> states_;
@@ -137,13 +142,15 @@ class restorer {
 
   std::mutex receiving_;      ///< guards the uploaded file; taken before guard_
   mutable std::mutex guard_;  ///< never held during disk work: I/O threads call progress()
-  std::condition_variable woken_;
   restore_progress progress_;
   std::vector<std::string> wanted_;  ///< the groups to restore, by their names in this cluster
   persistence::open_file file_;
   std::uint64_t arrived_ = 0;
-  std::atomic<bool> stopping_ = false;
-  std::thread worker_;  ///< verifies, then restores
+
+  // Only the loop uses these.
+  std::optional<restore_plan> plan_;
+  phase phase_ = phase::marking;
+  actors::loop_actor loop_{"restorer", actors::loop_actor::runs::detached};
 };
 
 }  // namespace troupe::groups

@@ -19,29 +19,16 @@ error no_such_state(const std::string& group) {
   return {error_code::unknown_group, "there is no group " + group, {}};
 }
 
-/// Of a registered or an unregistered group; none if the node has no such group.
-raft::group_id stored_group_id(const node::internals& parts, const std::string& group) {
-  const auto id = codec::stored_id_of(group);
-  if (const auto entry = parts.groups->find(group)) return entry->id();
-  if (parts.groups->find(id)) return id;
-  // A shard's id is not the hash of its name.
-  for (const auto& stored : parts.stored->unregistered()) {
-    if (stored.stored.name == group) return stored.id;
-  }
-  const auto is_stored = parts.stored->check(id);
-  return is_stored && *is_stored ? id : raft::group_id{};
-}
-
 class copies_of_node final : public state_copies {
  public:
   explicit copies_of_node(std::shared_ptr<node> of) : node_(std::move(of)) {}
 
   raft::expected<state_copy_ptr, error> copy(const std::string& group) override {
     auto& parts = node_->inside();
-    const auto id = stored_group_id(parts, group);
-    if (id.is_none()) return raft::unexpected(no_such_state(group));
+    const auto id = stored_group_id(*node_, group);
+    if (!id) return raft::unexpected(id.error());
     auto where = scratch_directory() + "/" + std::to_string(++copies_);
-    auto manifest = parts.states->export_snapshot(id, where);
+    auto manifest = parts.states->export_snapshot(*id, where);
     if (manifest) return std::make_shared<const state_copy>(std::move(where), *std::move(manifest));
     if (manifest.error().code() == persistence::status_code::absent) return state_copy_ptr{};
     actors::log_warning("group {}: exporting its state failed: {}", group,
@@ -87,6 +74,19 @@ class copies_of_node final : public state_copies {
 state_copy::~state_copy() {
   std::error_code ignored;
   std::filesystem::remove_all(directory, ignored);
+}
+
+raft::expected<raft::group_id, error> stored_group_id(node& on, const std::string& group) {
+  const auto& parts = on.inside();
+  const auto id = codec::stored_id_of(group);
+  if (const auto entry = parts.groups->find(group)) return entry->id();
+  if (parts.groups->find(id)) return id;
+  // A shard's id is not the hash of its name.
+  for (const auto& stored : parts.stored->unregistered()) {
+    if (stored.stored.name == group) return stored.id;
+  }
+  if (const auto is_stored = parts.stored->check(id); is_stored && *is_stored) return id;
+  return raft::unexpected(no_such_state(group));
 }
 
 std::shared_ptr<state_copies> copies_of(std::shared_ptr<node> of) {

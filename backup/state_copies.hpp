@@ -51,6 +51,9 @@ class state_copies {
   [[nodiscard]] virtual std::string lasting_directory() const = 0;
 };
 
+/// Of a registered or an unregistered group. Error: unknown_group.
+raft::expected<raft::group_id, error> stored_group_id(node& on, const std::string& group);
+
 /// Keeps the node alive.
 std::shared_ptr<state_copies> copies_of(std::shared_ptr<node> of);
 

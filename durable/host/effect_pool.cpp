@@ -1,6 +1,7 @@
 #include "durable/host/effect_pool.hpp"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "actors/contained.hpp"
@@ -8,41 +9,19 @@
 namespace troupe::durable {
 
 void effect_pool::run(job_facts facts, std::function<void()> job) {
-  const std::lock_guard lock(mutex_);
-  if (is_stopped_) return;
-  if (running_.size() + jobs_.size() >= threads_.size()) threads_.emplace_back([this] { work(); });
-  jobs_.emplace_back(std::move(facts), std::move(job));
-  changed_.notify_one();
-}
-
-void effect_pool::stop() {
-  std::unique_lock lock(mutex_);
-  is_stopped_ = true;
-  const auto dropped = std::exchange(jobs_, {});  // their slots wake drivers: not under the mutex
-  auto threads = std::exchange(threads_, {});
-  changed_.notify_all();
-  lock.unlock();
-  for (auto& thread : threads) thread.join();
-}
-
-void effect_pool::work() {
-  std::unique_lock lock(mutex_);
-  for (;;) {
-    changed_.wait(lock, [this] { return is_stopped_ || !jobs_.empty(); });
-    if (is_stopped_) return;
-    auto [facts, job] = std::move(jobs_.front());
-    jobs_.pop_front();
-    const auto own = running_.insert(running_.end(), {std::move(facts), clock::now()});
+  // Destroying the job frees its slot. Its thread is idle by then, so threads never exceed slots.
+  const bool is_taken = threads_.post([this, facts = std::move(facts), job = std::move(job)] {
+    std::unique_lock lock(mutex_);
+    const auto own = running_.insert(running_.end(), {facts, clock::now()});
     lock.unlock();
     actors::contained("an effect", job);
     lock.lock();
     note_if_late(*own, clock::now());
     running_.erase(own);
-    lock.unlock();
-    // Frees the slot, now that this thread counts as idle, so there are no more threads than slots.
-    job = {};
-    lock.lock();
-  }
+  });
+  if (is_taken || threads_.is_stopped()) return;
+  throw std::system_error(std::make_error_code(std::errc::resource_unavailable_try_again),
+                          "starting a thread for an effect");
 }
 
 std::size_t effect_pool::running() const {

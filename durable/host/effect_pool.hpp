@@ -5,20 +5,17 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
-#include <utility>
 #include <vector>
 
+#include "actors/blocking_work.hpp"
 #include "durable/effects/effect_report.hpp"
 #include "durable/effects/effect_slots.hpp"
 
@@ -39,16 +36,11 @@ class effect_pool {
     job_facts last{};
   };
 
-  effect_pool() = default;
-  effect_pool(const effect_pool&) = delete;
-  effect_pool& operator=(const effect_pool&) = delete;
-  ~effect_pool() { stop(); }
-
   [[nodiscard]] const std::shared_ptr<effect_slots>& slots() const { return slots_; }
   /// Does nothing after stop(). Throws std::system_error if a thread cannot be started.
   void run(job_facts facts, std::function<void()> job);
   /// Drops the jobs that have not started, and waits for the others.
-  void stop();
+  void stop() { threads_.stop(); }
 
   [[nodiscard]] std::size_t running() const;
   /// One entry for each effect type and shard, without a node.
@@ -64,17 +56,13 @@ class effect_pool {
     bool is_noted = false;  ///< in late_
   };
 
-  void work();
   void note_if_late(running_job& job, clock::time_point now);
 
   const std::shared_ptr<effect_slots> slots_ = std::make_shared<effect_slots>();
   mutable std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<std::pair<job_facts, std::function<void()>>> jobs_;
   std::list<running_job> running_;
   std::map<std::string, late_jobs> late_;
-  std::vector<std::thread> threads_;
-  bool is_stopped_ = false;
+  actors::blocking_work threads_{SIZE_MAX, SIZE_MAX};  ///< last: its jobs use the others
 };
 
 }  // namespace troupe::durable

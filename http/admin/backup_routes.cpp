@@ -1,11 +1,7 @@
 #include "http/admin/backup_routes.hpp"
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-
 #include "backup/backup_exports.hpp"
 #include "backup/cluster_rescue.hpp"
-#include "backup/lazy_work.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/restorer.hpp"
 #include "backup/shard_marks.hpp"
@@ -26,21 +22,6 @@ using groups::restore_plan;
 using groups::restore_progress;
 using groups::wanted_restore;
 using json = nlohmann::ordered_json;
-
-/// The client that requested an export may never return.
-void tidy_up_later(boost::asio::io_context& io, const std::weak_ptr<backup_exports>& copies) {
-  const auto held = copies.lock();
-  if (!held) {
-    return;
-  }
-  const auto timer = std::make_shared<boost::asio::steady_timer>(io, held->idle_timeout());
-  timer->async_wait([&io, timer, copies](boost::system::error_code failure) {
-    const auto left = copies.lock();
-    if (!failure && left && left->tidy_up()) {
-      tidy_up_later(io, copies);
-    }
-  });
-}
 
 /// Read from the query string, because the body may contain any bytes.
 std::optional<std::uint64_t> number_in(const exchange_ptr& call, std::string_view name) {
@@ -134,18 +115,18 @@ handler aside(const Work& work) {
 }  // namespace
 
 std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
-                                        boost::asio::io_context& io) {
+                                        boost::asio::io_context& /*io*/) {
   const auto running = std::dynamic_pointer_cast<node>(view);
   if (!running) {
     return {};
   }
-  const auto work = std::make_shared<groups::lazy_work>(2);
+  const auto work = std::make_shared<actors::blocking_work>(2, 64);
   const auto rescuer = std::make_shared<groups::cluster_rescue>(running);
   add_rescue_routes(routes, running, rescuer, work);
   const auto stop_views = add_view_routes(routes, running, work);
   add_control_routes(routes, running);
   const auto states = copies_of(running);
-  const auto copies = std::make_shared<backup_exports>(states);
+  const auto copies = std::make_shared<backup_exports>(running);
   const auto placed = std::make_shared<groups::placed_restore>(running, states);
   const auto restorer = std::make_shared<groups::restorer>(
       running, states, "", placed, std::make_shared<durable::shard_marks>(running));
@@ -159,7 +140,7 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
                });
              });
   routes.add("POST", "/admin/v1/groups/{group}/copies",
-             [copies, &io](const exchange_ptr& call, const std::string& group) {
+             aside([copies](const exchange_ptr& call, const std::string& group) {
                // An earlier troupectl would write a backup that cannot be restored.
                if (codec::app_of_shard(group) != group) {
                  return call->respond(answer_of(
@@ -168,19 +149,16 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
                       {}}));
                }
                const auto name = copies->offer(group);
-               if (name) {
-                 tidy_up_later(io, copies);
-               }
                call->respond(name ? json_answer({{"copy", *name}}) : answer_of(name.error()));
-             });
+             }));
   routes.add("GET", "/admin/v1/copies/{copy}", aside([copies](const auto& call, const auto& name) {
                send_part(call, *copies, name);
              }));
   routes.add("DELETE", "/admin/v1/copies/{copy}",
-             [copies](const exchange_ptr& call, const std::string& name) {
+             aside([copies](const exchange_ptr& call, const std::string& name) {
                copies->withdraw(name);
                call->respond(json_answer({{"withdrawn", true}}));
-             });
+             }));
   routes.add("POST", "/admin/v1/restore",
              aside([restorer](const auto& call, const auto&) { begin_restore(call, *restorer); }));
   routes.add("GET", "/admin/v1/restore", aside([restorer](const auto& call, const auto&) {
@@ -200,10 +178,11 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     call->respond(json_answer(shown(restorer->progress())));
   });
-  return [work, rescuer, stop_views, placed, restorer] {
+  return [work, rescuer, stop_views, copies, placed, restorer] {
     work->stop();
     rescuer->stop();
     stop_views();
+    copies->stop();
     placed->stop();
     restorer->stop();
   };

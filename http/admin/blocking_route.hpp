@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "backup/lazy_work.hpp"
+#include "actors/blocking_work.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/router.hpp"
 
@@ -20,7 +20,7 @@ struct blocking_request {
 };
 
 /// Responds with overloaded if `work` rejects the job.
-inline handler blocking_route(std::shared_ptr<groups::lazy_work> work,
+inline handler blocking_route(std::shared_ptr<actors::blocking_work> work,
                               std::function<response(const blocking_request&)> handle) {
   return [work = std::move(work), handle = std::move(handle)](const exchange_ptr& call,
                                                               std::string captured) {

@@ -92,7 +92,7 @@ response take_rescue_step(groups::cluster_rescue& rescuer, const std::string& st
 
 void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                        const std::shared_ptr<groups::cluster_rescue>& rescuer,
-                       const std::shared_ptr<groups::lazy_work>& work) {
+                       const std::shared_ptr<actors::blocking_work>& work) {
   constexpr const char* path = "/admin/v1/groups/{group}/rescue";
   routes.add("GET", path, [running](const exchange_ptr& call, const std::string& group) {
     rescue(*running, group, {},

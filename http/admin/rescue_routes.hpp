@@ -4,18 +4,18 @@
 
 #include <memory>
 
+#include "actors/blocking_work.hpp"
 #include "backup/rescue.hpp"
 #include "http/wire/router.hpp"
 
 namespace troupe::groups {
 class cluster_rescue;
-class lazy_work;
 }  // namespace troupe::groups
 
 namespace troupe::http {
 
 void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                        const std::shared_ptr<groups::cluster_rescue>& rescuer,
-                       const std::shared_ptr<groups::lazy_work>& work);
+                       const std::shared_ptr<actors::blocking_work>& work);
 
 }  // namespace troupe::http

@@ -1,24 +1,12 @@
 #include "http/admin/view_routes.hpp"
 
 #include "backup/app_views.hpp"
-#include "groups/directory/cluster_directory.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/text_forms.hpp"
-#include "node/node_internals.hpp"
 
 namespace troupe::http {
 namespace {
-
-response list_shard_counts(node& running) {
-  auto apps = nlohmann::ordered_json::object();
-  if (const auto& directory = running.inside().cluster) {
-    directory->read([&](const placement::directory& state) {
-      for (const auto& [name, app] : state.apps) apps[name] = app.shard_count;
-    });
-  }
-  return json_answer({{"apps", std::move(apps)}});
-}
 
 response pin_view(durable::app_views& views, const std::string& app) {
   const auto view = views.pin(app);
@@ -50,11 +38,11 @@ response send_view_part(const durable::app_views& views, const blocking_request&
 }  // namespace
 
 std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node>& running,
-                                      const std::shared_ptr<groups::lazy_work>& work) {
+                                      const std::shared_ptr<actors::blocking_work>& work) {
   constexpr const char* path = "/admin/v1/views/{view}";
   const auto views = std::make_shared<durable::app_views>(running);
-  routes.add("GET", "/admin/v1/shard-counts", [running](const exchange_ptr& call, const auto&) {
-    call->respond(list_shard_counts(*running));
+  routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
+    call->respond(json_answer({{"apps", views->shard_counts()}}));
   });
   routes.add("POST", "/admin/v1/apps/{app}/views",
              blocking_route(work, [views](const auto& r) { return pin_view(*views, r.captured); }));

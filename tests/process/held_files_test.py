@@ -14,6 +14,7 @@ from unittest import mock
 import file_gate
 from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
+from fake_node import FakeNode
 from http_client import DONE
 from waiting import wait_until
 
@@ -65,6 +66,21 @@ def has_deleted(gate, folder):
     return DELETING <= gate.names(folder) and not os.listdir(gate.node.data / folder)
 
 
+class NeverExports(FakeNode):
+    """Passes requests on to a node, but like an older release has no export ready."""
+
+    def __init__(self, node):
+        super().__init__([])
+        self.node = node
+
+    def next_answer(self):
+        method, path, body, _ = self.requests[-1]
+        if "?part=" in path:
+            return 503, b'{"code":"no_leader","message":"still being exported","retriable":true}'
+        answer = ask(self.node, method, path, body)
+        return answer.status, answer.body
+
+
 class HeldFilesTest(unittest.TestCase):
     def start(self, size):
         self.pool = self.enterContext(futures.ThreadPoolExecutor())
@@ -96,13 +112,13 @@ class HeldFilesTest(unittest.TestCase):
             self.write(node, how, operation)
         return check
 
-    def test_a_backup_export_is_written_read_and_deleted(self):
+    def test_a_backup_writes_no_file_on_the_node(self):
         node, = self.start(1)
+        self.write(node, write_key)
         with file_gate.Gate(node, is_held) as gate:
             backup = self.pool.submit(ctl_json, node.http_address, "backup", node.directory / "b")
-            gate.step_until(lambda: backup.done() and backup.result()
-                            and has_deleted(gate, "snapshots/copies"), self.applies(node))
-        self.assertLessEqual(WRITING | {"read", "pread"}, gate.names("snapshots"))
+            gate.step_until(lambda: backup.done() and backup.result(), self.applies(node))
+        self.assertEqual(set(), gate.names("snapshots"))
 
     def write_and_compact(self, gate, mib):
         for _ in range(mib):
@@ -128,9 +144,8 @@ class HeldFilesTest(unittest.TestCase):
         node, = self.start(1)
         self.write(node, write_key)
         fast_clock = {"LD_PRELOAD": file_gate.library_of("long_sleeps", node.directory)}
-        with (file_gate.Gate(node, lambda one: one.path.startswith("snapshots")),
-              mock.patch.dict(os.environ, fast_clock)):
-            done = ctl(node.http_address, "backup", node.directory / "b")
+        with NeverExports(node) as stuck, mock.patch.dict(os.environ, fast_clock):
+            done = ctl(stuck.address, "backup", node.directory / "b")
         self.assertIn(b"did not finish its export", done.stderr)
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual([], list(node.directory.glob("b*")))

@@ -1,18 +1,30 @@
-#include "backup/shard_views.hpp"
+#include "backup/pinned_views.hpp"
 
 #include <algorithm>
 #include <stdexcept>
 #include <utility>
 
-#include "backup/backup_exports.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/restore_mark.hpp"
+#include "persistence/big_endian.hpp"
 #include "persistence/database/cluster_records.hpp"
 
 namespace troupe::durable {
 namespace {
 
-using groups::part_kind;
+/// The first byte of a part. On the wire: do not change.
+enum class part_kind : char {
+  group = 'g',    ///< index and term, 8 bytes each; the first
+  records = 'r',  ///< codec/backup_format.hpp
+  end = 'e',      ///< record count and hash, 8 bytes each; the last
+};
+
+std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t second) {
+  std::string part(1, static_cast<char>(kind));
+  persistence::append_big_endian(part, first);
+  persistence::append_big_endian(part, second);
+  return part;
+}
 
 constexpr char data_space = static_cast<char>(persistence::state_space::data);
 constexpr char own_space = static_cast<char>(persistence::state_space::own);
@@ -55,7 +67,7 @@ std::string stopped_shard_row(std::string_view value) {
 
 }  // namespace
 
-channels_reply pinned_shard::channels() const {
+channels_reply pinned_group::channels() const {
   const pinned_rows rows(*state_.records);
   // The hold has checked this, unless no node runs the app or the restore began after it.
   if (load_restore_mark(rows).is_unfinished) {
@@ -64,11 +76,11 @@ channels_reply pinned_shard::channels() const {
   return read_channels(rows);
 }
 
-std::uint32_t pinned_shard::version() const {
+std::uint32_t pinned_group::version() const {
   return load_shard(pinned_rows(*state_.records)).status.version;
 }
 
-raft::expected<std::string, error> pinned_shard::part(std::uint64_t number) {
+raft::expected<std::string, error> pinned_group::part(std::uint64_t number) {
   const std::lock_guard lock(guard_);
   if (next_ > 0 && number == next_ - 1) return last_;
   if (number != next_ || last_.starts_with(static_cast<char>(part_kind::end))) {
@@ -83,10 +95,11 @@ raft::expected<std::string, error> pinned_shard::part(std::uint64_t number) {
   return last_ = std::move(made);
 }
 
-std::string pinned_shard::next_part() {
+std::string pinned_group::next_part() {
   if (next_ == 0) {
     return part_of_numbers(part_kind::group, state_.point.index.value(), state_.point.term.value());
   }
+  const bool is_shard = form_ == saved_as::stopped_shard;
   const auto shard_key = data_space + row_key(row_kind::shard);
   // A node that does not run the shard has not declared it as a cluster record.
   const auto mark_key = data_space + row_key(row_kind::restore);
@@ -94,9 +107,9 @@ std::string pinned_shard::next_part() {
   const auto from = from_;
   state_.records->scan({}, from, [&](std::string_view key, std::string_view value) {
     from_.assign(key).push_back('\0');
-    const auto stopped = key == shard_key ? stopped_shard_row(value) : std::string();
+    const auto stopped = is_shard && key == shard_key ? stopped_shard_row(value) : std::string();
     const codec::backup_record r{key.front(), key.substr(1), stopped.empty() ? value : stopped};
-    if ((r.space == data_space || r.space == own_space) && key != mark_key &&
+    if ((r.space == data_space || r.space == own_space) && !(is_shard && key == mark_key) &&
         !persistence::tells_of_cluster(group_, r)) {
       sum_.add(r);
       codec::append_record(part, r);
@@ -106,44 +119,43 @@ std::string pinned_shard::next_part() {
   return part.size() > 1 ? part : part_of_numbers(part_kind::end, sum_.records(), sum_.hash());
 }
 
-bool shard_views::add(const std::string& view, std::uint32_t shard,
-                      std::shared_ptr<pinned_shard> pinned) {
+bool pinned_views::add(const std::string& view, std::uint32_t shard,
+                       std::shared_ptr<pinned_group> pinned) {
   const std::lock_guard lock(guard_);
-  if (views_.size() >= views_max && !views_.contains(view)) return false;
+  if (expiry_.is_stopped() || (views_.size() >= views_max_ && !views_.contains(view))) return false;
   auto& kept = views_[view];
-  kept.used = std::chrono::steady_clock::now();
+  kept.idle_checks = 0;
   kept.shards.insert_or_assign(shard, std::move(pinned));
-  if (!expiry_.joinable()) {
-    expiry_ = std::jthread([this](const std::stop_token& stop) { drop_idle(stop); });
-  }
+  expiry_.start(system_, [this](auto now) { return drop_idle(now); });
   return true;
 }
 
-std::shared_ptr<pinned_shard> shard_views::find(const std::string& view, std::uint32_t shard) {
+std::shared_ptr<pinned_group> pinned_views::find(const std::string& view, std::uint32_t shard) {
   const std::lock_guard lock(guard_);
   const auto kept = views_.find(view);
   if (kept == views_.end()) return nullptr;
-  kept->second.used = std::chrono::steady_clock::now();
+  kept->second.idle_checks = 0;
   const auto found = kept->second.shards.find(shard);
   return found == kept->second.shards.end() ? nullptr : found->second;
 }
 
-void shard_views::drop(const std::string& view) {
+void pinned_views::drop(const std::string& view) {
   const std::lock_guard lock(guard_);
   views_.erase(view);
 }
 
-void shard_views::clear() {
+void pinned_views::stop() {
+  expiry_.stop_and_wait();
   const std::lock_guard lock(guard_);
   views_.clear();
 }
 
-void shard_views::drop_idle(const std::stop_token& stop) {
-  std::unique_lock lock(guard_);
-  while (!stopped_.wait_for(lock, stop, idle_timeout_ / 2, [&] { return stop.stop_requested(); })) {
-    const auto now = std::chrono::steady_clock::now();
-    std::erase_if(views_, [&](const auto& view) { return view.second.used + idle_timeout_ < now; });
-  }
+actors::loop_actor::time_point pinned_views::drop_idle(actors::loop_actor::time_point now) {
+  constexpr int checks_per_timeout = 2;
+  const std::lock_guard lock(guard_);
+  for (auto& [name, view] : views_) ++view.idle_checks;
+  std::erase_if(views_, [](const auto& v) { return v.second.idle_checks > checks_per_timeout; });
+  return now + (idle_timeout / checks_per_timeout);
 }
 
 }  // namespace troupe::durable

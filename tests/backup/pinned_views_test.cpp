@@ -1,13 +1,13 @@
 // The export of a pinned shard, and how long a view lives.
-#include "backup/shard_views.hpp"
+#include "backup/pinned_views.hpp"
 
 #include <catch2/catch.hpp>
-#include <future>
 
 #include "durable/shard/rows.hpp"
 #include "persistence/group_agreement.hpp"
+#include "tests/actors/actor_fixture.hpp"
 
-namespace troupe::durable::shard_views_test {
+namespace troupe::durable::pinned_views_test {
 namespace {
 
 struct fixed_records final : state_view {
@@ -36,7 +36,8 @@ TEST_CASE("a pinned shard is exported stopped, in parts, without the records of 
                   {"dy", encode_fields(restore_mark{5})},
                   {"m", "applied"},
                   {"o" + std::string(persistence::agreement_key), "level"}};
-  pinned_shard shard(raft::group_id{5}, {{raft::log_index{9}, raft::term{2}}, records});
+  pinned_group shard(raft::group_id{5}, {{raft::log_index{9}, raft::term{2}}, records},
+                     saved_as::stopped_shard);
   CHECK(shard.part(1).error().code == error_code::invalid_argument);
   codec::backup_writer writer;
   auto file = writer.begin({0, "c", "1", {"bank"}});
@@ -66,22 +67,42 @@ TEST_CASE("a pinned shard is exported stopped, in parts, without the records of 
 TEST_CASE("a pinned shard with an unfinished restore cannot be saved") {
   const auto records = std::make_shared<fixed_records>();
   records->all = {{"dy", encode_fields(restore_mark{5, true})}};
-  CHECK_THROWS_WITH(pinned_shard(raft::group_id{5}, {{}, records}).channels(),
-                    Catch::Contains("unfinished"));
+  CHECK_THROWS_WITH(
+      pinned_group(raft::group_id{5}, {{}, records}, saved_as::stopped_shard).channels(),
+      Catch::Contains("unfinished"));
 }
 
-TEST_CASE("a view that is not used releases its shards") {
-  std::promise<void> released;
-  shard_views views(std::chrono::milliseconds{10});
-  std::shared_ptr<const state_view> records(new fixed_records, [&](const state_view* gone) {
-    delete gone;
-    released.set_value();
-  });
-  REQUIRE(views.add("view", 0,
-                    std::make_shared<pinned_shard>(
-                        raft::group_id{5}, persistence::pinned_state{{}, std::move(records)})));
-  REQUIRE(released.get_future().wait_for(std::chrono::minutes{1}) == std::future_status::ready);
-  CHECK(views.find("view", 0) == nullptr);
+TEST_CASE("an ordinary group keeps the keys that have a meaning in a shard") {
+  const auto records = std::make_shared<fixed_records>();
+  records->all = {{"dm", "one"}, {"dy", "two"}};
+  std::string expected = "r";
+  codec::append_record(expected, {'d', "m", "one"});
+  codec::append_record(expected, {'d', "y", "two"});
+  pinned_group group(raft::group_id{5}, {{}, records}, saved_as::it_is);
+  REQUIRE(group.part(0));
+  CHECK(group.part(1).value() == expected);
 }
 
-}  // namespace troupe::durable::shard_views_test
+TEST_CASE("views are limited in number, and released when they are not used or at a stop") {
+  testing::test_system t;
+  pinned_views views(*t.system, 2);
+  const auto records = std::make_shared<fixed_records>();
+  const auto add = [&](const std::string& name) {
+    return views.add(
+        name, 0,
+        std::make_shared<pinned_group>(raft::group_id{5}, persistence::pinned_state{{}, records},
+                                       saved_as::it_is));
+  };
+  REQUIRE((add("used") && add("idle")));
+  CHECK_FALSE(add("third"));
+  for (int i = 0; i < 3; ++i) {
+    t.pass(pinned_views::idle_timeout - std::chrono::seconds{1});
+    CHECK(views.find("used", 0) != nullptr);
+  }
+  CHECK(records.use_count() == 2);
+  views.stop();
+  CHECK_FALSE(add("late"));
+  CHECK(records.use_count() == 1);
+}
+
+}  // namespace troupe::durable::pinned_views_test

@@ -1,0 +1,83 @@
+// pinned_views: the states of this node's groups that a backup has pinned, and their export in
+// parts (docs/internals/log-format.md). Independent of other nodes, and of holds.
+//
+// Thread-safe. Bound: `views_max` views, each dropped when it has not been used for `idle_timeout`.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "actors/loop_actor.hpp"
+#include "codec/backup_format.hpp"
+#include "durable/protocol.hpp"
+#include "persistence/state_store.hpp"
+
+namespace troupe::durable {
+
+/// No cluster has this origin, so a shard from a backup is stopped wherever it is restored.
+/// Otherwise it would exchange messages with shards that are not restored yet. In backups.
+inline constexpr std::uint64_t backup_origin = 1;
+
+enum class saved_as : std::uint8_t { it_is, stopped_shard };
+
+class pinned_group {
+ public:
+  pinned_group(raft::group_id group, persistence::pinned_state state, saved_as form)
+      : group_(group), state_(std::move(state)), form_(form) {}
+
+  // These two are for shards. They throw std::runtime_error if a row is corrupt or cannot be read,
+  // and channels() also during a restore.
+  [[nodiscard]] channels_reply channels() const;
+  [[nodiscard]] std::uint32_t version() const;
+  /// Parts are numbered from 0 and read in order; the latest one can be read again. Errors:
+  /// invalid_argument, storage_failed.
+  raft::expected<std::string, error> part(std::uint64_t number);
+
+ private:
+  [[nodiscard]] std::string next_part();
+
+  const raft::group_id group_;
+  const persistence::pinned_state state_;
+  const saved_as form_;
+  std::mutex guard_;
+  std::uint64_t next_ = 0;
+  std::string last_;  ///< the part before `next_`
+  std::string from_;  ///< the key at which the next part starts
+  codec::content_sum sum_;
+};
+
+class pinned_views {
+ public:
+  static constexpr std::chrono::seconds idle_timeout{60};
+
+  pinned_views(caf::actor_system& system, std::size_t views_max)
+      : system_(system), views_max_(views_max) {}
+
+  /// Creates the view if necessary. False if there are too many, or after stop().
+  bool add(const std::string& view, std::uint32_t shard, std::shared_ptr<pinned_group> pinned);
+  /// Null if the view has no such shard. Either way it counts as a use of the view.
+  std::shared_ptr<pinned_group> find(const std::string& view, std::uint32_t shard);
+  void drop(const std::string& view);
+  /// Drops all views, which keep the database open. Call it before the system ends.
+  void stop();
+
+ private:
+  struct pinned_view {
+    int idle_checks = 0;  ///< since its last use
+    std::map<std::uint32_t, std::shared_ptr<pinned_group>> shards;
+  };
+  actors::loop_actor::time_point drop_idle(actors::loop_actor::time_point now);
+
+  caf::actor_system& system_;
+  const std::size_t views_max_;
+  std::mutex guard_;
+  std::map<std::string, pinned_view> views_;
+  /// Starts with the first view.
+  actors::loop_actor expiry_{"view_expiry", actors::loop_actor::runs::detached};
+};
+
+}  // namespace troupe::durable
