@@ -1,6 +1,5 @@
 #include "actors/logging.hpp"
 
-#include <openssl/asn1.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 
 #include "actors/log_flood.hpp"
 #include "actors/log_output.hpp"
+#include "codec/utf8.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -55,18 +55,15 @@ bool is_control(unsigned long code) {
 /// Lines quote text from unauthenticated clients, which must not start a new line or control a
 /// terminal. fmt's debug format cannot do this: version 9 fails an assertion on invalid UTF-8.
 std::string escaped(std::string_view line) {
-  constexpr std::size_t character_bytes_max = 4;
   std::string safe;
   while (!line.empty()) {
-    const auto* const bytes = reinterpret_cast<const unsigned char*>(line.data());
-    unsigned long code = 0;
-    const int size =
-        UTF8_getc(bytes, static_cast<int>(std::min(line.size(), character_bytes_max)), &code);
+    const auto [code, size] = codec::first_character(line);
     if (size > 0 && !is_control(code)) {
-      safe += line.substr(0, static_cast<std::size_t>(size));
-      line.remove_prefix(static_cast<std::size_t>(size));
+      safe += line.substr(0, size);
+      line.remove_prefix(size);
     } else {
-      safe += *bytes == '\n' ? "\\n" : fmt::format("\\x{:02x}", unsigned{*bytes});
+      const unsigned byte = static_cast<unsigned char>(line.front());
+      safe += byte == '\n' ? "\\n" : fmt::format("\\x{:02x}", byte);
       line.remove_prefix(1);
     }
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "codec/utf8.hpp"
+
 namespace troupe::apps {
 namespace {
 
@@ -31,28 +33,6 @@ bool is_in(const std::array<range, Count>& ranges, char32_t c) {
                      [c](const auto& r) { return c >= r.first && c <= r.last; });
 }
 
-struct character {
-  char32_t code = 0;
-  std::size_t bytes = 0;  ///< 0: the text does not begin with a character in UTF-8
-};
-
-/// RFC 3629 §3: no overlong forms and no surrogates.
-character first_of(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80) return {lead, 1};
-  const std::size_t bytes = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-  if (lead < 0xC2 || lead > 0xF4 || text.size() < bytes) return {};
-  char32_t code = lead & (0xFFU >> (bytes + 1));
-  for (std::size_t i = 1; i < bytes; ++i) {
-    const auto next = static_cast<unsigned char>(text[i]);
-    if ((next & 0xC0U) != 0x80U) return {};
-    code = code << 6U | (next & 0x3FU);
-  }
-  constexpr std::array<char32_t, 5> least{0, 0, 0x80, 0x800, 0x10000};
-  const bool is_half = code >= 0xD800 && code < 0xE000;
-  return code < least[bytes] || code > 0x10FFFF || is_half ? character{} : character{code, bytes};
-}
-
 std::size_t width(char32_t code) {
   if (is_in(without_width, code)) return 0;
   return is_in(wide, code) ? 2 : 1;
@@ -73,7 +53,7 @@ std::string escaped(std::string_view bytes) {
 std::size_t columns_of(std::string_view text) {
   std::size_t columns = 0;
   while (!text.empty()) {
-    const auto next = first_of(text);
+    const auto next = codec::first_character(text);
     columns += next.bytes == 0 ? 1 : width(next.code);
     text.remove_prefix(std::max<std::size_t>(1, next.bytes));
   }
@@ -84,7 +64,7 @@ std::string printable(std::string_view bytes, std::size_t columns_max) {
   std::string line;
   std::size_t columns = 0;
   while (!bytes.empty()) {
-    const auto next = first_of(bytes);
+    const auto next = codec::first_character(bytes);
     const auto taken = bytes.substr(0, std::max<std::size_t>(1, next.bytes));
     const bool prints = next.bytes > 0 && !is_in(unprintable, next.code);
     const auto shown = prints ? std::string(taken) : escaped(taken);

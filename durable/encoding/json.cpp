@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "codec/base64.hpp"
+#include "codec/bounded_json.hpp"
 #include "durable/encoding/schema_lookup.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_writer.hpp"
@@ -14,28 +15,12 @@ namespace {
 /// Base64 and field names make JSON longer than the value that it stands for.
 constexpr std::size_t json_text_bytes_max = 2 * value_bytes_max;
 
-/// Checked before parsing, which takes about 100 bytes of memory for each '['. The parser's own
-/// callback is not used, because it takes quadratic time for an array of objects.
-void check_json_nesting(std::string_view text) {
-  int depth = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"') {
-      in_string = !in_string;
-    } else if (in_string) {
-      i += c == '\\' ? 1 : 0;
-    } else if (c == ']' || c == '}') {
-      --depth;
-    } else if ((c == '[' || c == '{') && ++depth > value_depth_max) {
-      value_path().fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
-    }
-  }
-}
-
 nlohmann::json parse_json_text(std::string_view text) {
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return nlohmann::json::object();
-  check_json_nesting(text);
+  // Parsing takes about 100 bytes of memory for each '['.
+  if (json_nests_deeper(text, value_depth_max)) {
+    value_path().fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
+  }
   try {
     return nlohmann::json::parse(text);
   } catch (const nlohmann::json::parse_error& e) {

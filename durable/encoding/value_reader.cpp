@@ -2,7 +2,7 @@
 
 #include <bit>
 
-#include "durable/encoding/utf8.hpp"
+#include "codec/utf8.hpp"
 
 namespace troupe::durable {
 
@@ -12,7 +12,7 @@ std::string printable(std::string_view name) {
   constexpr std::size_t bytes_max = 64;
   std::string out;
   while (!name.empty() && out.size() < bytes_max) {
-    const auto size = utf8_character_size(name);
+    const auto size = codec::first_character(name).bytes;
     const bool is_shown = size > 1 || (size == 1 && name.front() >= ' ' && name.front() != '\x7f');
     out += is_shown ? name.substr(0, size) : "?";
     name.remove_prefix(is_shown ? size : 1);

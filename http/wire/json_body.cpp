@@ -1,7 +1,5 @@
 #include "http/wire/json_body.hpp"
 
-#include <algorithm>
-
 namespace troupe::http {
 
 std::string with_numbers_as_texts(std::string_view json) {
@@ -30,21 +28,10 @@ nlohmann::json parse_json_as_written(std::string_view text) {
 }
 
 bool nests_too_deep(std::string_view text) {
-  // Most texts contain too few brackets to need parsing.
-  const auto opened =
-      std::count_if(text.begin(), text.end(), [](char c) { return c == '[' || c == '{'; });
-  if (opened <= json_depth_max) return false;
-  struct too_deep {};
-  const auto watch = [](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    if (depth > json_depth_max) throw too_deep{};
-    return false;
-  };
-  try {
-    [[maybe_unused]] const auto nothing = nlohmann::json::parse(text, watch, false);
-    return false;
-  } catch (const too_deep&) {
-    return true;
-  }
+  // Other text, such as "key=[[[", has no levels. The parser skips a byte order mark.
+  const auto first = text.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
+  return first != std::string_view::npos && (text[first] == '[' || text[first] == '{') &&
+         json_nests_deeper(text, json_depth_max);
 }
 
 }  // namespace troupe::http

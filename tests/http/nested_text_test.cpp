@@ -88,6 +88,7 @@ TEST_CASE("deeply nested JSON is rejected in every structured field, which is na
 TEST_CASE("JSON may nest nine levels, and other text has no nesting limit") {
   for (const auto& text : nested(8)) CHECK_FALSE(http::nests_too_deep(text));
   for (const auto& text : nested(10)) CHECK(http::nests_too_deep(text));
+  CHECK(http::nests_too_deep("\xEF\xBB\xBF\n" + nested(10).front()));
   CHECK_FALSE(http::nests_too_deep("[" + repeated("[],", 100) + "1]"));
   CHECK_FALSE(http::nests_too_deep("key=" + std::string(100, '[')));
   CHECK_FALSE(http::nests_too_deep(R"({"key":")" + std::string(100, '[') + R"("})"));
