@@ -1,5 +1,6 @@
 #include "codec/fields.hpp"
 
+#include <array>
 #include <bit>
 #include <cmath>
 
@@ -8,66 +9,79 @@
 
 namespace troupe::codec {
 
-namespace {
-
-/// msgpack-c's packer, appending to a string.
-class appender {
+/// msgpack-c's packer, appending to a writer. Most values have a few bytes, and
+/// std::string::append() would cost several times as much as copying them.
+class field_writer::appender {
  public:
-  explicit appender(std::string& out) : sink_{out}, packer_(sink_) {}
-  string_packer& operator*() { return packer_; }
-  string_packer* operator->() { return &packer_; }
+  explicit appender(field_writer& to) : to_(to), packer_(*this) {}
+  msgpack::packer<appender>* operator->() { return &packer_; }
+
+  void write(const char* data, std::size_t size) {
+    if (to_.out_.size() - to_.size_ < size) return extend(to_, {data, size});
+    std::copy_n(data, size, to_.out_.data() + std::exchange(to_.size_, to_.size_ + size));
+  }
 
  private:
-  string_sink sink_;
-  string_packer packer_;
+  [[gnu::noinline]] static void extend(field_writer& to, std::string_view bytes) {
+    constexpr std::size_t spare_bytes_max = 256;  // resize() fills them
+    to.out_.resize(to.size_);
+    to.size_ = to.out_.append(bytes).size();
+    to.out_.resize(std::min(to.out_.capacity(), to.size_ + spare_bytes_max));
+  }
+
+  field_writer& to_;
+  msgpack::packer<appender> packer_;
 };
 
-}  // namespace
-
-void field_writer::integer(std::uint64_t value) {
+[[gnu::flatten]] void field_writer::integer(std::uint64_t value) {
   ++outer_values_;
-  // Most fields are small, and push_back() is inlined where append() is not.
-  if (value <= 0x7fU) return out_.push_back(static_cast<char>(value));
-  appender(out_)->pack_uint64(value);
+  appender(*this)->pack_uint64(value);
 }
 
 void field_writer::boolean(bool value) {
   ++outer_values_;
-  pack(*appender(out_), value);
+  appender out(*this);
+  value ? out->pack_true() : out->pack_false();
 }
 
 void field_writer::number(double value) {
   ++outer_values_;
   // Some versions of msgpack-c's pack_double write 1.0 as the integer 1. The bytes in the log must
   // not depend on the library version.
-  out_.push_back(static_cast<char>(0xcb));
-  out_.resize(out_.size() + sizeof value);
-  store_big_endian(std::bit_cast<std::uint64_t>(value), out_.data() + out_.size() - sizeof value);
+  std::array<char, 1 + sizeof value> bytes{static_cast<char>(0xcb)};
+  store_big_endian(std::bit_cast<std::uint64_t>(value), bytes.data() + 1);
+  appender(*this).write(bytes.data(), bytes.size());
 }
 
 void field_writer::text(std::string_view value) {
   ++outer_values_;
-  pack_text(*appender(out_), value);
+  const auto size = static_cast<std::uint32_t>(value.size());
+  appender(*this)->pack_str(size).pack_str_body(value.data(), size);
 }
 
 void field_writer::binary(std::string_view value) {
   ++outer_values_;
-  pack_binary(*appender(out_), value);
+  const auto size = static_cast<std::uint32_t>(value.size());
+  appender(*this)->pack_bin(size).pack_bin_body(value.data(), size);
 }
 
 void field_writer::array(std::size_t elements) {
   outer_values_ += 1 - static_cast<std::int64_t>(elements);
-  appender(out_)->pack_array(static_cast<std::uint32_t>(elements));
+  appender(*this)->pack_array(static_cast<std::uint32_t>(elements));
 }
 
 void field_writer::map(std::size_t pairs) {
   outer_values_ += 1 - 2 * static_cast<std::int64_t>(pairs);
-  appender(out_)->pack_map(static_cast<std::uint32_t>(pairs));
+  appender(*this)->pack_map(static_cast<std::uint32_t>(pairs));
 }
 
 void field_writer::nil() {
   ++outer_values_;
-  appender(out_)->pack_nil();
+  appender(*this)->pack_nil();
+}
+
+void field_writer::open_array() {
+  appender(*this)->pack_array(0);
 }
 
 void field_writer::close_array() {
@@ -75,9 +89,15 @@ void field_writer::close_array() {
     out_.front() = static_cast<char>(0x90 + outer_values_);
     return;
   }
-  std::string header;
-  appender(header)->pack_array(static_cast<std::uint32_t>(outer_values_));
-  out_.replace(0, 1, header);
+  field_writer header;
+  header.array(static_cast<std::size_t>(outer_values_));
+  out_.resize(size_);
+  size_ = out_.replace(0, 1, std::move(header).take()).size();
+}
+
+std::string field_writer::take() && {
+  out_.resize(std::exchange(size_, 0));
+  return std::move(out_);
 }
 
 inline msgpack_head field_reader::next(std::string_view field, head_kind kind,

@@ -63,13 +63,16 @@ class field_writer {
   void nil();
 
   /// Starts an array whose size close_array() fills in. It must be the outermost value.
-  void open_array() { out_.push_back('\0'); }
+  void open_array();
   void close_array();
 
-  [[nodiscard]] std::string take() && { return std::move(out_); }
+  [[nodiscard]] std::string take() &&;
 
  private:
-  std::string out_;
+  class appender;
+
+  std::string out_;  ///< the first size_ bytes are written; the rest is space for the next values
+  std::size_t size_ = 0;
   /// Values written, minus the elements that array() and map() announced.
   std::int64_t outer_values_ = 0;
 };

@@ -244,7 +244,7 @@ void fields(auto& f, codec::is<channel> auto& m) {
 
 template <class Record>
 std::string encode_fields(const Record& record) {
-  constexpr std::size_t typical_bytes = 128;
+  constexpr std::size_t typical_bytes = 192;
   codec::field_writer w(typical_bytes);
   fields(w, record);
   return std::move(w).take();

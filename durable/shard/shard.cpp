@@ -14,6 +14,8 @@
 namespace troupe::durable {
 namespace {
 
+constexpr std::size_t reserved_reports_max = 64;
+
 /// Whether the shard is in a state to apply this command.
 error check_running(const std::string& app, const shard_status& status,
                     const stamped_command& sent) {
@@ -110,10 +112,10 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (restore != nullptr && place_.count > 1) {
     mark_restore(w, restore->mark);
     has_written_ = true;
-    uncommitted_.status = reported(w.record.status);
+    uncommitted_.status = w.record.status;
     uncommitted_.is_reloaded = true;
     batch.keep(w.record);
-    return reply::ok(encode_reply(uncommitted_.status));
+    return reply::ok(encode_reply(reported(w.record.status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   auto problem = check_running(app_->name, w.record.status, *sent);
@@ -139,8 +141,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (!response.success || !current.has_written()) return response;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   has_written_ = true;
-  uncommitted_.status = reported(w.record.status);
-  uncommitted_.status.unrecorded = unrecorded_->first();
+  uncommitted_.status = w.record.status;
   uncommitted_.is_reloaded = uncommitted_.is_reloaded || w.summary.is_reloaded;
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
@@ -182,7 +183,7 @@ void shard::loaded(const state_view& view) {
   cache_->is_valid = false;  // a repaired replica may have other actors under the same shard row
   unrecorded_->clear();
   const auto record = load_record(view);
-  uncommitted_ = {.status = reported(record.status), .is_reloaded = true};
+  uncommitted_ = {.status = record.status, .is_reloaded = true};
   has_written_ = true;
   applied_ = schema_of(record, view);
   committed();
@@ -191,7 +192,11 @@ void shard::loaded(const state_view& view) {
 void shard::committed() {
   if (!std::exchange(has_written_, false)) return;
   publish(applied_);
-  const auto summary = std::exchange(uncommitted_, {});
+  auto summary = std::exchange(uncommitted_, {});
+  summary.status = reported(std::move(summary.status));
+  summary.status.unrecorded = unrecorded_->first();
+  // The next batch is likely to be as large.
+  uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
   if (on_commit_) on_commit_(summary);
 }
 
