@@ -12,13 +12,13 @@
 #include <optional>
 #include <utility>
 
+#include "persistence/database/rocks_database.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/database/state_loading.hpp"
 #include "persistence/database/stored_view.hpp"
 #include "persistence/database/stored_write.hpp"
 #include "persistence/database/table_check.hpp"
 #include "persistence/descriptor_share.hpp"
-#include "persistence/rocks_database.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {

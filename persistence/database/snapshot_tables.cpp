@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <utility>
 
+#include "persistence/database/rocks_database.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/durable_file.hpp"
-#include "persistence/rocks_database.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "persistence/rocks_database.hpp"
+#include "persistence/database/rocks_database.hpp"
 #include "persistence/rocks_status.hpp"
 #include "persistence/segments/log_frames.hpp"
 #include "persistence/segments/log_replay.hpp"

@@ -1,5 +1,5 @@
 // rocks_database: see the header.
-#include "persistence/rocks_database.hpp"
+#include "persistence/database/rocks_database.hpp"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
