@@ -4,7 +4,9 @@ troupe_unit(services operations/* http/naming/*)
 troupe_unit(configurations config/* http/config/* http/namespace_table http/nacos_access)
 troupe_unit(operating COLD http/administration/* http/connection_balance http/raft_operations
             http/*_routes http/nacos_extension http/nacos_metrics
-            http/naming/naming_catalog_routes transfer/*)
+            http/naming/naming_catalog_routes transfer/* http/config/batch_publisher
+            http/config/config_clone http/config/config_export http/config/config_import
+            http/config/config_replay)
 troupe_merge_units(services configurations)
 troupe_folder(nacos DEPENDS troupe::http troupe::naming
               PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::PROMETHEUS ZLIB::ZLIB

@@ -5,7 +5,7 @@
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/config_task.hpp"
-#include "nacos/transfer/config_transfer.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {

@@ -2,7 +2,7 @@
 // nacos/behaviour#archives.
 #include <nlohmann/json.hpp>
 
-#include "nacos/transfer/config_transfer.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "nacos/transfer/zip_reader.hpp"
 #include "nacos/transfer/zip_writer.hpp"
 #include "tests/http/running_server.hpp"

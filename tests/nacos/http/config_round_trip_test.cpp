@@ -3,7 +3,7 @@
 #include <random>
 #include <set>
 
-#include "nacos/transfer/config_transfer.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "nacos/transfer/zip_writer.hpp"
 #include "tests/http/running_server.hpp"
 

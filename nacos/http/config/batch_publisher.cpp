@@ -1,4 +1,4 @@
-#include "nacos/transfer/batch_publisher.hpp"
+#include "nacos/http/config/batch_publisher.hpp"
 
 #include <utility>
 

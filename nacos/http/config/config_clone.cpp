@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "http/wire/json_body.hpp"
-#include "nacos/transfer/batch_publisher.hpp"
+#include "nacos/http/config/batch_publisher.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "nacos/transfer/config_archive.hpp"
-#include "nacos/transfer/config_transfer.hpp"
 
 namespace troupe::http {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "nacos/http/config/config_handler.hpp"
-#include "nacos/transfer/config_transfer.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "processors/md5.hpp"
 
 namespace troupe::http {

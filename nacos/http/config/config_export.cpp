@@ -8,8 +8,8 @@
 #include "http/dialect/naming_parameters.hpp"
 #include "http/wire/date_forms.hpp"
 #include "http/wire/long_answer.hpp"
+#include "nacos/http/config/config_transfer.hpp"
 #include "nacos/transfer/config_archive.hpp"
-#include "nacos/transfer/config_transfer.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
