@@ -1,8 +1,6 @@
 #include "nacos/http/nacos_access.hpp"
 
-#include "nacos/http/config/config_parameters.hpp"
-#include "nacos/http/config/config_task.hpp"
-#include "nacos/http/config/listening_configs.hpp"
+#include "nacos/http/config/config_access.hpp"
 #include "nacos/http/naming/service_parameters.hpp"
 #include "nacos/operations/resources.hpp"
 
@@ -43,57 +41,21 @@ constexpr access_rule module_rules[] = {
 /// The handlers show each user only the permitted services.
 constexpr access_rule console_rules[] = {{"GET", "/admin/v1/naming", access_class::signed_in}};
 
-constexpr std::string_view v1_path = "/nacos/v1/";
-constexpr std::string_view v3_path = "/nacos/v3/";
-constexpr std::string_view every = "*";
-
 /// A parameter that the handler ignores must not narrow the check: a list shows every service, even
 /// if the request also names one.
 resource services_of(const request& r, const naming_parameters& p) {
   const auto named = service_in(p);
   const bool is_list = r.path.ends_with("/service/list");
   if (r.path.ends_with("/service/names") && named.namespace_id.empty()) {
-    return service_resource(every);
+    return service_resource("*");
   }
   // Nacos 3 lists the services of all groups.
-  if ((is_list && r.path.starts_with(v3_path)) || r.path.ends_with("/service/names") ||
+  if ((is_list && r.path.starts_with("/nacos/v3/")) || r.path.ends_with("/service/names") ||
       r.path.ends_with("/catalog/services")) {
     return service_resource(named.namespace_id);
   }
   // Without a name the handler fails, or returns data that is the same for all users.
   return is_list ? service_list_resource(named) : service_resource(named);
-}
-
-/// The configurations of a long poll. Empty if they are malformed, which the handler rejects.
-std::vector<resource> listened_configurations(const config_parameters& p) {
-  const auto text = decode_listening(p.text("Listening-Configs"));
-  const auto beliefs = read_beliefs(text);
-  std::vector<resource> all;
-  if (!beliefs) return all;
-  for (const auto& belief : *beliefs) {
-    const auto names = config_names(belief.key);
-    all.push_back(config_resource(names.tenant, names.config_group, names.data_id));
-  }
-  return all;
-}
-
-std::vector<resource> configurations_of(const request& r, const config_parameters& p) {
-  switch (task_of(r, p)) {
-    case config_task::await:
-      return listened_configurations(p);
-    case config_task::by_address:
-      return {config_resource(p.is_on("all") ? every : p.tenant())};
-    case config_task::list:
-    case config_task::import:
-      return {config_resource(p.tenant())};
-    case config_task::remove_ids:
-    case config_task::clone:
-      return {config_resource(every)};
-    case config_task::one:
-    case config_task::export_all:
-      break;
-  }
-  return {config_resource(p.tenant(), p.text(group_parameter(p.dialect())), p.text("dataId"))};
 }
 
 }  // namespace
@@ -112,14 +74,6 @@ std::optional<access_need> nacos_need_of(const request& r) {
 
 std::vector<resource> touched_services(const request& r, const form_ptr& form) {
   return {services_of(r, naming_parameters(form))};
-}
-
-std::vector<resource> touched_configurations(const request& r, const form_ptr& form) {
-  const bool is_v1 = r.path.starts_with(v1_path) || r.path.ends_with("/searchDetail");
-  const auto d = is_v1                         ? config_dialect::v1
-                 : r.path.starts_with(v3_path) ? config_dialect::v3
-                                               : config_dialect::v2;
-  return configurations_of(r, {form, d});
 }
 
 }  // namespace troupe::http

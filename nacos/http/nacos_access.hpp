@@ -1,5 +1,4 @@
-// nacos_access: the access rules of the Nacos routes, and the services and configurations that a
-// request touches. Independent of who sends the request.
+// nacos_access: the access rules of the Nacos routes, and the services that a request touches.
 #pragma once
 
 #include <optional>
@@ -12,8 +11,7 @@ namespace troupe::http {
 /// Empty if no rule of the module matches.
 std::optional<access_need> nacos_need_of(const request& r);
 
-/// Both read the parameters as the handler does. `form` is not null.
+/// Reads the parameters as the handler does. `form` is not null.
 std::vector<resource> touched_services(const request& r, const form_ptr& form);
-std::vector<resource> touched_configurations(const request& r, const form_ptr& form);
 
 }  // namespace troupe::http

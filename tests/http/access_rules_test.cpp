@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "nacos/http/config/config_access.hpp"
 #include "nacos/http/nacos_access.hpp"
 
 namespace access_rules_test {

@@ -9,10 +9,10 @@
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
 #include "nacos/config/config_tenant.hpp"
+#include "nacos/http/config/config_access.hpp"
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/listening_configs.hpp"
-#include "nacos/http/nacos_access.hpp"
 
 namespace troupe::http {
 
