@@ -97,11 +97,9 @@ void health_surveyor::report(completion done) {
   lock.unlock();
 
   const auto self = shared_from_this();
-  const auto send = [self, done = std::move(done)](const health::node_report& made) {
-    {
-      const std::lock_guard counting(self->guard_);
-      --self->reports_in_progress_;
-    }
+  // Released on every path, including an exception.
+  const std::shared_ptr<void> slot(nullptr, [self](void*) { --self->reports_in_progress_; });
+  const auto send = [slot, done = std::move(done)](const health::node_report& made) {
     done(response{raft::bytes(health::encode_report(made)), {}, {}});
   };
   const actors::gather<own_state> own([self, describe, send](own_state state) {
@@ -139,12 +137,15 @@ void health_surveyor::begin_survey() {
   const bool needs_current = std::exchange(needs_current_, false);
   lock.unlock();
 
+  const auto self = shared_from_this();
+  // The next survey begins however this one ends.
+  const std::shared_ptr<void> turn(nullptr, [self](void*) {
+    actors::contained("surveying the health", [&self] { self->begin_survey(); });
+  });
   const actors::gather<answers> all(
-      [self = shared_from_this(), listeners](answers got) {
-        self->do_aside([self, listeners, got = std::move(got)] {
-          actors::contained("judging the health", [&] { self->finish_survey(got, listeners); });
-          self->begin_survey();
-        });
+      [self, turn, listeners](answers got) {
+        self->do_aside(
+            [self, turn, listeners, got = std::move(got)] { self->finish_survey(got, listeners); });
       },
       {.asked_ms = system_now_ms()});
   const auto& inside = node_->inside();

@@ -6,6 +6,7 @@
 // runs at a time, and all callers that arrive meanwhile share the next one.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -57,7 +58,7 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   std::mutex guard_;
   describer describe_;  ///< empty unless started
   bool is_leaving_ = false;
-  std::size_t reports_in_progress_ = 0;
+  std::atomic<std::size_t> reports_in_progress_{0};  ///< rises only under the lock
   bool is_surveying_ = false;
   std::vector<listener> waiting_;
   bool needs_current_ = false;

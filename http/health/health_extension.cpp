@@ -65,15 +65,15 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
     const auto now = clock::now();
     std::unique_lock lock(guard_);
     const auto is_recent = [&] { return counted_at_ && now - *counted_at_ < age_max; };
-    if (!is_pending_ && (!counted_at_ || now - *counted_at_ >= refresh_interval)) {
-      is_pending_ = true;
+    if (now >= next_survey_at_) {
+      next_survey_at_ = now + refresh_interval;
       lock.unlock();
       surveyor_->survey(false, [self = shared_from_this()](const auto&, const auto& verdict) {
         self->count(verdict);
       });
       lock.lock();
       counted_.wait_for(lock, is_recent() ? wait_max : first_wait_max,
-                        [this] { return !is_pending_; });
+                        [&] { return counted_at_ >= now; });
     }
     return is_recent() ? counts_ : counts{{health::kind_named("not_examined").name, 1}};
   }
@@ -90,7 +90,6 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
     counts_.clear();
     for (const auto& found : verdict.findings) ++counts_[found.kind.name];
     counted_at_ = clock::now();
-    is_pending_ = false;
     counted_.notify_all();
   }
 
@@ -99,7 +98,7 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
   std::condition_variable counted_;
   counts counts_;
   std::optional<clock::time_point> counted_at_;
-  bool is_pending_ = false;
+  clock::time_point next_survey_at_ = clock::time_point::min();
 };
 
 }  // namespace

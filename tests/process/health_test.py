@@ -49,7 +49,8 @@ class HealthTest(unittest.TestCase):
         second.kill()
         wait_until(lambda: {"not_ready", "not_examined"} <= kinds(first), "no quorum")
         self.assertEqual(states(first), ["up", "unknown", "unknown"])
-        self.assertNotIn("up", [each["state"] for each in cluster.placement()["nodes"][1:]])
+        placed = first.get_json("/admin/v1/placement")["nodes"]
+        self.assertNotIn("up", [each["state"] for each in placed[1:]])
 
     @staticmethod
     def scrape_if_examined(node):
