@@ -1,31 +1,19 @@
 #include "actors/apply_command.hpp"
 
 #include <exception>
-#include <new>
 #include <optional>
-#include <system_error>
 #include <typeinfo>
 
 #include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
+#include "persistence/shortage.hpp"
 
 namespace troupe::actors {
 namespace {
 
 using persistence::session_answer;
-
-/// Whether it tells of this machine at this moment, and not of the command. An array longer than
-/// any machine holds is the command's own fault: it fails everywhere.
-bool is_of_machine(const std::exception& e) {
-  if (dynamic_cast<const std::bad_alloc*>(&e) != nullptr)
-    return dynamic_cast<const std::bad_array_new_length*>(&e) == nullptr;
-  const auto* failed = dynamic_cast<const std::system_error*>(&e);
-  return failed != nullptr && (failed->code() == std::errc::not_enough_memory ||
-                               failed->code() == std::errc::too_many_files_open ||
-                               failed->code() == std::errc::too_many_files_open_in_system);
-}
 
 reply apply_plain(const command& c, persistence::state_write& write, const command_applier& apply) {
   auto* const monitored =
@@ -45,7 +33,7 @@ reply apply_plain(const command& c, persistence::state_write& write, const comma
   } catch (const incompatible_program&) {
     throw;
   } catch (const std::exception& e) {
-    if (is_of_machine(e)) throw;
+    if (persistence::is_shortage(e)) throw;
     note_exception(e.what());
     r = reply::refused(std::string("the processor failed: ") + e.what());
   } catch (...) {
@@ -116,7 +104,7 @@ reply apply_command(const command& c, persistence::state_write& write,
   } catch (const incompatible_program& e) {
     write.fail({persistence::status_code::held, e.what()});
   } catch (const std::exception& e) {
-    if (!is_of_machine(e)) throw;
+    if (!persistence::is_shortage(e)) throw;
     // Other replicas may well apply it: whatever we answered now, they would disagree.
     write.fail(
         {persistence::status_code::lacking, "entry " + to_string(c.index) + ": " + e.what()});

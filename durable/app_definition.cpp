@@ -1,6 +1,6 @@
 #include "durable/app_definition.hpp"
 
-#include "durable/encoding/utf8.hpp"
+#include "codec/utf8.hpp"
 
 namespace troupe::durable {
 
@@ -21,7 +21,7 @@ error check_key(std::string_view what, std::string_view key) {
                 " bytes; it must have 1 to " + std::to_string(key_bytes_max),
             {}};
   }
-  if (is_utf8(key)) return {};
+  if (codec::is_utf8(key)) return {};
   return {error_code::invalid_argument, std::string(what) + " is not valid UTF-8", {}};
 }
 

@@ -83,7 +83,7 @@ class server::core {
     add_settings_routes(shared_->routes, view, access_, shared_->options, *extensions_);
     add_console_routes(shared_->routes, access_.accounts, shared_->options.data_directory);
     add_cluster_routes(shared_->routes, view, parts.cluster);
-    end_restoring_ = add_backup_routes(shared_->routes, view, io);
+    end_restoring_ = add_backup_routes(shared_->routes, view);
     add_metrics_routes(shared_->routes, view,
                        {extensions_,
                         [serving = std::weak_ptr(shared_)] {

@@ -24,7 +24,6 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/clock_service.hpp"
-#include "groups/requests/pauses.hpp"
 #include "groups/tables/app_table.hpp"
 
 namespace troupe {
@@ -359,7 +358,6 @@ void node::internals::stop() {
   }
   before_waiting();
   if (system_) system_->await_all_actors_done();
-  if (backend) groups::pauses::of_process().cut_short(backend.get());
   actors::stop_client_loops(io);
   work_.reset();
   io.stop();

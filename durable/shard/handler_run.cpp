@@ -1,29 +1,16 @@
 #include "durable/shard/handler_run.hpp"
 
 #include <algorithm>
-#include <new>
-#include <system_error>
 
 #include "codec/checksum.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/event_log.hpp"
 #include "durable/shard/timer_table.hpp"
+#include "persistence/shortage.hpp"
 
 namespace troupe::durable {
 namespace {
-
-/// The rule of actors/apply_command.cpp: other replicas may not see such an exception, so it must
-/// not become a result.
-bool is_lack_of_resources(const std::exception& e) {
-  if (dynamic_cast<const std::bad_alloc*>(&e) != nullptr) {
-    return dynamic_cast<const std::bad_array_new_length*>(&e) == nullptr;
-  }
-  const auto* failed = dynamic_cast<const std::system_error*>(&e);
-  return failed != nullptr && (failed->code() == std::errc::not_enough_memory ||
-                               failed->code() == std::errc::too_many_files_open ||
-                               failed->code() == std::errc::too_many_files_open_in_system);
-}
 
 run_result failed_run(error_code code, std::string message) {
   return {handler_report::result::failed, as_final({code, std::move(message), {}})};
@@ -71,7 +58,7 @@ run_result handler_run::run_or_fail(const actor_definition& type, const handler_
   } catch (const handler_failure& e) {
     return failed_run(e.code(), e.what());
   } catch (const std::exception& e) {
-    if (is_lack_of_resources(e)) throw;
+    if (persistence::is_shortage(e)) throw;
     return failed_run(error_code::refused, std::string("the handler threw: ") + e.what());
   } catch (...) {
     return failed_run(error_code::refused, "the handler threw");

@@ -114,8 +114,7 @@ handler aside(const Work& work) {
 
 }  // namespace
 
-std::function<void()> add_backup_routes(router& routes, const view_ptr& view,
-                                        boost::asio::io_context& /*io*/) {
+std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto running = std::dynamic_pointer_cast<node>(view);
   if (!running) {
     return {};
