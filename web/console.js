@@ -133,7 +133,7 @@ function noteResponse(responds) {
 
 function showFindings() {
   const concerns = current?.concerns;
-  replace(findings, concerns && findingsTable(health.verdict.findings.filter(concerns)));
+  replace(findings, concerns && findingsTable(concerns));
 }
 
 /**

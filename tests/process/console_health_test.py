@@ -97,6 +97,13 @@ class ConsoleHealthTest(ConsoleCase):
         self.assertIn("9.8.7", browser.text("main td"))
         self.assertEqual(browser.text(".tag.good"), "")
 
+    def test_a_groups_page_lists_merged_findings_and_critical_ones_of_nodes(self):
+        self.show(verdict("critical", [
+            finding("critical", "no quorum", node=1), finding("warning", "slow disk", node=1),
+            finding("warning", "several", group="other", groups=["other", "kv"])]),
+            label("health.critical"))
+        self.assert_findings("group/kv", "kv", ["no quorum", "several"])
+
     def test_a_long_list_is_cut_after_the_worst_findings(self):
         many = [finding("warning", "late")] * 10_000 + [finding("critical", "lost")]
         self.show(verdict("critical", many), label("health.critical"))

@@ -43,10 +43,18 @@ function affectedBy({ kind, node, group, app }) {
 }
 
 /**
- * Nothing if there are no findings.
- * @param {Finding[]} findings
+ * The verdict reports a cause once: a lost quorum is a finding about nodes, and not about each
+ * group and app that it stops.
+ * @param {Finding} finding
  */
-export function findingsTable(findings) {
+const concernsAll = ({ severity, group, app }) => severity === "critical" && !group && !app;
+
+/**
+ * Nothing if there are no such findings.
+ * @param {(finding: Finding) => boolean} concerns
+ */
+export function findingsTable(concerns) {
+  const findings = health.verdict.findings.filter((each) => concerns(each) || concernsAll(each));
   /** @param {Finding} finding */
   const rank = (finding) => WORST_FIRST.indexOf(finding.severity);
   const rows = [...findings]
