@@ -31,7 +31,9 @@ class BrokenLinkTest(unittest.TestCase):
             self.skipTest(reason)
         paths = self.enterContext(network.Network(3))
         self.enterContext(paths.hub.entered())
-        cluster = self.enterContext(Cluster(3, ["--insecure-listen"], paths.homes))
+        # With this priority, no node takes a group over to balance the leaders.
+        flags = ["--insecure-listen", "--election-priority", "3"]
+        cluster = self.enterContext(Cluster(3, flags, paths.homes))
         for node in cluster.nodes:
             node.program = program("sharded_bank")
             node.prefix = [*node.prefix, "env", "BANK_SHARDS=2"]
