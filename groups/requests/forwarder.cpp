@@ -24,7 +24,7 @@ using actors::send;
 namespace {
 
 using routed_ptr = std::shared_ptr<routed_request>;
-using source = routed_request::source;
+using request_source = routed_request::source;
 
 /// Between two pauses, because stale hints may lead in a circle.
 constexpr std::uint32_t hops_max = 4;
@@ -111,7 +111,7 @@ void wake_by(self_pointer self, clock::time_point when) {
 }
 
 void give_up(const routed_request& p, const std::string& why = {}) {
-  const bool has_cause = p.from != source::replica && !why.empty();
+  const bool has_cause = p.from != request_source::replica && !why.empty();
   p.done->fail(error_code::no_leader,
                "group '" + p.group + "' has no leader" + (has_cause ? ": " + why : ""));
 }
@@ -176,7 +176,8 @@ codec::request addressed(const forwarder_state& state, routed_request& p) {
   if (!p.trace) return r;
   p.trace->reached("forwarded to node " + to_string(p.last.to));
   const auto entry = state.options.groups->find(p.group);
-  if (p.from != source::replica || (entry && entry->level() >= codec::group_level::second)) {
+  if (p.from != request_source::replica ||
+      (entry && entry->level() >= codec::group_level::second)) {
     r.group = codec::encode_traced_group({p.trace->context(), p.group});
   }
   return r;
@@ -190,7 +191,7 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
   const auto to = p->last.to;
   if (to.is_none()) return wait(self, p, "no node that holds it is connected");
   const auto& facts = *state.options.facts;
-  if (p->from == source::redirected) {
+  if (p->from == request_source::redirected) {
     return p->done->fail(error_code::not_leader,
                          "this node does not serve group '" + p->group + "'", facts.address_of(to));
   }
@@ -207,7 +208,7 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
   }
   ++p->hops;
   // A change of the leader says nothing about a relay, which reports the fate of its own hop.
-  const bool is_named = p->from == source::replica && !p->last.is_relay;
+  const bool is_named = p->from == request_source::replica && !p->last.is_relay;
   const auto name =
       is_named && changes_state(p->request) ? state.asked->add(p->group, to, p->done) : 0;
   auto replied = [me = forwarder_actor(self), p, is_expected, is_named, name,
@@ -354,7 +355,7 @@ bool check_name(self_pointer self, const routed_ptr& p) {
 /// For a new request, and after each pause.
 void attempt(self_pointer self, const routed_ptr& p) {
   auto& state = self->state;
-  if (p->from != source::redirected) {
+  if (p->from != request_source::redirected) {
     const auto entry = state.options.groups->find(p->group);
     if (p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs)) {
       const std::chrono::milliseconds left{milliseconds_left(self->clock().now(), p->deadline)};
@@ -363,9 +364,10 @@ void attempt(self_pointer self, const routed_ptr& p) {
     }
   }
   // It may be another node's, and must not go on. The backend routes those of this program.
-  if (p->from == source::replica) return give_up(*p);
+  if (p->from == request_source::replica) return give_up(*p);
   // A remembered node may be gone. Only a request that goes there would find out.
-  const auto known = p->from == source::program ? state.known.find(p->group) : state.known.end();
+  const auto known =
+      p->from == request_source::program ? state.known.find(p->group) : state.known.end();
   const auto leader = known == state.known.end() ? raft::node_id{} : known->second.leader;
   if (!leader.is_none() || check_name(self, p)) ask(self, p, {leader});
 }
@@ -375,7 +377,7 @@ void after_hop(self_pointer self, const hop_ended& ended) {
   auto& state = self->state;
   const auto asked = p->last;
   raft::node_id hint;
-  if (p->from == source::program && !asked.is_relay) {
+  if (p->from == request_source::program && !asked.is_relay) {
     auto& leader = state.known[p->group].leader;
     if (is_repeated) hint = other_node_at(*state.options.facts, why.leader);
     if (!is_repeated && why.code != error_code::outcome_unknown) {
@@ -385,7 +387,7 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     }
   }
   if (!is_repeated) return;
-  if (why.code == error_code::unknown_group && p->from == source::replica && p->trace) {
+  if (why.code == error_code::unknown_group && p->from == request_source::replica && p->trace) {
     // The other node's program does not know traces.
     std::exchange(p->trace, nullptr)->reached("forwarded again without the trace");
     if (!asked.is_relay) return ask(self, p, {asked.to});

@@ -19,8 +19,6 @@
 
 namespace troupe::groups {
 
-struct routed_request;
-
 class local_backend : public timed_backend {
  public:
   local_backend(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
