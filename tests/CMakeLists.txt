@@ -244,6 +244,8 @@ target_compile_options(linearizability_tests PRIVATE -Wall -Wextra -Og)
 catch_discover_tests(linearizability_tests TEST_PREFIX "linearizability: "
                      DISCOVERY_MODE PRE_TEST)
 
+add_subdirectory(cluster)
+
 # Whole clusters of the core in virtual time, from seeds.
 file(GLOB_RECURSE simulation_sources CONFIGURE_DEPENDS
   "${CMAKE_CURRENT_SOURCE_DIR}/simulation/*.cpp")

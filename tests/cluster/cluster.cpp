@@ -1,0 +1,212 @@
+#include "tests/cluster/cluster.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "codec/group_name.hpp"
+#include "node/node_membership.hpp"
+
+namespace troupe::simulated {
+
+void require(bool holds, const std::string& otherwise) {
+  if (!holds) throw violation(otherwise);
+}
+
+std::string joined(const names& all) {
+  std::string text;
+  for (const auto& name : all) text += (text.empty() ? "" : ", ") + name;
+  return text;
+}
+
+cluster::cluster(std::uint64_t seed, bool is_verbose)
+    : writes([this](const std::string& why) { w.fail(why); }),
+      w(seed, is_verbose, std::bind_front(&ledger::make_processor, &writes)) {}
+
+void cluster::found(bool enables_placement) {
+  wanted = {{"accounts", "orders"}, {{"shop", {w.below(2) == 0 ? 2U : 4U}}}};
+  const std::uint64_t size = std::to_array({3, 3, 4, 4, 4, 5}).at(w.below(6));
+  for (std::uint64_t id = 1; id <= size; ++id) members.emplace(id);
+  founders_ = members;
+  for (const auto id : members) {
+    installed[id] = wanted;
+    start(id);
+    w.pass(w.up_to(timeout / 4));
+  }
+  const auto is_founded = [this] {
+    const auto state = directory_on(*members.begin());
+    return state->groups.size() == groups().size() && state->nodes.size() == members.size();
+  };
+  require(w.pass_until(is_founded, patience), "the cluster is not founded");
+  if (enables_placement)
+    propose(placement::enable_placement{3, std::uint64_t{repair_after.count()}});
+  keep_writing();
+  watch_lost_nodes();
+}
+
+// ---- nodes --------------------------------------------------------------------------------------
+
+void cluster::start(node_id id) {
+  const bool joins = joiners.contains(id);
+  w.start(id, installed.at(id), joins ? members : founders_, joins);
+}
+
+void cluster::restart(node_id id, const program& runs) {
+  if (w.running().contains(id)) w.crash(id);
+  installed[id] = runs;
+  start(id);
+}
+
+void cluster::destroy(node_id id) {
+  if (w.running().contains(id)) w.crash(id);
+  w.erase_disk(id);
+  destroyed.insert(id);
+}
+
+void cluster::add_node(node_id id) {
+  insist("member add " + to_string(id), [id](const node_access& n, auto done) {
+    groups::add_node(n.self, id, world::address_of(id), std::move(done));
+  });
+  members.insert(id);
+  joiners.insert(id);
+  installed.try_emplace(id, wanted);
+}
+
+node_id cluster::unused_id() const {
+  return node_id{installed.rbegin()->first.value() + 1};
+}
+
+// ---- requests -----------------------------------------------------------------------------------
+
+void cluster::insist(const std::string& what, const request& send, node_id avoided) {
+  w.note(what);
+  error why;
+  for (const auto end = w.now() + patience; w.now() < end; w.pass(timeout / 2)) {
+    auto endpoints = w.running();
+    std::erase_if(endpoints, [&](node_id id) {
+      return id == avoided || !members.contains(id) || destroyed.contains(id);
+    });
+    why = ask<error>(w.one_of(endpoints), send)
+              .value_or(error{error_code::outcome_unknown, "no response", {}});
+    if (why.code == error_code::ok) return;
+  }
+  throw violation(what + " fails: " + why.message);
+}
+
+void cluster::propose(const placement::command& command) {
+  insist("directory command " + std::to_string(command.index()),
+         [&](const node_access& n, auto done) {
+           n.directory.propose(command, std::nullopt, [done](const auto& r) { done(r.why); });
+         });
+}
+
+std::shared_ptr<const placement::directory> cluster::directory_on(node_id id) {
+  std::shared_ptr<const placement::directory> state;
+  w.on(id, [&](const node_access& n) { state = n.directory.snapshot(); });
+  return state;
+}
+
+std::vector<std::string> cluster::not_ready(node_id id) {
+  return ask<std::vector<std::string>>(id, [](auto& n, auto done) { n.self.readiness(done); })
+      .value();
+}
+
+// ---- clients ------------------------------------------------------------------------------------
+
+names cluster::groups() const {
+  auto all = wanted.processors;
+  all.emplace(codec::directory_group_name);
+  for (const auto& [name, app] : wanted.apps) {
+    for (std::uint32_t shard = 0; shard < app.shards; ++shard) {
+      all.insert(codec::shard_group_name(name, shard, app.shards));
+    }
+  }
+  return all;
+}
+
+/// The directory is only read, so that it can be idle.
+void cluster::write(node_id via, const std::string& group, std::function<void(bool)> done) {
+  w.on(via, [&](const node_access& n) {
+    if (group == codec::directory_group_name) {
+      return n.directory.catch_up([done](const error& why) { done(why.code == error_code::ok); });
+    }
+    const auto command = writes.begin_write(group);
+    ++writes_in_flight_;
+    propose_options options;
+    options.timeout = 2 * timeout;
+    n.self.group(group).propose(raft::bytes(command), options,
+                                [this, group, command, done](const result& outcome) {
+                                  --writes_in_flight_;
+                                  writes.end_write(group, command, outcome);
+                                  done(outcome.has_value());
+                                });
+  });
+}
+
+void cluster::keep_writing() {
+  if (!are_clients_active_) return;
+  w.after(w.up_to(2 * timeout), [this] { keep_writing(); });
+  auto all = groups();
+  all.erase(std::string(codec::directory_group_name));
+  const auto& group = *std::next(all.begin(), static_cast<std::ptrdiff_t>(w.below(all.size())));
+  if (const auto up = w.running(); !up.empty()) write(w.one_of(up), group, [](bool) {});
+}
+
+names cluster::unavailable(names groups, const node_set& via, duration limit) {
+  const auto left = std::make_shared<names>(std::move(groups));
+  auto next = via.begin();
+  for (const auto end = w.now() + limit; !left->empty() && w.now() < end;) {
+    for (const auto& group : names(*left)) {
+      write(*next, group, [left, group](bool has_succeeded) {
+        if (has_succeeded) left->erase(group);
+      });
+    }
+    if (++next == via.end()) next = via.begin();
+    w.pass_until([&] { return left->empty(); }, timeout);
+  }
+  return *left;
+}
+
+void cluster::verify_writes() {
+  are_clients_active_ = false;
+  require(w.pass_until([this] { return writes_in_flight_ == 0; }, patience), "a write never ends");
+  for (const auto& group : groups()) {
+    if (group == codec::directory_group_name) continue;
+    insist("reading " + group, [&](const node_access& n, auto done) {
+      n.self.group(group).query({}, {}, [this, group, done](const result& r) {
+        if (r) writes.compare(group, r->data.view());
+        done(r ? error{} : r.error());
+      });
+    });
+  }
+  w.pass({});
+}
+
+// ---- --repair-after -----------------------------------------------------------------------------
+
+void cluster::watch_lost_nodes() {
+  constexpr auto interval = timeout / 2;
+  w.after(interval, [this] { watch_lost_nodes(); });
+  const auto up = w.running();
+  for (const auto& id : installed) {
+    const bool is_absent = members.contains(id.first) && !up.contains(id.first);
+    if (!is_absent && !w.is_cut(id.first)) intact_at_[id.first] = w.now();
+  }
+  for (const auto viewer : up) {
+    w.on(viewer, [&](const node_access& n) {
+      const auto now_ms = n.directory.now_ms();
+      const auto state = n.directory.snapshot();
+      for (const auto& [id, node] : state->nodes) {
+        if (!node.is_down()) continue;
+        const auto since =
+            intact_before_.try_emplace({id, *node.down_since_ms}, intact_at_[id]).first->second;
+        // Clocks drift, and an entry takes a while to be committed.
+        if (state->is_lost(node, now_ms) && w.now() - since < repair_after - (2 * timeout)) {
+          w.fail("node " + to_string(id) + " is lost before --repair-after");
+        }
+      }
+    });
+  }
+}
+
+}  // namespace troupe::simulated

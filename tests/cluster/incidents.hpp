@@ -1,0 +1,20 @@
+// incidents: the failures and operator mistakes that a seed chooses from. Each begins with a
+// healthy cluster, and may leave it in any state that the advice has to repair.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "tests/cluster/cluster.hpp"
+
+namespace troupe::simulated {
+
+struct incident {
+  std::string_view name;
+  void (*happen)(cluster&);
+  bool needs_placement = false;
+};
+
+std::span<const incident> incidents();
+
+}  // namespace troupe::simulated

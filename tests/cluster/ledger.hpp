@@ -1,0 +1,45 @@
+// ledger: the processor that every simulated group runs, and the record of what clients were told
+// and what replicas have done. It finds splits and lost writes. Independent of nodes and time.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "troupe/group.hpp"
+#include "troupe/processor.hpp"
+
+namespace troupe::simulated {
+
+class ledger {
+ public:
+  explicit ledger(std::function<void(const std::string& why)> fail) : fail_(std::move(fail)) {}
+
+  /// Counts how often each command was applied. Any query returns all counts.
+  std::shared_ptr<processor> make_processor(const std::string& group, raft::group_id id);
+
+  /// Returns a command that is unlike all others.
+  std::string begin_write(const std::string& group);
+  void end_write(const std::string& group, const std::string& command, const result& outcome);
+  /// `counts` is the response to a linearizable query, after the last write has ended.
+  void compare(const std::string& group, std::string_view counts);
+  /// An operator has deleted the group.
+  void forget(const std::string& group) { groups_.erase(group); }
+
+ private:
+  class counter;
+  struct history {
+    raft::group_id id;
+    std::map<raft::log_index, std::string> applied;
+    std::map<raft::term, raft::node_id> leaders;
+    std::map<std::string, error_code> writes;
+  };
+
+  std::function<void(const std::string&)> fail_;
+  std::map<std::string, history> groups_;
+  std::uint64_t writes_ = 0;
+};
+
+}  // namespace troupe::simulated

@@ -1,0 +1,24 @@
+// machine: the clocks, the randomness and the disk space that a simulated node sees. The linker
+// redirects the standard library's functions here (CMakeLists.txt), so no call in Troupe can
+// escape them.
+#pragma once
+
+#include <chrono>
+#include <random>
+#include <string>
+
+namespace troupe::simulated {
+
+struct machine {
+  std::chrono::steady_clock::time_point steady;
+  std::chrono::system_clock::time_point wall;
+  std::mt19937_64 random;
+};
+
+/// The machine whose code runs on this thread. Null: the real one.
+inline thread_local machine* running_machine = nullptr;
+
+/// The state store at `path` loses everything, and its node has to replay its log.
+void erase_states(const std::string& path);
+
+}  // namespace troupe::simulated
