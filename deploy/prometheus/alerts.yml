@@ -6,14 +6,14 @@ groups:
   - name: troupe-findings
     rules:
       - alert: TroupeCritical
-        expr: max by (kind) (troupe_health_findings{severity="critical",kind!~"node_down|not_ready"}) > 0
-        for: 1m
+        expr: max by (kind) (troupe_health_findings{severity="critical",kind!="node_down"}) > 0
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.kind }}: troupectl doctor has the evidence and the remedy"
       # Longer than a restart.
       - alert: TroupeNodeOutOfService
-        expr: max by (kind) (troupe_health_findings{kind=~"node_down|not_ready"}) > 0
+        expr: max by (kind) (troupe_health_findings{kind="node_down"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -17,8 +17,8 @@ tests:
   - name: a finding that lasts raises one alert, however many nodes report it
     interval: 1m
     input_series:
-      - {series: 'troupe_health_findings{kind="no_leader",severity="critical",instance="a"}', values: "2x70"}
-      - {series: 'troupe_health_findings{kind="no_leader",severity="critical",instance="b"}', values: "2x70"}
+      - {series: 'troupe_health_findings{kind="not_ready",severity="critical",instance="a"}', values: "2x70"}
+      - {series: 'troupe_health_findings{kind="not_ready",severity="critical",instance="b"}', values: "2x70"}
       - {series: 'troupe_health_findings{kind="node_down",severity="critical",instance="a"}', values: "1x70"}
       - {series: 'troupe_health_findings{kind="not_examined",severity="unknown",instance="a"}', values: "1x70"}
       - {series: 'troupe_health_findings{kind="missing_replica",severity="warning",instance="a"}', values: "1x70"}
@@ -27,11 +27,11 @@ tests:
       - expr: count by (alertname, severity, kind) (ALERTS{alertstate="firing"})
         eval_time: 2m
         exp_samples:
-          - {labels: '{alertname="TroupeCritical",severity="critical",kind="no_leader"}', value: 1}
+          - {labels: '{alertname="TroupeCritical",severity="critical",kind="not_ready"}', value: 1}
       - expr: count by (alertname, severity, kind) (ALERTS{alertstate="firing"})
         eval_time: 65m
         exp_samples:
-          - {labels: '{alertname="TroupeCritical",severity="critical",kind="no_leader"}', value: 1}
+          - {labels: '{alertname="TroupeCritical",severity="critical",kind="not_ready"}', value: 1}
           - {labels: '{alertname="TroupeNodeOutOfService",severity="critical",kind="node_down"}', value: 1}
           - {labels: '{alertname="TroupeHealthUnknown",severity="warning",kind="not_examined"}', value: 1}
           - {labels: '{alertname="TroupeReplicaMissing",severity="warning",kind="missing_replica"}', value: 1}

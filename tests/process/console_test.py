@@ -222,6 +222,7 @@ class ConsoleTest(ConsoleCase):
             node.kill()
         browser.wait_text(".indicator", label("health.critical"))
         browser.wait_text(".findings", label("health.critical"))
+        browser.wait_no_text("[aria-label=Content] td", "node")
         self.screenshot("leader-lost")
         self.go("nodes")
         wait_until(lambda: browser.text("[aria-label=Content] .tag.good") == label("node.up"),
