@@ -91,6 +91,7 @@ std::uint64_t rescues_of(const node_report& node) {
 cluster_picture::cluster_picture(const survey& seen) : placement_(&no_placement) {
   find_given_up(seen);
   find_outsiders(seen);
+  find_second_processes(seen);
   for (const auto& node : seen.nodes) {
     if (is_outsider(node.id, address_of(node, node.id))) continue;
     nodes_.push_back(&node);
@@ -170,9 +171,25 @@ void cluster_picture::note_outsider(outsider found) {
   }
 }
 
+/// After a node was replaced or added again elsewhere, its old process may still run. The member
+/// must not be judged by it.
+void cluster_picture::find_second_processes(const survey& seen) {
+  for (auto& o : outsiders_) {
+    const auto leads_it_elsewhere = [&](const node_report& node) {
+      if (node.id == o.id || o.address.empty() || address_of(node, o.id) == o.address) return false;
+      return std::ranges::any_of(node.replicas, [&o](const auto& each) {
+        const auto* member = lookup(each.second.progress, o.id);
+        return member != nullptr && member->responds;
+      });
+    };
+    o.is_second_process =
+        o.reason == "clone" || std::ranges::any_of(seen.nodes, leads_it_elsewhere);
+  }
+}
+
 bool cluster_picture::is_outsider(node_id id, const std::string& address) const {
   return std::ranges::any_of(outsiders_, [&](const outsider& o) {
-    return o.id == id && (o.reason != "clone" || o.address == address);
+    return o.id == id && (!o.is_second_process || o.address == address);
   });
 }
 
@@ -221,7 +238,7 @@ void cluster_picture::find_states() {
       states_.try_emplace(id, node_verdict{.address = at});
   }
   for (auto& [id, node] : states_) {
-    if (node.has_reported || is_outsider(id, node.address)) continue;
+    if (node.has_reported || is_outsider(id)) continue;
     if (reached.contains(id)) {
       node.state = node_state::up;
     } else if (members_.contains(id)) {

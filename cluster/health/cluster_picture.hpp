@@ -33,6 +33,7 @@ struct outsider {
   /// As in rejection_report, or "disputed": either side may be the stale one.
   std::string reason;
   std::string message;
+  bool is_second_process = false;  ///< the member with its id runs at another address
 };
 
 /// What a replica contributes to its group, in rising order.
@@ -52,6 +53,8 @@ class cluster_picture {
   /// Null if that node did not report or is an outsider.
   [[nodiscard]] const node_report* find(node_id id) const;
   [[nodiscard]] const std::vector<outsider>& outsiders() const { return outsiders_; }
+  /// A second process is one only at its own address.
+  [[nodiscard]] bool is_outsider(node_id id, const std::string& address = {}) const;
   [[nodiscard]] const std::map<node_id, member_report>& members() const { return members_; }
   /// The members and the nodes that reported.
   [[nodiscard]] const std::map<node_id, node_verdict>& states() const { return states_; }
@@ -79,7 +82,7 @@ class cluster_picture {
   void find_given_up(const survey& seen);
   void find_outsiders(const survey& seen);
   void note_outsider(outsider found);
-  [[nodiscard]] bool is_outsider(node_id id, const std::string& address) const;
+  void find_second_processes(const survey& seen);
   void note_members(const node_report& leader, const std::string& group);
   void find_states();
   [[nodiscard]] bool has_majority_without(const std::string& group, node_id id) const;

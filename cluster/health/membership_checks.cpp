@@ -30,7 +30,7 @@ remedy remedy_for_outsider(const outsider& o, const cluster_picture& cluster) {
   const step stop{action::stop_node, o.id, {}, address};
   const step empty{action::restart_empty, o.id};
   remedy fix;
-  if (o.reason == "clone") {
+  if (o.is_second_process) {
     return fix.offer(
         "stop the process at " + address + ", and do not start it again: systemctl stop troupe",
         stop);
@@ -270,7 +270,7 @@ void check_readiness(const node_report& node, const cluster_picture& cluster, fi
 void check_membership(const survey& seen, const cluster_picture& cluster, findings& out) {
   node_set explained;
   for (const auto& o : cluster.outsiders()) {
-    if (o.reason != "clone") explained.insert(o.id);
+    if (!o.is_second_process) explained.insert(o.id);
     // An empty node needs no new directory, only to be added.
     const auto empty = std::ranges::find_if(seen.nodes, [&](const node_report& node) {
       return node.id == o.id && o.reason == "not_member" && waits_to_be_added(node);

@@ -77,7 +77,8 @@ class group_quorum {
       return service::none;
     }
     if (const auto* node = cluster_.find(id)) return cluster_.service_of(*node, name_);
-    return is_unknown(id) || is_without_program(id) ? service::none : service::works;
+    const bool is_excluded = is_unknown(id) || cluster_.is_outsider(id) || is_without_program(id);
+    return is_excluded ? service::none : service::works;
   }
 
   [[nodiscard]] bool reaches(node_id from, node_id to) const {
@@ -89,7 +90,9 @@ class group_quorum {
   /// Some voter must be linked to a majority. A replica whose processor has a fault counts only if
   /// the stopped one is no better: otherwise a fix could never be deployed.
   [[nodiscard]] bool survives(const raft::configuration& peers, node_id stopped) const {
-    const auto needed = std::max(service::votes, service_of(stopped));
+    const bool may_work =
+        cluster_.find(stopped) == nullptr && cluster_.state_of(stopped) == node_state::up;
+    const auto needed = may_work ? service::works : std::max(service::votes, service_of(stopped));
     auto left = peers.members();
     std::erase_if(left, [&](node_id id) {
       return id == stopped || !peers.is_voter(id) || service_of(id) < needed;

@@ -142,11 +142,12 @@ void check_endpoints(const survey& seen, findings& out) {
 
 /// A node that is down or rejected has a finding of its own.
 void check_coverage(const survey& seen, const cluster_picture& cluster, findings& out) {
+  node_set leaders;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, replica] : node->replicas) leaders.insert(replica.leader);
+  }
   for (const auto& [id, node] : cluster.states()) {
-    if (node.has_reported || node.state == node_state::down ||
-        std::ranges::count(cluster.outsiders(), id, &outsider::id) > 0) {
-      continue;
-    }
+    if (node.has_reported || node.state == node_state::down || cluster.is_outsider(id)) continue;
     const auto* missing = lookup(seen.missing, id);
     remedy fix(
         "it is running; ask it directly: troupectl --endpoints HOST:PORT,HOST:PORT,… doctor");
@@ -158,6 +159,8 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
                    node_name(id) + " and the groups that it leads" +
                        (missing == nullptr ? "" : ": " + missing->why),
                    std::move(fix), id});
+    // The leaders have said what matters most about a follower.
+    out.back().kind.is_notice = node.state == node_state::up && !leaders.contains(id);
   }
 }
 

@@ -68,10 +68,11 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
     if (now >= next_survey_at_) {
       next_survey_at_ = now + refresh_interval;
       lock.unlock();
-      surveyor_->survey(false, [self = shared_from_this()](const auto&, const auto& verdict) {
-        self->count(verdict);
+      surveyor_->survey(false, [self = shared_from_this(), now](const auto&, const auto& verdict) {
+        self->count(verdict, now);
       });
       lock.lock();
+      if (is_recent() && is_slow_) return counts_;
       counted_.wait_for(lock, is_recent() ? wait_max : first_wait_max,
                         [&] { return counted_at_ >= now; });
     }
@@ -81,15 +82,21 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
  private:
   using clock = std::chrono::steady_clock;
   static constexpr std::chrono::seconds refresh_interval{5};
+  static constexpr std::chrono::minutes refresh_interval_max{1};
   static constexpr std::chrono::minutes age_max{5};
   static constexpr std::chrono::milliseconds wait_max{200};
   static constexpr std::chrono::milliseconds first_wait_max{1'000};
 
-  void count(const health::verdict& verdict) {
+  /// Every node may be scraped, so a large or slow cluster is surveyed less often.
+  void count(const health::verdict& verdict, clock::time_point asked_at) {
     const std::lock_guard lock(guard_);
     counts_.clear();
     for (const auto& found : verdict.findings) ++counts_[found.kind.name];
     counted_at_ = clock::now();
+    const auto took = *counted_at_ - asked_at;
+    is_slow_ = took > wait_max;
+    next_survey_at_ =
+        asked_at + std::clamp<clock::duration>(took * 20, refresh_interval, refresh_interval_max);
     counted_.notify_all();
   }
 
@@ -98,6 +105,7 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
   std::condition_variable counted_;
   counts counts_;
   std::optional<clock::time_point> counted_at_;
+  bool is_slow_ = false;
   clock::time_point next_survey_at_ = clock::time_point::min();
 };
 

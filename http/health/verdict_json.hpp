@@ -48,7 +48,7 @@ Json describe_stop(const health::survey& seen, raft::node_id node,
                          {"message", each.message}});
   }
   return {{"node", id_of(node)},
-          {"current", !seen.placement || seen.placement->is_current},
+          {"current", seen.placement && seen.placement->is_current && verdict.cluster_size != 0},
           {"can_stop", obstacles.empty()},
           {"cluster_size", verdict.cluster_size},
           {"obstacles", obstacles}};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <future>
 #include <sstream>
 #include <thread>
 
@@ -397,7 +398,21 @@ raft::expected<std::vector<contacted_node>, failure> contact_nodes(const session
 
 void examine_nodes(const session& s, const std::vector<contacted_node>& nodes,
                    health::survey& seen) {
-  for (const auto& node : nodes) seen.nodes.push_back(examine(s, node, seen));
+  // In parallel, so that the repeated looks at each node do not add up.
+  std::vector<std::future<health::survey>> parts;
+  parts.reserve(nodes.size());
+  for (const auto& node : nodes) {
+    parts.push_back(std::async(std::launch::async, [&s, &node] {
+      health::survey part;
+      part.nodes = {examine(s, node, part)};
+      return part;
+    }));
+  }
+  for (auto& future : parts) {
+    auto part = future.get();
+    seen.nodes.push_back(std::move(part.nodes.front()));
+    seen.unexamined.insert(seen.unexamined.end(), part.unexamined.begin(), part.unexamined.end());
+  }
   const auto members = health::cluster_picture(seen).nodes();
   for (const auto* member : members) {
     auto found = examine_placement(s, nodes.at(member - seen.nodes.data()));

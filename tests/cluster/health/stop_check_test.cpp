@@ -70,6 +70,13 @@ TEST_CASE("a fix can be deployed to replicas that all have a fault") {
   CHECK(obstacles(seen, one) == "a no_quorum");
 }
 
+TEST_CASE("a node whose report is late may have the only working replica") {
+  auto seen = healthy();
+  for (const int node : {0, 1}) seen.nodes[node].replicas["a"].problems = {{"suspended", "why"}};
+  lose_report(seen, three);
+  CHECK(obstacles(seen, three) == "a no_quorum");
+}
+
 TEST_CASE("a node that has not reported counts only if it is too old to, and has the app") {
   auto seen = placed();
   lose_report(seen, three);

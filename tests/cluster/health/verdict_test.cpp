@@ -85,6 +85,11 @@ TEST_CASE("missing information is unknown, and neither healthy nor faulty") {
     CHECK(diagnose(seen).status() == "unknown");
     CHECK(diagnose(seen).nodes[one].state == node_state::up);
   }
+  SECTION("a follower that has not reported is only a notice") {
+    lose_report(seen, two);
+    CHECK_THAT(only_finding(seen), Contains("not_examined: node 2"));
+    CHECK(diagnose(seen).findings[0].kind.is_notice);
+  }
   SECTION("a minority cannot tell whether the others are down") {
     kill(seen, two);
     kill(seen, three);
@@ -188,6 +193,16 @@ TEST_CASE("the nodes that a rescue gave up are blamed, although they have leader
     CHECK_THAT(only_finding(seen), Contains("keep every data directory"));
   }
   CHECK_THAT(lines_of(seen), !Contains("member remove 3") && !Contains("member replace 3"));
+}
+
+TEST_CASE("a member is not judged by its former process at another address") {
+  auto seen = healthy();
+  const auto reason = GENERATE(as<std::string>{}, "given_up", "lost_data");
+  seen.nodes[0].rejections = {{two, "old:2", false, reason, ""}};
+  CHECK_THAT(only_finding(seen), Contains("stop the process at old:2") && !Contains("troupectl"));
+  CHECK(check_stop(seen, three)->obstacles.empty());
+  seen.nodes[1].machine.is_disk_full = true;
+  CHECK_FALSE(check_stop(seen, three)->obstacles.empty());
 }
 
 TEST_CASE("an older node's advice to discard data is not repeated") {
