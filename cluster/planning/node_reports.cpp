@@ -18,7 +18,7 @@ namespace {
 
 constexpr const char* report_part = "#report";
 constexpr std::chrono::seconds report_timeout{2};
-constexpr std::uint32_t reports_at_once_max = 8;
+constexpr std::uint32_t reports_at_once_max = 32;  ///< every node may be surveying
 /// RocksDB only guesses at its write buffer, and counts data that is not compacted yet.
 constexpr std::uint64_t size_error_bytes = 64U << 20U;
 

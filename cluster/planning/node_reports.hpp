@@ -17,7 +17,7 @@ void collect_reports(const node_parts& node, const neighbours& others,
                      std::function<void(placement::cluster_reports)> done);
 
 /// From now on the node responds to collect_reports(). Each report is prepared on a thread of its
-/// own; with 8 in progress, a request fails with `overloaded`. It wakes no idle group.
+/// own; with 32 in progress, a request fails with `overloaded`. It wakes no idle group.
 void serve_reports(neighbours& others, const node_parts& node, caf::actor_system& system,
                    std::string data_directory);
 
