@@ -164,6 +164,22 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
   }
 }
 
+/// No replica leaves a node while placement is paused, so no node can leave the cluster.
+void resume_placement_first(remedy& fix) {
+  const auto drops_node = [](const step& s) {
+    return s.what == action::remove_member || s.what == action::replace_member;
+  };
+  const step resume{action::resume_placement};
+  bool is_needed = false;
+  for (auto& option : fix.options) {
+    const auto first = std::ranges::find_if(option, drops_node);
+    if (first == option.end()) continue;
+    option.insert(first, resume);
+    is_needed = true;
+  }
+  if (is_needed) fix.say(" (placement is paused; first run: " + command_of(resume) + ")");
+}
+
 }  // namespace
 
 std::string node_name(node_id id) {
@@ -218,6 +234,9 @@ verdict diagnose(const survey& seen) {
   for (const auto& node : seen.nodes) check_machine(node, out);
   check_clocks(seen.nodes, out);
   check_releases(seen, out);
+  if (cluster.placement().is_paused) {
+    for (auto& found : out) resume_placement_first(found.remedy);
+  }
 
   auto nodes = cluster.states();
   for (const auto& node : seen.nodes) {
