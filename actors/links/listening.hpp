@@ -1,5 +1,5 @@
 // listening: opens a port on every local address of a host name: "localhost" has two, and a client
-// may try either. Independent of the clients.
+// may try either.
 #pragma once
 
 #include <boost/asio/any_io_executor.hpp>

@@ -1,6 +1,6 @@
 // address_finder: asks connected nodes for the addresses of unreachable ones. A node that moves
 // informs the others by dialing them, but two that move at the same time would dial each other's
-// old address forever. Independent of groups.
+// old address forever.
 //
 //   accepts  woken            from itself, a second later
 //   sends    forward_request  to one peer link, in turn, while a node is unreachable

@@ -1,5 +1,4 @@
-// lineage_file: stores this node's cluster ID across restarts. Independent of where the ID comes
-// from.
+// lineage_file: stores this node's cluster ID across restarts.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // directory_wakeups: wakes the replicas that a change of the directory concerns, so that none has
-// to poll it. Independent of what they do then.
+// to poll it.
 #pragma once
 
 #include <memory>

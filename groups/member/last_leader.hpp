@@ -1,5 +1,4 @@
 // last_leader: the most recent leader that a replica has known, kept while the group has none.
-// Independent of terms and time.
 #pragma once
 
 #include <utility>

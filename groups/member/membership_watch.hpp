@@ -1,5 +1,5 @@
 // membership_watch: tracks whether this node is still a member of a group that has no known leader.
-// Adds timing to the rule in groups/peers/standing.hpp. Independent of logging and requests.
+// Adds timing to the rule in groups/peers/standing.hpp.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // pending_reads: the linearizable queries that wait for a read index, batched by read round, and
-// the replica's own read that shows when it has caught up. Independent of how queries are served.
+// the replica's own read that shows when it has caught up.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // pending_writes: a replica's writes that are queued at the log writer. Reports to the core how far
-// they are durable, and measures their latency. Independent of how they are stored.
+// they are durable, and measures their latency.
 #pragma once
 
 #include <deque>

@@ -1,5 +1,5 @@
 // prepared_state: the message by which a node gives its own replica the state from a backup, as if
-// a leader had sent a snapshot. Independent of where the state comes from.
+// a leader had sent a snapshot.
 //
 // Only a group's sole voter may accept it. Its log defines what is committed, so no node can hold
 // anything that contradicts the new state, or elect a leader that does; the new index is beyond

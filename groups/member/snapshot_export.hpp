@@ -1,5 +1,5 @@
 // snapshot_export: the followers that wait for a replica's next exported snapshot. One export runs
-// at a time and serves them all. Independent of exporting and sending.
+// at a time and serves them all.
 #pragma once
 
 #include <memory>
