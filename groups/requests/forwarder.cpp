@@ -51,6 +51,7 @@ struct known_group {
   raft::node_id leader;  ///< or a follower that has served a query; none after a failure
   std::size_t turn = 0;  ///< rises with each node that is chosen
   std::optional<clock::time_point> leaderless_since;  ///< as the local replica sees it
+  clock::time_point relayed_until;                    ///< because the leader was unreachable
 };
 
 struct forwarder_state {
@@ -207,8 +208,8 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
     place = waits;
   }
   ++p->hops;
-  // A change of the leader says nothing about a relay, which reports the fate of its own hop.
-  const bool is_named = p->from == request_source::replica && !p->last.is_relay;
+  // Only a relay knows which leader it has asked, so it gives the write up when that one changes.
+  const bool is_named = p->from != request_source::program && !p->last.is_relay;
   const auto name =
       is_named && changes_state(p->request) ? state.asked->add(p->group, to, p->done) : 0;
   auto replied = [me = forwarder_actor(self), p, is_expected, is_named, name,
@@ -217,7 +218,7 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
     place.reset();
     if (asked && !asked->take(p->group, name)) return;
     const auto code = outcome ? error_code::ok : outcome.error().code;
-    if (may_repeat(code, !is_named || p->trace)) {
+    if (p->from != request_source::relayed && may_repeat(code, !is_named || p->trace)) {
       return send(me, hop_ended{p, std::move(outcome).error(), true});
     }
     // First, so that the caller's next request finds the forwarder up to date. An exception must
@@ -302,6 +303,14 @@ void retry(self_pointer self, retry_query& q) {
   wait(self, std::move(p));
 }
 
+// ---- requests that this node relays ------------------------------------------------------------
+
+struct relayed_request final : routed_request {
+  bool serve_here(const group_entry& /*entry*/, std::chrono::milliseconds /*left*/) override {
+    return false;  // the local replica has already declined it
+  }
+};
+
 // ---- shards that this node does not serve ------------------------------------------------------
 
 bool names_a_shard(const std::string& group, const std::string& app, std::uint32_t shard_count) {
@@ -355,6 +364,7 @@ bool check_name(self_pointer self, const routed_ptr& p) {
 /// For a new request, and after each pause.
 void attempt(self_pointer self, const routed_ptr& p) {
   auto& state = self->state;
+  if (p->from == request_source::relayed) return ask(self, p, {p->last.to});
   if (p->from != request_source::redirected) {
     const auto entry = state.options.groups->find(p->group);
     if (p->needs == group_entry::service::none ? entry != nullptr : is_served(entry, p->needs)) {
@@ -369,7 +379,9 @@ void attempt(self_pointer self, const routed_ptr& p) {
   const auto known =
       p->from == request_source::program ? state.known.find(p->group) : state.known.end();
   const auto leader = known == state.known.end() ? raft::node_id{} : known->second.leader;
-  if (!leader.is_none() || check_name(self, p)) ask(self, p, {leader});
+  const bool is_cut_off = known != state.known.end() && leader.is_none() &&
+                          self->clock().now() < known->second.relayed_until;
+  if (!leader.is_none() || check_name(self, p)) ask(self, p, {leader, is_cut_off});
 }
 
 void after_hop(self_pointer self, const hop_ended& ended) {
@@ -384,6 +396,14 @@ void after_hop(self_pointer self, const hop_ended& ended) {
       leader = asked.to;
     } else if (leader == asked.to || !hint.is_none()) {
       leader = hint;
+    }
+  }
+  if (p->from == request_source::program) {
+    auto& until = state.known[p->group].relayed_until;
+    if (asked.is_relay && is_repeated) {
+      until = {};
+    } else if (why.code == error_code::unreachable) {
+      until = self->clock().now() + election_timeout_of(*state.options.facts);
     }
   }
   if (!is_repeated) return;
@@ -437,12 +457,22 @@ forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_options opt
   return system.spawn(make_forwarder, std::move(options));
 }
 
-void relay_to_leader(const node_facts& facts, const actors::peer_links& links, const error& hint,
-                     codec::request r, clock::time_point now, clock::time_point deadline,
+void relay_to_leader(const node_facts& facts, const std::optional<forwarder_actor>& forwarder,
+                     const error& hint, codec::request r, clock::time_point deadline,
                      completion done) {
+  static const auto not_taken = std::make_shared<const error>(
+      error{error_code::no_leader, "the forwarder of the relay was restarted", {}});
   const auto leader = other_node_at(facts, hint.leader);
-  if (leader.is_none()) return done(raft::unexpected(hint));
-  send_over_link(links, {leader}, std::move(r), now, deadline, std::move(done));
+  if (leader.is_none() || !forwarder) return done(raft::unexpected(hint));
+  auto p = std::make_shared<relayed_request>();
+  const auto traced = codec::decode_traced_group(r.group);
+  p->from = request_source::relayed;
+  p->group = traced ? traced->group : r.group;
+  p->request = std::move(r);
+  p->deadline = deadline;
+  p->done = std::make_shared<actors::promise>(std::move(done), not_taken);
+  p->last = {leader};
+  send(*forwarder, route{std::move(p)});
 }
 
 }  // namespace troupe::groups

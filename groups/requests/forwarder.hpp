@@ -10,7 +10,8 @@
 //            woken            from the ticker
 //   sends    forward_request to peer links; requests back to the local member after a pause
 //   blocks   no
-//   bound    every request has a deadline, and holds an admission of its group or of the backend;
+//   bound    every request has a deadline, and holds an admission of its group or of the backend,
+//            or is relayed and counts against the limit of its connection;
 //            an eighth of node_facts.requests_max may be queries that wait on any one node;
 //            each change of a leader is remembered for an election timeout
 //   gives up a write that a former leader was asked for, with an unknown outcome: at once when its
@@ -20,6 +21,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "actors/links/peer_links.hpp"
@@ -35,6 +37,7 @@ struct routed_request {
   enum class source : std::uint8_t {
     replica,    ///< which names the leader, and gets the request back after each pause
     program,    ///< for a shard that this node does not serve
+    relayed,    ///< by this node for another: it goes to `last`, once
     redirected  ///< of a client or another node: it fails with the address of a holder
   };
 
@@ -76,8 +79,8 @@ forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_options opt
 
 /// The relay's part: sends `r` to the leader that the error `hint` names, which does not pass it
 /// on. Without such a leader, `done` gets that error.
-void relay_to_leader(const node_facts& facts, const actors::peer_links& links, const error& hint,
-                     codec::request r, clock::time_point now, clock::time_point deadline,
+void relay_to_leader(const node_facts& facts, const std::optional<forwarder_actor>& forwarder,
+                     const error& hint, codec::request r, clock::time_point deadline,
                      completion done);
 
 }  // namespace troupe::groups

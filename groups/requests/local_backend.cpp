@@ -108,14 +108,9 @@ void hand_over(const group_entry_ptr& entry, Request request) {
 /// Requests may outlive the backend, so they share this with it.
 struct local_backend::routing {
   explicit routing(const node_parts& node)
-      : facts(node.facts),
-        links(node.links),
-        router(node.router),
-        cluster(node.cluster),
-        apps(node.apps) {}
+      : facts(node.facts), router(node.router), cluster(node.cluster), apps(node.apps) {}
 
   const std::shared_ptr<const node_facts> facts;
-  const std::shared_ptr<const actors::peer_links> links;
   const std::shared_ptr<const actors::published<forwarder_actor>> router;
   const std::shared_ptr<const cluster_directory> cluster;
   const std::shared_ptr<const app_table> apps;
@@ -277,9 +272,9 @@ void local_backend::route(const std::string& group, raft::bytes request,
 bool local_backend::relay(const codec::request& r, completion& done) const {
   if (!routing_) return false;
   const auto deadline = deadline_after(now_(), std::chrono::milliseconds{r.timeout_ms});
-  done = [shared = routing_, now = now_, r, deadline, then = std::move(done)](result here) {
+  done = [shared = routing_, r, deadline, then = std::move(done)](result here) {
     if (here || here.error().code != error_code::not_leader) return then(std::move(here));
-    relay_to_leader(*shared->facts, *shared->links, here.error(), r, now(), deadline, then);
+    relay_to_leader(*shared->facts, shared->router->get(), here.error(), r, deadline, then);
   };
   return true;
 }

@@ -76,6 +76,24 @@ TEST_CASE("a write whose relay fails has an unknown outcome, and is not repeated
   CHECK(c.state_of(c.leading) == "a=1");
 }
 
+TEST_CASE("a relayed write is given up soon after its silent leader is replaced") {
+  parted_cluster c;
+  const bool knows_leader = GENERATE(true, false);
+  if (!knows_leader) {
+    c.t.pass(3s);
+    c.propose(c.apart, "first");
+    c.t.pass(3s);
+    REQUIRE(std::exchange(c.heard, {}) == answers{"first ok"});
+  }
+  REQUIRE(c.status(c.apart).core.soft.leader.is_none() != knows_leader);
+  c.network->latency = 10ms;
+  c.propose(c.apart, "a", 60s);
+  c.t.pass(15ms);  // the relay has sent it on
+  c.isolate(c.leading);
+  c.t.pass(2s);
+  CHECK(c.heard == answers{"a outcome_unknown"});
+}
+
 TEST_CASE("a linearizable query is not served by another node than its replica's") {
   parted_cluster c;
   c.at(c.apart).backend->query("orders", {}, {3s}, c.hear("query"));

@@ -422,9 +422,26 @@ TEST_CASE("a holder relays while the leader is unreachable, and any node if no h
   r.respond(error_code::not_leader, 4);
   CHECK(r.respond(error_code::unreachable) == "4");
   CHECK(r.respond(error_code::ok) == (others ? "via 3" : "via 5"));
-  // A relay is not remembered, so the detour ends with its cause.
+}
+
+TEST_CASE("a shard's requests go straight to relays for an election timeout, or until one fails") {
+  shard_rig r;
   r.propose();
-  CHECK_FALSE(r.respond(error_code::ok).starts_with("via"));
+  r.respond(error_code::unreachable);
+  r.respond(error_code::ok);
+  const auto timeout = r.node.facts->tick * r.node.facts->election_timeout_ticks;
+  r.t.pass(timeout / 2);
+  r.propose();
+  SECTION("the time is over") {
+    CHECK(r.respond(error_code::ok).starts_with("via"));
+    r.t.pass(timeout / 2);
+    r.propose();
+  }
+  SECTION("a relay fails") {
+    CHECK(r.respond(error_code::no_leader).starts_with("via"));
+    r.t.pass(30ms);
+  }
+  CHECK(r.respond(error_code::ok).size() == 1);  // a node, and not as a relay
 }
 
 TEST_CASE("hints that lead in a circle are followed a few times between pauses") {
@@ -454,6 +471,23 @@ TEST_CASE("a relay passes a request on once, and reports what became of it") {
   r.t.pass(100ms);
   CHECK(r.respond(error_code::ok) == "none");
   CHECK(*r.heard == answers{std::string(name_of(code))});
+}
+
+TEST_CASE("a relay gives a write up with the leader that it has asked, also a traced one") {
+  shard_rig r;
+  const codec::trace_context trace{std::string(32, 'a'), std::string(16, 'b')};
+  codec::request sent;
+  sent.kind = codec::request_kind::propose;
+  sent.group = GENERATE(false, true) ? codec::encode_traced_group({trace, "app:0"}) : "app:0";
+  sent.timeout_ms = 60'000;
+  auto done = r.hear();
+  REQUIRE(r.backend->relay(sent, done));
+  done(raft::unexpected(error{error_code::not_leader, "", shard_rig::address_of(3)}));
+  r.t.run();
+  CHECK(r.links[3]->requests.at(0).request.group == sent.group);
+  actors::send(*r.node.router->get(), groups::leader_changed{"app:0", raft::node_id{4}, true});
+  r.t.run();
+  CHECK(*r.heard == answers{"outcome_unknown"});
 }
 
 TEST_CASE("requests to shards on other nodes are limited, and free their places") {
