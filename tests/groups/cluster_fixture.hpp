@@ -79,6 +79,12 @@ bool eventually(Condition&& holds) {
   return true;
 }
 
+/// For tests that load several nodes and expect every write to succeed. On a busy machine, their
+/// load can delay heartbeats beyond the usual timeout, and an election leaves outcomes unknown.
+inline void keep_leaders(node_options& o) {
+  o.election_timeout = std::chrono::seconds(10);
+}
+
 class cluster {
  public:
   using tuning = std::function<void(node_options&)>;

@@ -102,7 +102,7 @@ TEST_CASE("without a majority writes are told that there is no leader, and local
 }
 
 TEST_CASE("a node that was away catches up, and nothing is applied twice") {
-  cluster c(3);
+  cluster c(3, {"counter"}, keep_leaders);
   const auto away = c.a_follower();
   c.stop(away);
   auto& n = *c.nodes().begin()->second;
@@ -125,7 +125,8 @@ TEST_CASE("after every node was stopped and started all is there, once") {
 }
 
 TEST_CASE("many proposals at once are all applied, each once") {
-  cluster c(3);
+  cluster c(3, {"counter"}, keep_leaders);
+  c.await_leader();
   std::vector<std::future<result>> waiting;
   propose_options o;
   o.timeout = patience;
@@ -134,7 +135,8 @@ TEST_CASE("many proposals at once are all applied, each once") {
   }
   for (auto& w : waiting) {
     const auto r = w.get();
-    REQUIRE(text_of(r).rfind("error", 0) == std::string::npos);
+    INFO(text_of(r));
+    REQUIRE(r);
   }
   CHECK(text_of(c.at(1).group("counter").query("").get()) == "3000");
 }

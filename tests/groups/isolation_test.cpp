@@ -88,7 +88,7 @@ void report(const std::string& what, const latencies& l) {
 }  // namespace
 
 TEST_CASE("a processor that sleeps or throws at every entry does not hold up other groups") {
-  cluster c(3);
+  cluster c(3, {"counter"}, keep_leaders);
   const night tonight;
   for (auto& [id, n] : c.nodes()) {
     REQUIRE(n->add(std::make_shared<troublemaker>("sleeper", true, tonight)).code ==

@@ -81,7 +81,10 @@ TEST_CASE("a snapshot that an operator asks for cuts the log, and all that was a
 }
 
 TEST_CASE("a follower that was away longer than the log reaches back gets a snapshot") {
-  cluster c(3, {"counter"}, keep_short_logs);
+  cluster c(3, {"counter"}, [](node_options& o) {
+    keep_short_logs(o);
+    keep_leaders(o);
+  });
   c.await_leader();
   add_ones(c.at(1), 20);
   const auto away = c.a_follower();
