@@ -119,6 +119,7 @@ void stops_during_a_fault(cluster& c) {
     c.w.crash(faulty);
   } else {
     c.w.cut(faulty, other_than(c, {faulty}));
+    c.w.pass(5 * timeout);  // can-stop counts on a link until its connection has timed out
   }
   c.w.pass(c.w.up_to(6 * timeout));
   for (int attempt = 0; attempt < 3; ++attempt) stop_if_approved(c, other_than(c, {}), {});
