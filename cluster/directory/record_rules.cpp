@@ -30,16 +30,28 @@ void correct_plain_groups(const placement::directory& state, const actual_groups
   for (const auto& [id, name] : actual.plain) {
     if (state.group_ids.contains(name) || state.groups.size() >= placement::groups_max) continue;
     auto voters = actual.configuration_of(id).voters;
-    if (state.mode != placement::placement_mode::disabled) {
-      // Voters may have left the cluster while no node had the group's processor.
-      std::erase_if(voters, [&](raft::node_id voter) { return !state.nodes.contains(voter); });
-    }
     if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
   }
   for (const auto& [id, group] : state.groups) {
-    if (group.is_shard() || actual.plain.contains(id)) continue;
-    if (!actual.is_founded(id) || is_abandoned(state, group)) {
-      commands.emplace_back(placement::remove_group{id});
+    if (group.is_shard() || actual.plain.contains(id) || actual.is_founded(id)) continue;
+    commands.emplace_back(placement::remove_group{id});
+  }
+}
+
+/// Takes the place of the planner and of the group's leader. If the processor returns, that leader
+/// changes the actual voters.
+void drop_given_up_voters(const placement::directory& state, correction_list& commands) {
+  if (state.mode != placement::placement_mode::running || is_half_down(state)) return;
+  for (const auto& [id, group] : state.groups) {
+    if (!is_abandoned(state, group)) continue;
+    auto staying = without_given_up(state, group.desired.voters);
+    if (staying != without_given_up(state, group.possible_voters)) {
+      commands.emplace_back(placement::cancel_move{id, group.generation});
+    } else if (staying == group.desired.voters) {
+      commands.emplace_back(placement::report_converged{id, group.generation, {}});
+    } else {
+      commands.emplace_back(placement::move_group{id, group.generation, std::move(staying),
+                                                  placement::move_reason::node_lost});
     }
   }
 }
@@ -88,6 +100,7 @@ correction_list corrections(const placement::directory& state, const actual_grou
                             std::size_t commands_max) {
   correction_list commands;
   correct_plain_groups(state, actual, commands);
+  drop_given_up_voters(state, commands);
   const auto members = actual.configuration_of(placement::directory_group);
   if (state.mode == placement::placement_mode::disabled && !members.voters.empty()) {
     for (const auto id : actual.unreachable) {

@@ -1,5 +1,7 @@
 #include "placement/directory/move_limits.hpp"
 
+#include <algorithm>
+
 namespace troupe::placement {
 
 bool holds_slot(const group_record& group, node_id node, move_reason reason) {
@@ -33,12 +35,16 @@ node_list without_given_up(const directory& state, const node_list& voters) {
 
 bool is_abandoned(const directory& state, const group_record& group) {
   if (group.is_shard() || group.id == directory_group) return false;
-  bool has_given_up_voter = false;
   for (const auto& [id, node] : state.nodes) {
     if (!node.is_down() && node.description.supported.contains(group.name)) return false;
-    if (node.is_given_up() && has(group.possible_voters, id)) has_given_up_voter = true;
   }
-  return has_given_up_voter;
+  const auto staying = without_given_up(state, group.possible_voters);
+  // During a move either set may be the actual one, and the record can keep only one of them.
+  const auto before = without_given_up(state, group.settled_voters);
+  const auto after = without_given_up(state, group.desired.voters);
+  return staying != group.possible_voters &&
+         ((staying == after && std::ranges::includes(staying, before)) ||
+          (staying == before && std::ranges::includes(staying, after)));
 }
 
 bool starts_cooldown(const directory& state, move_reason reason, std::uint64_t now_ms) {

@@ -46,9 +46,9 @@ bool is_half_down(const directory& state);
 /// to a quorum, so they need no replacement.
 node_list without_given_up(const directory& state, const node_list& voters);
 
-/// Whether this is the group of a processor that no running node has, with a voter that is given
-/// up. Without a leader it cannot drop that voter, and its data can be erased only once the node
-/// has left the cluster. So its record goes first.
+/// Whether this is the group of a processor that no running node has, and a minority of its voters
+/// is given up. Without a leader it cannot drop them, and its data can be erased only once they
+/// have left the cluster. So only its record drops them, and still protects the other voters.
 bool is_abandoned(const directory& state, const group_record& group);
 
 /// Such a group cannot afford to lose a voter, so it grows as a repair.

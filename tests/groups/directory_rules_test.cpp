@@ -5,6 +5,7 @@
 #include "cluster/directory/record_rules.hpp"
 #include "groups/peers/peer_table.hpp"
 #include "placement/directory/apply.hpp"
+#include "placement/planner/node_checks.hpp"
 
 namespace directory_rules_test {
 
@@ -171,31 +172,60 @@ TEST_CASE("records follow the groups only while placement is disabled") {
   }
 }
 
-TEST_CASE("a processor that no running node has does not keep a voter that is given up") {
+TEST_CASE("a processor that no running node has loses only the voter that is given up") {
   corrected c;
   const node_id lost{3};
   auto with_orders = with_storage(3);
   with_orders.supported["orders"] = {1, 1};
   c.apply(placement::register_node{lost, with_orders});
   c.settle();
+  for (const auto id : ids({4, 5})) c.apply(placement::register_node{id, with_storage(id.value())});
   c.apply(placement::enable_placement{});
-  c.plain.erase(orders);
+  const bool has_stand_in = GENERATE(false, true);
+  if (!has_stand_in) c.plain.erase(orders);
+  const auto voters = [&c] {
+    c.settle();
+    return c.state.groups.at(orders).possible_voters;
+  };
+  const auto blocks_drain = [&c](node_id id) {
+    const auto status = check_drain(c.state, {}, id, 0).value();
+    return std::ranges::any_of(status.obstacles, [](const auto& o) { return o.group == orders; });
+  };
   c.apply(placement::set_draining{lost});
-  c.settle();
-  CHECK(c.state.groups.contains(orders));
+  CHECK(voters() == ids({1, 2, 3}));
+  CHECK(blocks_drain(lost));
   c.apply(placement::set_draining{lost, false});
   c.apply(placement::set_down{lost});
-  c.settle();
-  CHECK(c.state.groups.contains(orders));
+  CHECK(voters() == ids({1, 2, 3}));
+  CHECK_FALSE(blocks_drain(lost));
+  c.apply(placement::set_paused{});
   c.apply(placement::set_draining{lost});
-  c.settle();
-  CHECK_FALSE(c.state.groups.contains(orders));
+  CHECK(voters() == ids({1, 2, 3}));
+  c.apply(placement::set_paused{false});
+  CHECK(voters() == ids({1, 2}));
 
-  // The processor returns after the node has left.
-  c.state.nodes.erase(lost);
-  c.plain.emplace(orders, "orders");
+  // The last copies stay, even if their node is stopped.
+  const node_id holder{2};
+  c.apply(placement::set_draining{holder});
+  CHECK(blocks_drain(holder));
+  c.apply(placement::set_down{holder});
+  CHECK(blocks_drain(holder));
+  CHECK(voters() == ids({1, 2}));
+}
+
+TEST_CASE("a move that ended with its processor does not keep a voter that is given up") {
+  corrected c;
+  c.configurations[directory_group] = c.configurations[orders] = peers({1, 2, 3, 4, 5});
+  for (const auto id : ids({3, 4, 5})) {
+    c.apply(placement::register_node{id, with_storage(id.value())});
+  }
   c.settle();
-  CHECK(c.state.groups.at(orders).desired == peers({1, 2}));
+  c.apply(placement::enable_placement{});
+  c.apply(placement::move_group{orders, c.state.groups.at(orders).generation, ids({1, 3, 4})});
+  c.apply(placement::set_down{node_id{5}});
+  c.apply(placement::set_draining{node_id{5}});
+  c.settle();
+  CHECK(c.state.groups.at(orders).possible_voters == ids({1, 2, 3, 4}));
 }
 
 TEST_CASE("a node that restarts withdraws an app only once its program has finished adding") {
