@@ -49,6 +49,7 @@ void directory_keeper::start(caf::actor_system& system) {
         inbox.post([](directory_events& events) { events.has_changes = true; });
       });
   loop_.start(system, [this](clock::time_point now) { return step(now); });
+  is_started_ = true;
 }
 
 void directory_keeper::stop() {
@@ -61,9 +62,10 @@ void directory_keeper::stop() {
 
 void directory_keeper::change_members(const std::string& group, codec::membership_request wanted,
                                       std::function<void(error)> done) {
-  const auto follow = [follower = follower_, inbox = inbox_](const std::function<void()>& then) {
+  const auto follow = [follower = follower_, inbox = inbox_,
+                       is_started = is_started_.load()](const std::function<void()>& then) {
     const auto wait = [&then](directory_events& events) { events.waiting.push_back(then); };
-    if (!follower->can_follow() || !inbox.post(wait)) then();
+    if (!is_started || !follower->can_follow() || !inbox.post(wait)) then();
   };
   const bool adds_node =
       std::ranges::any_of(wanted.changes, [](const auto& each) { return !each.address.empty(); });

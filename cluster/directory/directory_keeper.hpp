@@ -9,6 +9,7 @@
 //   fails    corrections are repeated an election timeout later
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -88,6 +89,7 @@ class directory_keeper {
   clock::time_point follow_at_;  ///< never while a step is in flight
 
   std::once_flag stopped_;
+  std::atomic<bool> is_started_{false};  ///< not before feature level 2
   actors::loop_actor loop_{"directory", actors::loop_actor::runs::detached};
   actors::inbox<directory_events> inbox_{loop_};
 };

@@ -207,6 +207,17 @@ TEST_CASE("a voter is not removed while the directory needs its vote") {
   await_records(c.at(1), ids({1}));
 }
 
+TEST_CASE("a membership change does not wait for a keeper that has not started") {
+  cluster c(2);
+  await_records(c.at(1), ids({1, 2}));
+  const auto& inside = c.at(1).inside();
+  groups::directory_keeper keeper(inside, inside.backend, inside.others, [] { return false; });
+  const codec::membership_request demotion{raft::joint_transition::automatic,
+                                           {{change_kind::add_learner, node_id{2}, {}}}};
+  CHECK(outcome_of([&](const auto& done) { keeper.change_members("counter", demotion, done); }) ==
+        error_code::ok);
+}
+
 TEST_CASE("a directory without a quorum holds up neither readiness nor a membership change") {
   cluster c(3);
   await_records(c.at(1), ids({1, 2, 3}));
