@@ -104,6 +104,7 @@ cluster_picture::cluster_picture(const survey& seen) : placement_(&no_placement)
   }
   if (seen.placement && find(seen.placement->source) != nullptr) placement_ = &*seen.placement;
   for (const auto& [name, replica] : leaders_) note_members(*find(replica->leader), name);
+  if (placement_->is_enabled && led_.empty()) note_directory_members();
   find_states();
 }
 
@@ -216,6 +217,20 @@ void cluster_picture::note_members(const node_report& leader, const std::string&
   }
 }
 
+/// Without a processor, only the directory is on every node, and no report includes its replicas.
+void cluster_picture::note_directory_members() {
+  const std::string name(codec::directory_group_name);
+  const auto* directory = lookup(placement_->groups, name);
+  const auto* leader = directory == nullptr ? nullptr : find(directory->leader);
+  if (leader == nullptr) return;
+  for (const auto id : directory->peers.members()) {
+    if (members_.contains(id)) continue;
+    auto& report = members_[id] = {address_of(*leader, id), {name}, {}, {}, {}};
+    const auto* link = lookup(leader->links, id);
+    if (link != nullptr && !*link) report.unresponsive.push_back(name);
+  }
+}
+
 void cluster_picture::find_states() {
   node_set reached;
   for (const auto* node : nodes_) {
@@ -310,9 +325,10 @@ bool cluster_picture::is_complete_without(node_id id) const {
   node_set may_vouch;
   for (const auto* node : nodes_) {
     const auto is_known = [&](const node_report* other) {
+      const bool is_listed =
+          lists(*node, other->id, false) || placement_->nodes.contains(other->id);
       return other->id == id || !has_data(*other) || is_removed(*other) ||
-             (lists(*node, other->id, false) &&
-              address_of(*node, other->id) == address_of(*other, other->id));
+             (is_listed && address_of(*node, other->id) == address_of(*other, other->id));
     };
     if (node->id != id && std::ranges::all_of(nodes_, is_known)) may_vouch.insert(node->id);
   }

@@ -84,6 +84,7 @@ class cluster_picture {
   void note_outsider(outsider found);
   void find_second_processes(const survey& seen);
   void note_members(const node_report& leader, const std::string& group);
+  void note_directory_members();
   void find_states();
   [[nodiscard]] bool has_majority_without(const std::string& group, node_id id) const;
 

@@ -145,6 +145,26 @@ TEST_CASE("removing a node is suggested only while the others have a complete co
   CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
 }
 
+TEST_CASE("removing a lost node is also suggested in a cluster that has only apps") {
+  auto seen = placed();
+  for (auto& node : seen.nodes) {
+    std::erase_if(node.replicas, [](const auto& each) { return each.second.app.empty(); });
+  }
+  auto lost = three;
+  SECTION("a voter of a shard") {}
+  SECTION("a node without a shard") {
+    lost = four;
+    seen.placement->nodes[four] = {"d"};
+    seen.placement->groups["cluster:directory"] = {
+        .leader = one, .peers = raft::make_configuration({one, two, three}, {four})};
+  }
+  kill(seen, lost);
+  CHECK_THAT(only_finding(seen),
+             Contains("node_down") && Contains("troupectl member remove " + to_string(lost)));
+  seen.nodes[1].addresses[two] = "elsewhere:1";
+  CHECK_THAT(only_finding(seen), Contains("keep every data") && !Contains("troupectl member"));
+}
+
 TEST_CASE("a member that was added with another's address is to be removed, not started") {
   auto seen = healthy();
   kill(seen, three);
