@@ -19,6 +19,11 @@ namespace {
 
 constexpr const char* health_part = "#health";
 constexpr std::chrono::seconds health_timeout{2};
+/// The request for a report whose links are probed. On the wire: do not change.
+constexpr const char* probing_request = "p";
+/// No node has this part, so every release responds with unknown_group.
+constexpr const char* probe_part = "#probe";
+constexpr std::chrono::seconds probe_timeout{1};
 /// Above the number of nodes, each of which runs one survey at a time.
 constexpr std::size_t health_reports_max = 32;
 
@@ -26,12 +31,23 @@ struct own_state {
   node_status status;
   std::vector<std::string> not_ready;
   bool has_directory_leader = false;
+  health::node_set silent;  ///< they have not responded to a probe
 };
+
+/// A connection stays open for several election timeouts after its link has broken.
+void probe_links(const neighbours& peers, const actors::gather<own_state>& own) {
+  ask_all(peers, {}, asked_nodes::connected, probe_part, {}, probe_timeout,
+          own.callback([](own_state& to, const node_replies& replies) {
+            for (const auto& [id, reply] : replies) {
+              if (!reply && reply.error().code != error_code::unknown_group) to.silent.insert(id);
+            }
+          }));
+}
 
 health::node_report own_report(const node::internals& inside, const own_state& own) {
   health::node_set connected;
   for (const auto& other : inside.others->others()) {
-    if (other.is_connected) connected.insert(other.node);
+    if (other.is_connected && !own.silent.contains(other.node)) connected.insert(other.node);
   }
   auto report =
       health::report_of(own.status, own.not_ready, connected, inside.facts->nodes->rejections());
@@ -55,8 +71,9 @@ struct health_surveyor::answers {
 
 std::shared_ptr<health_surveyor> health_surveyor::open(node& running) {
   auto made = std::make_shared<health_surveyor>(running);
-  running.inside().others->serve(
-      health_part, [made](const raft::bytes&, completion done) { made->report(std::move(done)); });
+  running.inside().others->serve(health_part, [made](const raft::bytes& request, completion done) {
+    made->report(request.view() == probing_request, std::move(done));
+  });
   return made;
 }
 
@@ -84,7 +101,7 @@ void health_surveyor::do_aside(std::function<void()> work) {
                    [work = std::move(work)] { actors::contained("judging the health", work); });
 }
 
-void health_surveyor::report(completion done) {
+void health_surveyor::report(bool probes_links, completion done) {
   std::unique_lock lock(guard_);
   const bool is_serving = describe_ && !is_leaving_;
   if (!is_serving || reports_in_progress_ == health_reports_max) {
@@ -107,6 +124,7 @@ void health_surveyor::report(completion done) {
       describe(actors::gather<health::node_report>(send, own_report(self->node_->inside(), state)));
     });
   });
+  if (probes_links) probe_links(*node_->inside().others, own);
   node_->readiness(own.callback([](own_state& to, auto why) { to.not_ready = std::move(why); }));
   node_->status(own.callback([](own_state& to, auto status) { to.status = std::move(status); }));
   node_->status_of(std::string(codec::directory_group_name),
@@ -149,7 +167,8 @@ void health_surveyor::begin_survey() {
       },
       {.asked_ms = system_now_ms()});
   const auto& inside = node_->inside();
-  ask_all(*inside.others, inside.facts->self, asked_nodes::connected, health_part, {},
+  const raft::bytes request(std::string(needs_current ? probing_request : ""));
+  ask_all(*inside.others, inside.facts->self, asked_nodes::connected, health_part, request,
           health_timeout, all.callback([](answers& to, node_replies replies) {
             to.replies = std::move(replies);
             to.answered_ms = system_now_ms();

@@ -42,13 +42,14 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   void stop();
 
   /// Nodes that are not connected are not asked, and the others have two seconds. With
-  /// `needs_current`, the directory is read linearizably if it has a leader.
+  /// `needs_current`, the directory is read linearizably if it has a leader, and a link counts only
+  /// if it carries a probe within a second.
   void survey(bool needs_current, listener done);
 
  private:
   struct answers;
 
-  void report(completion done);
+  void report(bool probes_links, completion done);
   void begin_survey();
   void finish_survey(const answers& all, const std::vector<listener>& listeners);
   /// Does nothing after stop().
