@@ -24,7 +24,13 @@ cluster::cluster(std::uint64_t seed, bool is_verbose)
       w(seed, is_verbose, std::bind_front(&ledger::make_processor, &writes)) {}
 
 void cluster::found(bool enables_placement) {
-  wanted = {{"accounts", "orders"}, {{"shop", {w.below(2) == 0 ? 2U : 4U}}}};
+  const bool has_actors = w.below(4) == 0;
+  // Cluster time needs two clocks that agree.
+  if (has_actors) w.clock_spread = std::chrono::milliseconds{500};
+  const auto processors = w.below(4);
+  if (processors > 0) wanted.processors.insert("orders");
+  if (processors > 1) wanted.processors.insert("accounts");
+  wanted.apps["shop"] = {.shards = w.below(2) == 0 ? 2U : 4U, .has_actors = has_actors};
   const std::uint64_t size = std::to_array({3, 3, 4, 4, 4, 5}).at(w.below(6));
   for (std::uint64_t id = 1; id <= size; ++id) members.emplace(id);
   founders_ = members;
@@ -132,14 +138,17 @@ void cluster::write(node_id via, const std::string& group, std::function<void(bo
     }
     const auto command = writes.begin_write(group);
     ++writes_in_flight_;
+    const auto end = [this, group, command, done](const result& outcome) {
+      --writes_in_flight_;
+      writes.end_write(group, command, outcome);
+      done(outcome.has_value());
+    };
+    if (const auto shard = relay_of(group)) {
+      return shop().call(n.self, *shard, command, 2 * timeout, end);
+    }
     propose_options options;
     options.timeout = 2 * timeout;
-    n.self.group(group).propose(raft::bytes(command), options,
-                                [this, group, command, done](const result& outcome) {
-                                  --writes_in_flight_;
-                                  writes.end_write(group, command, outcome);
-                                  done(outcome.has_value());
-                                });
+    n.self.group(group).propose(raft::bytes(command), options, end);
   });
 }
 
@@ -172,6 +181,10 @@ void cluster::verify_writes() {
   require(w.pass_until([this] { return writes_in_flight_ == 0; }, patience), "a write never ends");
   for (const auto& group : groups()) {
     if (group == codec::directory_group_name) continue;
+    if (const auto shard = relay_of(group)) {
+      writes.compare(group, records_of(*shard).calls);
+      continue;
+    }
     insist("reading " + group, [&](const node_access& n, auto done) {
       n.self.group(group).query({}, {}, [this, group, done](const result& r) {
         if (r) writes.compare(group, r->data.view());
@@ -179,7 +192,48 @@ void cluster::verify_writes() {
       });
     });
   }
+  verify_messages();
   w.pass({});
+}
+
+// ---- actors -------------------------------------------------------------------------------------
+
+std::optional<std::uint32_t> cluster::relay_of(const std::string& group) const {
+  const auto& app = wanted.apps.at("shop");
+  for (std::uint32_t shard = 0; app.has_actors && shard < app.shards; ++shard) {
+    if (group == codec::shard_group_name("shop", shard, app.shards)) return shard;
+  }
+  return std::nullopt;
+}
+
+relay_app::records cluster::records_of(std::uint32_t shard) {
+  const auto found = std::make_shared<relay_app::records>();
+  insist("reading the actor of shard " + std::to_string(shard), [&](auto& n, auto done) {
+    shop().read(n.self, shard, [found, done](const outcome<relay_app::records>& r) {
+      if (r) *found = *r;
+      done(r ? error{} : r.error());
+    });
+  });
+  return *found;
+}
+
+void cluster::verify_messages() {
+  if (!wanted.apps.at("shop").has_actors) return;
+  for (std::uint32_t shard = 0; shard < shop().shards; ++shard) {
+    const auto sent = records_of(shard).calls;
+    std::string arrived;
+    const auto have_arrived = [&] {
+      arrived = records_of(shop().next(shard)).messages;
+      return arrived.starts_with(sent);
+    };
+    // Clients may have made more calls meanwhile.
+    if (w.pass_until(have_arrived, patience) && records_of(shard).calls.starts_with(arrived)) {
+      continue;
+    }
+    throw violation(("shard " + std::to_string(shard) + " has sent [")
+                        .append(sent)
+                        .append("], but [" + arrived + "] has arrived"));
+  }
 }
 
 // ---- --repair-after -----------------------------------------------------------------------------

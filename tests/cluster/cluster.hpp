@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "tests/cluster/ledger.hpp"
+#include "tests/cluster/relay_app.hpp"
 #include "tests/cluster/world.hpp"
 
 namespace troupe::simulated {
@@ -22,11 +23,14 @@ class cluster {
 
   cluster(std::uint64_t seed, bool is_verbose);
 
-  /// Founds a cluster of three to five nodes with the processors `accounts` and `orders`, and
-  /// the app `shop`.
+  /// Founds a cluster of three to five nodes with the app `shop`, and up to two processors:
+  /// `orders` and `accounts`.
   void found(bool enables_placement);
   /// Stops the clients, and compares each group with what they were told.
   void verify_writes();
+  /// If `shop` has actors: waits until the message of each call so far has arrived, once and in
+  /// order.
+  void verify_messages();
 
   /// With the program that is installed there.
   void start(node_id id);
@@ -66,6 +70,10 @@ class cluster {
 
  private:
   void write(node_id via, const std::string& group, std::function<void(bool)> done);
+  [[nodiscard]] relay_app shop() const { return {"shop", wanted.apps.at("shop").shards}; }
+  /// None unless the group is a shard with actors.
+  [[nodiscard]] std::optional<std::uint32_t> relay_of(const std::string& group) const;
+  relay_app::records records_of(std::uint32_t shard);
   void keep_writing();
   void watch_lost_nodes();
 

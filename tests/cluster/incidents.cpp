@@ -74,6 +74,7 @@ void broken_link(cluster& c) {
     const auto down = c.unavailable(shards, {end}, 30 * timeout);
     require(down.empty(), "one broken link keeps node " + to_string(end) + " from " + joined(down));
   }
+  c.verify_messages();
 }
 
 void lost_machine(cluster& c) {
@@ -119,9 +120,8 @@ void stops_during_a_fault(cluster& c) {
     c.w.crash(faulty);
   } else {
     c.w.cut(faulty, other_than(c, {faulty}));
-    c.w.pass(5 * timeout);  // can-stop counts on a link until its connection has timed out
   }
-  c.w.pass(c.w.up_to(6 * timeout));
+  if (c.w.below(2) == 0) c.w.pass(c.w.up_to(6 * timeout));
   for (int attempt = 0; attempt < 3; ++attempt) stop_if_approved(c, other_than(c, {}), {});
 }
 
@@ -184,6 +184,8 @@ void removed_processor(cluster& c) {
   // The operator removes the lost node, and then wants the processor back.
   const auto lost = *c.destroyed.begin();
   remove_member(c, lost);
+  const auto after = c.directory_on(*c.members.begin());
+  require(after->group_ids.contains("orders"), "nothing protects the last replicas of orders");
   c.wanted = before;
 }
 

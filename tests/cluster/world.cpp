@@ -15,6 +15,7 @@
 #include "node/node_internals.hpp"
 #include "tests/cluster/machine.hpp"
 #include "tests/cluster/network.hpp"
+#include "tests/cluster/relay_app.hpp"
 
 namespace troupe::simulated {
 namespace {
@@ -52,11 +53,11 @@ class world::host final : public node_simulator {
   }
 
   void start(const program& runs, node_options options) {
-    // Monotonic clocks share no origin and drift by up to 1%. Wall clocks may be hours off.
+    // Monotonic clocks share no origin and drift by up to 1%.
     booted_ = world_.now_;
     origin_ = 1h + world_.up_to(1000h);
     permille_ = static_cast<std::int64_t>(990 + world_.below(21));
-    wall_origin_ = std::chrono::years{56} + world_.up_to(10h);
+    wall_origin_ = std::chrono::years{56} + world_.up_to(world_.clock_spread);
     machine_.steady = {};
     options.data_directory = path_;
     options.on_fatal = [this](const std::string& why) { fail("stops: " + why); };
@@ -138,6 +139,10 @@ class world::host final : public node_simulator {
       check(node_->add(make(name, codec::group_id_of(name))));
     auto& inside = node_->inside();
     for (const auto& [name, app] : runs.apps) {
+      if (app.has_actors) {
+        check(relay_app{name, app.shards}.add_to(*node_, app.version));
+        continue;
+      }
       auto make_replica = [&make, &inside, app_name = name, count = app.shards](std::uint32_t shard,
                                                                                 raft::group_id id) {
         const auto group = codec::shard_group_name(app_name, shard, count);

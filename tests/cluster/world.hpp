@@ -38,6 +38,7 @@ struct program {
   struct app {
     std::uint32_t shards = 1;
     std::uint32_t version = 1;
+    bool has_actors = false;  ///< it is a relay_app(); otherwise its shards count commands
     friend bool operator==(const app&, const app&) = default;
   };
   std::set<std::string> processors;
@@ -80,6 +81,9 @@ class world {
   node_id one_of(const node_set& nodes);
 
   // ---- nodes ------------------------------------------------------------------------------------
+
+  /// How far the wall clocks of the nodes that start from now on may differ.
+  duration clock_spread = std::chrono::hours{10};
 
   static std::string address_of(node_id id) { return "node" + to_string(id) + ":7000"; }
   /// `listed` and `joins` are --members and --join.
