@@ -1,5 +1,6 @@
 #include "node/level_raising.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <map>
@@ -26,7 +27,7 @@ raft::bytes level_request(level_step step, codec::group_level level) {
   return raft::bytes(std::string{static_cast<char>(step), static_cast<char>(level)});
 }
 
-void adopt_level(const node::internals& node, codec::group_level level) {
+void announce_level(const node::internals& node, codec::group_level level) {
   if (level <= node.facts->nodes->agreed()) return;
   actors::log_info("the cluster moves to feature level {}; older releases can no longer join",
                    static_cast<std::uint32_t>(level));
@@ -82,6 +83,18 @@ error unconfirmed_level(const failed_nodes& failed) {
           {}};
 }
 
+/// Whether this node has worked with the data directory that `peer` has now. A recorded storage ID
+/// is not enough: any node that an operator adds can get one recorded, but it never becomes a voter
+/// if it belongs to another cluster.
+bool is_known_voter(const node::internals& node, raft::node_id peer, std::uint64_t storage) {
+  const auto& nodes = *node.facts->nodes;
+  const auto votes_in = [&](const auto& group) {
+    return nodes.configuration_of(group->id()).is_voter(peer);
+  };
+  return storage != 0 && nodes.remembered()[peer].birth == storage &&
+         std::ranges::any_of(node.groups->all(), votes_in);
+}
+
 }  // namespace
 
 void serve_levels(node::internals& on, std::function<error()> start_directory) {
@@ -99,7 +112,7 @@ void serve_levels(node::internals& on, std::function<error()> start_directory) {
       return done(raft::unexpected(error{error_code::refused, "unknown feature level", {}}));
     }
     if (level_step{request.front()} == level_step::adopt) {
-      adopt_level(on, level);
+      announce_level(on, level);
       if (level >= codec::group_level::third && lacks_directory->exchange(false)) {
         actors::spawn_blocking(on.system(), [start] { start(); });
       }
@@ -120,8 +133,11 @@ void raise_cluster_level(node& via, std::function<void(const error&)> done) {
       });
 }
 
-void adopt_level_of(const node::internals& on, raft::node_id peer,
-                    const codec::hello_reply& rejection) {
+void adopt_level(const node::internals& on, codec::group_level level) {
+  on.others->answer(level_part, level_request(level_step::adopt, level), [](const result&) {});
+}
+
+void adopt_level_of(node::internals& on, raft::node_id peer, const codec::hello_reply& rejection) {
   const auto& text = rejection.message;
   const auto at = text.find(cluster_level_prefix);
   if (at == std::string::npos || rejection.node != peer) return;
@@ -129,10 +145,16 @@ void adopt_level_of(const node::internals& on, raft::node_id peer,
   const auto read = std::from_chars(text.data() + at + cluster_level_prefix.size(),
                                     text.data() + text.size(), level);
   if (read.ec != std::errc{} || codec::group_level{level} > codec::newest_group_level) return;
-  // The peer has checked the level first, so it may belong to another cluster of the same name.
-  if (on.facts->nodes->admit({peer, rejection.birth, rejection.level, rejection.lineage})) return;
-  on.others->answer(level_part, level_request(level_step::adopt, codec::group_level{level}),
-                    [](const result&) {});
+  const introduction from{peer, rejection.birth, rejection.level, rejection.lineage};
+  const auto adopt = [&on, from, level] {
+    if (!on.facts->nodes->admit(from)) adopt_level(on, codec::group_level{level});
+  };
+  // The peer may belong to another cluster of the same name, and the lineages need not show that:
+  // below level 2 this node has none for the directory. An empty node has no rollback to lose.
+  if (is_known_voter(on, peer, rejection.birth)) return adopt();
+  actors::spawn_blocking(on.system(), [&on, adopt] {
+    if (!on.log->has_history()) adopt();
+  });
 }
 
 }  // namespace troupe::groups

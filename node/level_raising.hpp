@@ -27,8 +27,11 @@ void serve_levels(node::internals& on, std::function<error()> start_directory);
 /// outcome_unknown.
 void raise_cluster_level(node& via, std::function<void(const error&)> done);
 
-/// Adopts the cluster's level if that is why `peer` has rejected this node.
-void adopt_level_of(const node::internals& on, raft::node_id peer,
-                    const codec::hello_reply& rejection);
+/// For a level that this node's cluster has reached. Idempotent; never blocks.
+void adopt_level(const node::internals& on, codec::group_level level);
+
+/// Adopts the cluster's level if that is why `peer` has rejected this node, and if `peer` is a
+/// voter with a known data directory or this node has no data.
+void adopt_level_of(node::internals& on, raft::node_id peer, const codec::hello_reply& rejection);
 
 }  // namespace troupe::groups

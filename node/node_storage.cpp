@@ -9,6 +9,7 @@
 #include "cluster/planning/shard_replicas.hpp"
 #include "codec/cluster_name.hpp"
 #include "codec/limits.hpp"
+#include "node/level_raising.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/condemned_state.hpp"
 #include "persistence/copied_directory.hpp"
@@ -53,6 +54,8 @@ std::optional<start_failure> node::internals::open_stores() {
   raise_level = [this](codec::group_level level) {
     auto raised = directory_->raise_level(level);
     if (raised.ok() && level >= codec::group_level::second) log->salt_segments();
+    // The level may arrive in a log entry or a snapshot before, or instead of, the request.
+    if (raised.ok() && level > options.level_max) groups::adopt_level(*this, level);
     return raised;
   };
 

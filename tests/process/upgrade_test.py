@@ -5,10 +5,12 @@ import subprocess
 import tempfile
 import unittest
 
+import bank
 from cluster import Cluster
 from ctl import ctl, ctl_json
 from load import Puts
 from programs import released_programs, released_server
+from sharded_cluster import ShardedCluster
 from snapshot_test import contents_agree
 from waiting import wait_until
 
@@ -91,6 +93,60 @@ class FinishUpgradeTest(unittest.TestCase):
         self.await_level([replaced], NEWEST_LEVEL)
         wait_until(lambda: has_adopted(replaced), "node 3 has the directory")
 
+    def test_a_node_of_another_cluster_does_not_raise_the_level(self):
+        cluster = self.begin(1)
+        other = cluster.add_node()
+        other.members, other.flags = f"4={other.peer_address}", []
+        other.start()
+        cluster.wait_ready([other])
+        self.await_level([other], NEWEST_LEVEL)
+        ctl_json(cluster.endpoints(), "member", "add", "4", other.peer_address)
+        self.assert_level_outlasts_rejections(cluster.nodes[:3], 1)
+
+    def test_a_node_of_a_former_cluster_at_the_same_addresses_does_not_raise_the_level(self):
+        """It dials the new nodes, which record its storage ID. An old one names its level."""
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        previous = [released_server(each, folder) for each in RELEASED if "642b8d90" in str(each)]
+        for program in (None, *previous):
+            cluster = self.enterContext(Cluster(4))
+            *reinstalled, leftover = cluster.nodes
+            for node in cluster.nodes:
+                node.program = program
+            cluster.start()
+            self.await_level([leftover], 2 if program else NEWEST_LEVEL)
+            cluster.kill_all()
+            for node in reinstalled:
+                node.lose_data()
+                node.log.unlink()
+                node.members = node.members.rpartition(",")[0]
+                node.program, node.flags = None, ["--level-max", "1"]
+                node.start()
+            cluster.wait_ready(reinstalled)
+            self.await_level(reinstalled, 1)
+            leftover.start()
+            ctl_json(reinstalled[0].http_address, "member", "add", "4", leftover.peer_address)
+            self.assert_level_outlasts_rejections(reinstalled, 1)
+            cluster.kill_all()
+
+    def assert_level_outlasts_rejections(self, nodes, level):
+        for node in nodes:
+            wait_until(lambda at=node: "node 4 rejects this node" in str(
+                at.get_json("/admin/v1/conflicts")), "a rejection by node 4")
+        ctl_json(nodes[0].http_address, "member", "remove", "4")
+        for node in nodes:
+            self.assertNotIn("moves to feature level", node.log.read_text())
+            self.assertEqual(levels_on(node), {level})
+
+    def test_an_app_that_waited_for_level_2_works_right_after_the_command(self):
+        cluster = self.enterContext(ShardedCluster(3, flags=["--level-max", "1"]))
+        Cluster.start(cluster)
+        self.await_level(cluster.nodes, 1)
+        self.assertIn("troupectl finish-upgrade", bank.status(cluster.nodes[0])["problem"])
+        cluster.ctl("finish-upgrade")
+        for count, node in enumerate(cluster.nodes, 1):
+            bank.call(node, "a", "deposit", amount=1)
+            self.assertEqual(bank.call(node, "a", "audit")["balance"], count)
+
     def test_a_single_node_raises_its_level(self):
         cluster = self.begin(2, size=1)
         ctl_json(cluster.endpoints(), "finish-upgrade")
@@ -162,7 +218,7 @@ class UpgradeTest(unittest.TestCase):
     def assert_no_rollback(self, node, released):
         """The old program reports that it cannot read the directory, and changes nothing."""
         node.terminate()
-        node.program = released
+        node.program, node.flags = released, []
         tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=60,
                                check=False)
         self.assertNotEqual(tried.returncode, 0)
