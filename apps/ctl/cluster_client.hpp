@@ -77,6 +77,7 @@ class cluster_client {
   [[nodiscard]] std::chrono::milliseconds read_timeout() const;
   /// At least as many as before. The additional ones do not shorten read_timeout().
   void use_endpoints(std::vector<std::string> all) { endpoints_ = std::move(all); }
+  [[nodiscard]] bool has_token() const { return !token_.empty(); }
   void use_token(std::string token) { token_ = std::move(token); }
   /// Stops using this endpoint, unless it is the last one.
   void drop(const std::string& endpoint);

@@ -4,6 +4,7 @@
 #include <future>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <thread>
 #include <utility>
 
 #include "apps/ctl/endpoints.hpp"
@@ -14,9 +15,13 @@
 namespace troupe::apps {
 namespace {
 
+constexpr const char* identity_target = "/admin/v1/node";
 /// For an advertised address to show that a server listens there.
 constexpr std::chrono::milliseconds probe_timeout{2'000};
 constexpr std::size_t parallel_probes_max = 32;
+/// A node that has just started contacts one other node every 2 s.
+constexpr std::chrono::milliseconds first_contact_timeout{5'000};
+constexpr std::chrono::milliseconds first_contact_poll_interval{250};
 
 /// What an endpoint says about itself.
 struct node_identity {
@@ -31,6 +36,15 @@ struct node_identity {
     return members.contains(id) ? members.at(id) : std::string();
   }
 };
+
+/// A node's HTTP address, as another node lists it.
+struct listed_address {
+  std::string address;
+  /// UP if the two exchange reports at this address. STARTING if they have not tried yet, or if the
+  /// node has announced no address and this one is a guess.
+  std::string state;
+};
+using listed_addresses = std::map<std::uint64_t, listed_address>;
 
 /// An HTTP address that `source` has for node `id`.
 struct advertised_endpoint {
@@ -54,7 +68,7 @@ raft::expected<nlohmann::json, std::string> fetch_json(const cluster_client& cli
 }
 
 node_identity identify(const cluster_client& client, const std::string& endpoint) {
-  const auto shown = fetch_json(client, endpoint, "/admin/v1/node", client.read_timeout());
+  const auto shown = fetch_json(client, endpoint, identity_target, client.read_timeout());
   if (!shown) return {endpoint, shown.error()};
   try {
     node_identity node{endpoint};
@@ -69,8 +83,8 @@ node_identity identify(const cluster_client& client, const std::string& endpoint
   }
 }
 
-/// An advertised address may be outdated, and for a node that has announced none it is a guess. So
-/// the token is sent only after the server there has responded as Troupe does.
+/// Another server may have taken over the address. It gets the token only if it responds as Troupe
+/// does and demands one: such a node is UP only if it shares the cluster's identity secret.
 node_identity identify_advertised(const cluster_client& client, const std::string& endpoint) {
   auto anonymous = client;
   anonymous.use_token({});
@@ -80,7 +94,11 @@ node_identity identify_advertised(const cluster_client& client, const std::strin
   if (!live->contains("status") || live->at("status") != "live") {
     return {endpoint, endpoint + ": not a Troupe node"};
   }
-  return identify(client, endpoint);
+  if (!client.has_token()) return identify(client, endpoint);
+  const auto tried =
+      anonymous.ask(endpoint, {"GET", identity_target, {}, {}}, client.read_timeout());
+  const bool demands_token = tried && (tried->status == 401 || tried->status == 403);
+  return identify(demands_token ? client : anonymous, endpoint);
 }
 
 /// In parallel, so that the timeouts of lost machines do not add up.
@@ -100,23 +118,49 @@ std::vector<node_identity> identify_all(const cluster_client& client,
 }
 
 /// The HTTP addresses of the members of `source`, by id.
-raft::expected<std::map<std::uint64_t, std::string>, std::string> http_addresses(
-    const cluster_client& client, const node_identity& source) {
-  // Every release has this route, with or without the Nacos module. It lists the nodes by id.
-  const auto shown = fetch_json(client, source.endpoint, "/nacos/v1/core/cluster/simple/nodes",
-                                client.read_timeout());
+raft::expected<listed_addresses, std::string> http_addresses(const cluster_client& client,
+                                                             const node_identity& source) {
+  // Every release has this route, with or without the Nacos module.
+  const auto shown =
+      fetch_json(client, source.endpoint, "/nacos/v1/core/cluster/nodes", client.read_timeout());
   if (!shown) return raft::unexpected("its HTTP address is unknown: " + shown.error());
-  const auto listed = shown->value("data", nlohmann::json());
-  std::map<std::uint64_t, std::string> addresses;
-  if (!listed.is_array() || listed.size() != source.members.size()) return addresses;
-  auto next = listed.begin();
-  for (const auto& [id, peer_address] : source.members) {
-    const auto& address = *next++;
-    if (address.is_string() && codec::split_address(address.get<std::string>())) {
-      address.get_to(addresses[id]);
+  listed_addresses all;
+  try {
+    for (const auto& node : shown->at("data")) {
+      const auto id = node.at("extendInfo").at("nodeId").get<std::uint64_t>();
+      const auto address = node.at("address").get<std::string>();
+      if (!source.members.contains(id) || !codec::split_address(address)) continue;
+      all[id] = {address, node.at("state").get<std::string>()};
     }
+  } catch (const nlohmann::json::exception&) {
+    return raft::unexpected("its HTTP address is unknown: " + source.endpoint + " lists none");
   }
-  return addresses;
+  return all;
+}
+
+/// With a token, waits until `source` has tried each address, but not beyond `deadline`.
+raft::expected<listed_addresses, std::string> tried_addresses(
+    const cluster_client& client, const node_identity& source,
+    cluster_client::clock::time_point deadline) {
+  const auto is_untried = [&source](const auto& node) {
+    return node.first != source.id && node.second.state == "STARTING";
+  };
+  for (;; std::this_thread::sleep_for(first_contact_poll_interval)) {
+    auto all = http_addresses(client, source);
+    const bool waits = all && client.has_token() && std::ranges::any_of(*all, is_untried);
+    if (!waits || cluster_client::clock::now() >= deadline) return all;
+  }
+}
+
+/// Empty if the token may go to this address of node `id`, which the user has not named.
+std::string why_no_token_for(std::uint64_t id, const listed_address& listed,
+                             const node_identity& source) {
+  if (!source.endpoint.starts_with(tls_scheme) && codec::is_local_address(source.endpoint) &&
+      !codec::is_local_address(listed.address)) {
+    return "the token would leave this machine without TLS";
+  }
+  if (id == source.id || listed.state == "UP") return {};
+  return "node " + std::to_string(source.id) + " is not in contact with it";
 }
 
 /// A loopback address names a node only on that node's machine. We are there if we reached `source`
@@ -135,17 +179,23 @@ std::map<std::string, advertised_endpoint> advertised_endpoints(
     const cluster_client& client, const std::vector<node_identity>& sources,
     std::map<std::uint64_t, discovered_node>& nodes) {
   std::map<std::string, advertised_endpoint> all;
+  const auto deadline =
+      cluster_client::clock::now() + std::min(client.timeout(), first_contact_timeout);
   for (const auto& source : sources) {
-    const auto addresses = http_addresses(client, source);
+    const auto addresses = tried_addresses(client, source, deadline);
     if (!addresses) {
       for (const auto& member : source.members) nodes.at(member.first).problem = addresses.error();
       continue;
     }
-    const auto own = addresses->contains(source.id) ? addresses->at(source.id) : std::string();
+    const auto own = addresses->contains(source.id) ? addresses->at(source.id).address : "";
     const std::string scheme(source.endpoint.starts_with(tls_scheme) ? tls_scheme : "");
-    for (const auto& [id, address] : *addresses) {
+    for (const auto& [id, listed] : *addresses) {
+      const auto& address = listed.address;
+      const auto objection = client.has_token() ? why_no_token_for(id, listed, source) : "";
       if (codec::is_local_address(address) && !is_on_this_machine(id, source, own)) {
         nodes.at(id).problem = "it serves HTTP at " + address + ", only for its own machine";
+      } else if (!objection.empty()) {
+        nodes.at(id).problem = std::string(address).append(" was not tried: ").append(objection);
       } else {
         all.try_emplace(scheme + address, advertised_endpoint{id, &source});
       }

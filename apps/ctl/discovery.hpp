@@ -23,7 +23,9 @@ struct discovered_node {
 /// endpoints do not cover all members, `client` gets the advertised addresses that respond. Such an
 /// address replaces the endpoint that was given for the same node, which may be a load balancer.
 ///
-/// An advertised address uses TLS if the endpoint that named it does.
+/// An advertised address uses TLS if the endpoint that named it does. If `client` has a token, the
+/// address is used only while that endpoint's node is in contact with it, and a token that went to
+/// loopback without TLS stays on loopback.
 std::vector<discovered_node> discover_nodes(cluster_client& client);
 
 }  // namespace troupe::apps

@@ -3,6 +3,8 @@
 import json
 import os
 import pathlib
+import select
+import socket
 import tempfile
 import unittest
 from unittest import mock
@@ -98,27 +100,67 @@ class DiscoveryTest(unittest.TestCase):
                           done.stderr.decode())
 
 
-class StaleAddressTest(unittest.TestCase):
-    """Node 1 names an address for node 2 at which something else listens."""
+class AdvertisedAddressTest(unittest.TestCase):
+    """Node 1 lists an address for node 2, and troupectl has a token."""
 
-    def requests_at(self, answers):
-        with FakeNode(answers) as other, FakeNode([]) as first:
-            first.answers = [self.identity(1, "127.0.0.1:710"),
-                             (200, json.dumps({"data": [first.address, other.address]}).encode()),
-                             self.identity(1, "127.0.0.1:710"), (404, b"")]
-            ctl(first.address, "--token", "secret", "backup", "-")
-        return [(path, headers["Authorization"]) for _, path, _, headers in other.requests]
+    LIVE = (200, b'{"status":"live"}')
+    DENIED = (403, b"{}")
 
-    def identity(self, node, prefix):
+    def identity(self, node, prefix="127.0.0.1:710"):
         members = [{"id": i, "address": f"{prefix}{i}"} for i in (1, 2)]
         return 200, json.dumps({"id": node, "cluster": "troupe", "members": members}).encode()
 
-    def test_another_program_gets_no_token(self):
-        self.assertEqual(self.requests_at([(200, b"{}")]), [("/health/live", None)])
+    def list_address(self, address, states=("UP",), token="secret"):
+        """Runs a backup. The last state repeats."""
+        with FakeNode([]) as first:
+            def listing(state):
+                nodes = [{"address": at, "state": its, "extendInfo": {"nodeId": i}}
+                         for i, at, its in ((1, first.address, "UP"), (2, address, state))]
+                return 200, json.dumps({"data": nodes}).encode()
 
-    def test_a_node_of_another_cluster_with_the_same_name_is_not_used(self):
-        asked = self.requests_at([(200, b'{"status":"live"}'), self.identity(2, "127.0.0.1:720")])
-        self.assertEqual([path for path, _ in asked], ["/health/live", "/admin/v1/node"])
+            listings = [listing(state) for state in states]
+
+            def answer():
+                path = first.requests[-1][1]
+                if path == "/nacos/v1/core/cluster/nodes":
+                    return listings.pop(0) if len(listings) > 1 else listings[0]
+                return self.identity(1) if path == "/admin/v1/node" else (404, b"")
+
+            first.next_answer = answer
+            ctl(first.address, *(["--token", token] if token else []), "backup", "-", timeout="3")
+
+    def tokens_at(self, answers, states=("UP",)):
+        """Of each request that the listed address receives."""
+        with FakeNode(answers) as other:
+            self.list_address(other.address, states)
+        return [headers["Authorization"] for *_, headers in other.requests]
+
+    def test_a_member_gets_the_token_once_the_first_node_is_in_contact_with_it(self):
+        tokens = self.tokens_at([self.LIVE, self.DENIED, self.identity(2)], ("STARTING", "UP"))
+        self.assertEqual(tokens[:3], [None, None, "Bearer secret"])
+
+    def test_a_guessed_or_outdated_address_is_not_contacted(self):
+        for state in ("STARTING", "SUSPICIOUS", "DOWN"):
+            self.assertEqual(self.tokens_at([self.LIVE, self.DENIED], [state]), [], state)
+
+    def test_another_program_gets_no_token(self):
+        for answer in ((200, b"{}"), self.DENIED, self.LIVE):
+            self.assertEqual(set(self.tokens_at([answer])), {None}, answer)
+
+    def test_a_node_of_another_cluster_with_the_same_name_gets_no_token(self):
+        tokens = self.tokens_at([self.LIVE, self.identity(2, "127.0.0.1:720")])
+        self.assertEqual(set(tokens), {None})
+
+    def test_without_tls_a_token_for_loopback_stays_there(self):
+        # With a zone, ::1 counts as another machine's address, although it leads to this socket.
+        try:
+            other = self.enterContext(socket.create_server(("::1", 0), family=socket.AF_INET6))
+        except OSError:
+            self.skipTest("no IPv6 on loopback")
+        address = f"[::1%{socket.if_nametoindex('lo')}]:{other.getsockname()[1]}"
+        for token, is_contacted in (("secret", False), (None, True)):
+            self.list_address(address, token=token)
+            self.assertEqual(bool(select.select([other], [], [], 0)[0]), is_contacted)
 
 
 if __name__ == "__main__":
