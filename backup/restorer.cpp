@@ -403,7 +403,7 @@ std::string restorer::check_level(std::uint32_t needed) {
   if (level >= needed) return {};
   return "the backup needs feature level " + std::to_string(needed) +
          ", but this cluster is at level " + std::to_string(level) +
-         ". Upgrade every node, and start it without --level-max";
+         ". Upgrade every node, then run troupectl finish-upgrade";
 }
 
 raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,

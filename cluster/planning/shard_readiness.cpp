@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "groups/directory/cluster_directory.hpp"
+#include "groups/requests/level_check.hpp"
 #include "groups/tables/app_table.hpp"
 #include "placement/planner/app_plan.hpp"
 
@@ -40,10 +41,10 @@ bool can_be_created(const placement::directory& state, const node_facts& facts,
 bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr>& local) {
   constexpr auto needed = codec::group_level::third;
   const auto& facts = *node.facts;
-  if (facts.level_max < needed) return false;
-  return facts.nodes->common_level(facts.level_max) >= needed ||
-         std::ranges::all_of(
-             local, [](const auto& entry) { return entry->id() == placement::directory_group; });
+  if (reachable_level(facts) >= needed) return true;
+  return facts.level_max >= needed && std::ranges::all_of(local, [](const auto& entry) {
+           return entry->id() == placement::directory_group;
+         });
 }
 
 void list_missing_apps(const node_parts& node, const placement::directory& state,

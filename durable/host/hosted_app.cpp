@@ -196,7 +196,7 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
   if (needs > codec::group_level::third && needs > node_.facts->nodes->agreed()) {
     return done(raft::unexpected(error{error_code::refused,
                                        "this operation needs feature level 3. Upgrade every node, "
-                                       "and start it without --level-max",
+                                       "then run troupectl finish-upgrade",
                                        {}}));
   }
   node_.propose(groups_.at(shard), raft::bytes(encode(command)), options, std::move(done));

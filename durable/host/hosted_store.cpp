@@ -6,6 +6,7 @@
 #include "codec/group_name.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/requests/level_check.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::durable {
@@ -99,8 +100,7 @@ class store_replica final : public hosted_store, public shard_gate, private stor
     auto why = check_level(view().agreement);
     if (why.code != error_code::no_leader) return why;
     // If every node supports the level, the leader's gate holds the command until it is agreed.
-    const bool is_supported =
-        facts_->nodes->common_level(facts_->level_max) >= codec::group_level::third;
+    const bool is_supported = groups::reachable_level(*facts_) >= codec::group_level::third;
     return is_supported ? error{} : why;
   }
 

@@ -240,8 +240,8 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
 void handler_run::cancel_effect(std::uint64_t id) {
   if (!scope_.shard.status.has_level_3()) {
     throw handler_failure(error_code::refused,
-                          "cancel_effect needs feature level 3. Upgrade every node, and start it "
-                          "without --level-max");
+                          "cancel_effect needs feature level 3. Upgrade every node, then run "
+                          "troupectl finish-upgrade");
   }
   charge(row_overhead_bytes);
   cancelled_.push_back(id);

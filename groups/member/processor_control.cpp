@@ -79,7 +79,7 @@ void processor_control::commit(control_request&& r) {
     r.done->fail(error_code::refused, "group '" + of_.spec.name + "': " + why);
   };
   if (of_.level.level() < codec::group_level::third) {
-    return reject("this needs level 2. Upgrade every node, and start it without --level-max");
+    return reject("this needs level 2. Upgrade every node, then run troupectl finish-upgrade");
   }
   if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
   const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};

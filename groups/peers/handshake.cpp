@@ -31,14 +31,6 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
   const auto because = [&](rejection_reason reason, std::string message) {
     return rejection{peer.node, peer.address, false, reason, std::move(message)};
   };
-  if (peer.level < cluster.level) {
-    return because(rejection_reason::old_level,
-                   "node " + id + " runs an older version: the cluster uses feature level " +
-                       std::to_string(static_cast<std::uint32_t>(cluster.level)) +
-                       ", but the node supports only " +
-                       std::to_string(static_cast<std::uint32_t>(peer.level)) +
-                       "; start it with the version that the other nodes run");
-  }
   if (cluster.contradicts(peer.lineage)) {
     return because(rejection_reason::other_cluster,
                    "nodes " + to_string(std::min(self, peer.node)) + " and " +
@@ -47,14 +39,25 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
                        "directories and run troupectl doctor");
   }
   const auto reason = check_membership(peer.node, peer.storage, known);
-  if (!reason) return std::nullopt;
-  if (*reason == rejection_reason::not_member) {
+  if (reason == rejection_reason::not_member) {
     return because(*reason, "node " + id + " is not a member");
   }
-  return because(*reason, "node " + id +
-                              " was a member with different data; start it with its own data "
-                              "directory or, if that is lost, run troupectl member replace " +
-                              id);
+  if (reason) {
+    return because(*reason, "node " + id +
+                                " was a member with different data; start it with its own data "
+                                "directory or, if that is lost, run troupectl member replace " +
+                                id);
+  }
+  // Last, because the peer may adopt the level that this message names.
+  if (peer.level < cluster.level) {
+    return because(rejection_reason::old_level,
+                   "node " + id + " runs an older version: the cluster uses feature level " +
+                       std::to_string(static_cast<std::uint32_t>(cluster.level)) +
+                       ", but the node supports only " +
+                       std::to_string(static_cast<std::uint32_t>(peer.level)) +
+                       "; start it with the version that the other nodes run");
+  }
+  return std::nullopt;
 }
 
 error_code code_of(rejection_reason reason) {

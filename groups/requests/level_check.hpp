@@ -9,17 +9,23 @@
 
 namespace troupe::groups {
 
+/// The level that the groups have or are about to reach. After `troupectl finish-upgrade`,
+/// `level_max` and the levels that the links were opened with are lower.
+inline codec::group_level reachable_level(const node_facts& facts) {
+  return std::max(facts.nodes->agreed(), facts.nodes->common_level(facts.level_max));
+}
+
 /// no_leader: the level rises as soon as all nodes are connected. refused: it needs an operator.
 inline error below_level_2(const node_facts& facts, const std::string& feature) {
   const bool knows_all = std::ranges::all_of(facts.nodes->addresses(), [&facts](const auto& node) {
     return node.first == facts.self || facts.nodes->is_connected(node.first);
   });
-  const auto possible = knows_all ? facts.nodes->common_level(facts.level_max) : facts.level_max;
-  if (possible >= codec::group_level::third) {
+  constexpr auto needed = codec::group_level::third;
+  if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
     return {error_code::no_leader, "waits for all nodes to agree on feature level 2", {}};
   }
   return {error_code::refused,
-          feature + " needs feature level 2. Upgrade every node, and start it without --level-max",
+          feature + " needs feature level 2. Upgrade every node, then run troupectl finish-upgrade",
           {}};
 }
 
