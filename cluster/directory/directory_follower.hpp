@@ -15,7 +15,7 @@
 
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/local_backend.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 

@@ -8,7 +8,7 @@
 //   bound    one request per second
 #pragma once
 
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 

@@ -18,7 +18,7 @@
 #include <string>
 
 #include "groups/messages.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {

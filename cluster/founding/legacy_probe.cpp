@@ -5,7 +5,7 @@
 #include "actors/gather.hpp"
 #include "cluster/founding/address_finder.hpp"
 #include "codec/request_codec.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 namespace {

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 #include "placement/planner/reports.hpp"
 

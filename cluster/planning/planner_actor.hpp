@@ -12,7 +12,7 @@
 #include <memory>
 
 #include "actors/loop_actor.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {

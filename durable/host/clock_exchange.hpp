@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "durable/host/voter_clocks.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::durable {
 

@@ -6,7 +6,7 @@
 
 #include "actors/links/memory_budget.hpp"
 #include "groups/requests/local_backend.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe {
 class node;

@@ -6,7 +6,7 @@
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/replicas/watched_replica.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 

@@ -5,7 +5,7 @@
 #include <mutex>
 
 #include "actors/logging.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::groups {

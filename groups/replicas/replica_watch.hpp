@@ -11,7 +11,7 @@
 
 #include <memory>
 
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {

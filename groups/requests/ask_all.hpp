@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "actors/system_clock.hpp"
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
 

@@ -11,8 +11,8 @@
 #include "actors/links/peer_listener.hpp"
 #include "actors/published.hpp"
 #include "groups/requests/local_backend.hpp"
-#include "groups/requests/neighbours.hpp"
 #include "groups/tables/local_groups.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "groups/tables/node_parts.hpp"
 
 namespace troupe::groups {

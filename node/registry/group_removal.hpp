@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 #include "node/registry/stored_groups.hpp"
 
 namespace troupe::groups {

@@ -1,5 +1,5 @@
 // Peer RPC between the same component on different nodes.
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 #include <atomic>
 

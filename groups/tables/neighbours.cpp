@@ -1,4 +1,4 @@
-#include "groups/requests/neighbours.hpp"
+#include "groups/tables/neighbours.hpp"
 
 #include <utility>
 
