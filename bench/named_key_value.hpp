@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 
 namespace troupe::bench {
 

@@ -9,7 +9,7 @@
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/text_forms.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 
 namespace troupe::http {
 

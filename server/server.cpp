@@ -27,7 +27,7 @@
 #include "persistence/memory_share.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 #include "processors/server_list.hpp"
 #include "server/access.hpp"
 #include "server/descriptors.hpp"

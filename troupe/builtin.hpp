@@ -25,6 +25,6 @@
 //                 decode_range_reply: {length, elements}
 #pragma once
 
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 #include "processors/string_list.hpp"
 #include "troupe/processor.hpp"

@@ -5,8 +5,8 @@
 #include "bench/durable/bench_app.hpp"
 #include "bench/durable/closed_loop.hpp"
 #include "durable/protocol.hpp"
-#include "processors/key_value.hpp"
 #include "processors/key_value_messages.hpp"
+#include "processors/kv/key_value.hpp"
 #include "troupe/client.hpp"
 
 namespace troupe::bench {

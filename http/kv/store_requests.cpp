@@ -8,7 +8,7 @@
 #include "http/actors/event_feed.hpp"
 #include "http/kv/transaction_json.hpp"
 #include "node/node.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 
 namespace troupe::http {
 

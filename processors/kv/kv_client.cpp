@@ -3,7 +3,7 @@
 
 #include "durable/api/app_client.hpp"
 #include "durable/host/hosted_store.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 #include "troupe/kv.hpp"
 
 namespace troupe {

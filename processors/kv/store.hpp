@@ -8,7 +8,7 @@
 
 #include "durable/host/hosted_store.hpp"
 #include "durable/shard/limits.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 
 namespace troupe::processors::kv {
 

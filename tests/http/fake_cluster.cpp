@@ -12,7 +12,7 @@
 #include "nacos/state/service_metadata.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 #include "processors/server_list.hpp"
 
 namespace troupe::test {

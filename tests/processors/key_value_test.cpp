@@ -1,4 +1,4 @@
-#include "processors/key_value.hpp"
+#include "processors/kv/key_value.hpp"
 
 #include <catch2/catch.hpp>
 
