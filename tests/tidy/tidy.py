@@ -5,9 +5,11 @@ tidy.py [ROOT] ends with 1 when something breaks a rule that exceptions.txt does
 """
 
 import collections
+import os
 import pathlib
 import re
 import sys
+from collections.abc import Iterator
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A folder includes only what stands left of it, and itself.
@@ -164,6 +166,35 @@ def addresses(file):
                 yield Broken("address", file.path, number, f"{found[0]}… is no loopback address")
 
 
+def parts_of_include(path: str, included: str) -> tuple[str, str]:
+    """The two entries of the deepest common folder: a subfolder ends with a slash, and a module's
+    header and source count as one."""
+    own, other = (name.rsplit(".", 1)[0].split("/") for name in (path, included))
+    depth = len(os.path.commonprefix([own[:-1], other[:-1]])) + 1
+    return ("/".join(own[:depth]) + "/" * (len(own) > depth),
+            "/".join(other[:depth]) + "/" * (len(other) > depth))
+
+
+def cycles(all_files: list[File]) -> Iterator[Broken]:
+    """No chain of includes leaves a subfolder and returns to it."""
+    edges: dict[str, dict[str, tuple[str, int]]] = collections.defaultdict(dict)
+    for file in all_files:
+        for number, _, included in each_include(file) if file.folder in ARROW else ():
+            own, other = parts_of_include(file.path, included)
+            if own != other and included.startswith(file.folder + "/"):
+                edges[own].setdefault(other, (file.path, number))
+    for start in sorted(part for part in edges if part.endswith("/")):
+        chains = [[start]]
+        reached = set()
+        for chain in chains:  # grows breadth first, so the shortest cycle is found
+            if start in edges[chain[-1]]:
+                path, number = edges[chain[-1]][start]
+                yield Broken("cycle", path, number, " -> ".join([*chain, start]))
+                break
+            chains += [[*chain, part] for part in edges[chain[-1]] if part not in reached]
+            reached.update(edges[chain[-1]])
+
+
 RULES = (arrow, public_only, purity, lines, ending, name, opening, test_names, addresses)
 
 
@@ -187,6 +218,7 @@ def check(all_files):
                 unused.discard((broken.rule, broken.path))
                 if (broken.rule, broken.path) not in excused:
                     yield broken
+    yield from cycles(all_files)
     for rule, path in sorted(unused):
         yield Broken("exception", "tests/tidy/exceptions.txt", 0, f"{rule} {path} excuses nothing")
 

@@ -71,6 +71,26 @@ class RulesTest(unittest.TestCase):
             with self.subTest(path=path, text=text[:40]):
                 self.assertEqual(self.broken(path, text), set())
 
+    def test_includes_that_return_to_a_subfolder_are_a_cycle(self):
+        cases = [
+            ({"http/a/x.cpp": "http/b/y.hpp", "http/b/z.cpp": "http/a/w.hpp"},
+             ["http/a/ -> http/b/ -> http/a/", "http/b/ -> http/a/ -> http/b/"]),
+            ({"http/a/x.cpp": "http/y.hpp", "http/y.cpp": "http/a/x.hpp"},
+             ["http/a/ -> http/y -> http/a/"]),
+            ({"http/a/b/x.cpp": "http/a/y.hpp", "http/a/y.cpp": "http/a/b/z.hpp"},
+             ["http/a/b/ -> http/a/y -> http/a/b/"]),
+            ({"http/a/x.cpp": "http/y.hpp", "http/z.cpp": "http/a/x.hpp"}, []),
+            ({"http/a/x.cpp": "http/a/y.hpp", "http/a/y.cpp": "http/a/x.hpp"}, []),
+        ]
+        for includes, expected in cases:
+            with self.subTest(includes=includes), tempfile.TemporaryDirectory() as folder:
+                root = pathlib.Path(folder)
+                for path, included in includes.items():
+                    (root / path).parent.mkdir(parents=True, exist_ok=True)
+                    (root / path).write_text(f'#include "{included}"\n', encoding="utf-8")
+                found = tidy.check(list(tidy.files(root)))
+                self.assertEqual([b.what for b in found if b.rule == "cycle"], expected)
+
 
 class PagesTest(unittest.TestCase):
     def setUp(self):
