@@ -85,7 +85,7 @@ rescue_result cluster_rescue::rescue_group(const std::string& group, const std::
   const auto view = rescue_here(group, {});
   const bool is_due = view && view->quorum == quorum_state::lost && view->plan == plan;
   const auto entry = node_->inside().groups->find(group);
-  const bool has_directory = directory_ && entry && entry->level() >= codec::group_level::third;
+  const bool has_directory = directory_ && entry && entry->level() >= codec::group_level::level_2;
   if (is_due && has_directory && group != codec::directory_group_name) {
     if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
   }

@@ -108,10 +108,10 @@ codec::group_level level_in(const std::vector<kept_record>& kept) {
   for (const auto& r : kept) {
     if (r.key == persistence::agreement_key) {
       const auto agreed = codec::decode_agreement(r.value);
-      return agreed ? agreed->level : codec::group_level::first;
+      return agreed ? agreed->level : codec::group_level::level_0;
     }
   }
-  return codec::group_level::first;
+  return codec::group_level::level_0;
 }
 
 /// Whether a processor has written anything other than cluster records.

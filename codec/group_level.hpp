@@ -14,17 +14,21 @@ namespace troupe::codec {
 
 /// Each level includes the earlier ones. Values are in logs and on the wire: never renumber.
 enum class group_level : std::uint32_t {
-  first = 0,   ///< the first release; has no entry
-  second = 1,  ///< see docs/internals/wire-format.md
-  third = 2,   ///< see docs/internals/wire-format.md
+  level_0 = 0,  ///< has no entry; docs/internals/wire-format.md describes the others
+  level_1 = 1,
+  level_2 = 2,
   level_3 = 3,
+  // Released names.
+  first = level_0,
+  second = level_1,
+  third = level_2,
 };
 
 constexpr group_level newest_group_level = group_level::level_3;
 
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {
-  group_level level = group_level::first;
+  group_level level = group_level::level_0;
   std::uint64_t lineage = 0;  ///< codec/lineage.hpp; the first nonzero value is permanent
   friend bool operator==(const agreement&, const agreement&) = default;
 };

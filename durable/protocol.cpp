@@ -300,7 +300,7 @@ codec::group_level level_of(const shard_command& command) {
       (done != nullptr && done->is_rejection) ||
       (batch != nullptr &&
        (batch->restore != 0 || std::ranges::any_of(batch->messages, is_new_kind)));
-  return is_new ? codec::group_level::level_3 : codec::group_level::third;
+  return is_new ? codec::group_level::level_3 : codec::group_level::level_2;
 }
 
 bool dead_letter_filter::matches(const work_item& letter) const {

@@ -519,7 +519,7 @@ struct shard_status {
   std::uint32_t last_gap_from = 0;
 
   // The rest keeps its defaults until an entry is applied at level 3.
-  codec::group_level level = codec::group_level::third;  ///< of the last entry
+  codec::group_level level = codec::group_level::level_2;  ///< of the last entry
   backlog_totals backlogs{};
 
   restore_mark restore{};  ///< from a row of its own

@@ -113,7 +113,7 @@ void serve_levels(node::internals& on, std::function<error()> start_directory) {
     }
     if (level_step{request.front()} == level_step::adopt) {
       announce_level(on, level);
-      if (level >= codec::group_level::third && lacks_directory->exchange(false)) {
+      if (level >= codec::group_level::level_2 && lacks_directory->exchange(false)) {
         actors::spawn_blocking(on.system(), [start] { start(); });
       }
     }

@@ -49,7 +49,7 @@ void node::internals::start_replica_keeper() {
       return app && app->shard_count == shard.shard_count;
     }
     persistence::status raise_level() override {
-      return node_.raise_level(codec::group_level::third);
+      return node_.raise_level(codec::group_level::level_2);
     }
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;

@@ -53,7 +53,7 @@ std::optional<start_failure> node::internals::open_stores() {
   }
   raise_level = [this](codec::group_level level) {
     auto raised = directory_->raise_level(level);
-    if (raised.ok() && level >= codec::group_level::second) log->salt_segments();
+    if (raised.ok() && level >= codec::group_level::level_1) log->salt_segments();
     // The level may arrive in a log entry or a snapshot before, or instead of, the request.
     if (raised.ok() && level > options.level_max) groups::adopt_level(*this, level);
     return raised;
@@ -62,7 +62,7 @@ std::optional<start_failure> node::internals::open_stores() {
   persistence::log_store_options log_options;
   log_options.path = directory_->log_path();
   if (simulator_ != nullptr) log_options.env = &simulator_->log_files();
-  log_options.salts_segments = directory_->level() >= codec::group_level::second;
+  log_options.salts_segments = directory_->level() >= codec::group_level::level_1;
   auto opened_log = persistence::log_store::open(log_options);
   if (!opened_log) return from_status(log_options.path, opened_log.error());
   log = std::move(*opened_log);
@@ -77,7 +77,7 @@ std::optional<start_failure> node::internals::open_stores() {
 std::optional<start_failure> node::internals::look_for_copy() {
   const auto& path = options.data_directory;
   auto in_doubt = log->groups_with_history();
-  if (!in_doubt.empty() && options.level_max >= codec::group_level::third) {
+  if (!in_doubt.empty() && options.level_max >= codec::group_level::level_2) {
     in_doubt.insert(groups::unknown_shards);
   }
   auto found = persistence::find_copied_logs(path, in_doubt);
@@ -94,7 +94,7 @@ std::optional<start_failure> node::internals::look_for_copy() {
     }
     return start_failure{"data-dir", path + ": " + groups::refusal_of_copy(found->origin)};
   }
-  if (directory_->level() < codec::group_level::second) {
+  if (directory_->level() < codec::group_level::level_1) {
     actors::log_warning(
         "{} is a copy from before feature level 1 and is used unchecked. An old copy can undo "
         "acknowledged writes on all nodes: use troupectl member replace for one node, "

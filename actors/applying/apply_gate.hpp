@@ -49,7 +49,7 @@ class apply_gate {
   std::shared_ptr<monitored_state> state_;
   version_range supported_;
   std::uint32_t version_ = 1;
-  codec::group_level level_ = codec::group_level::first;
+  codec::group_level level_ = codec::group_level::level_0;
   std::set<entry_id> to_skip_;
   std::set<entry_id> crashed_;  ///< in earlier runs of this program
   entry_id suspended_at_;

@@ -50,7 +50,7 @@ struct replica_facts {
   raft::configuration members{};
   version_range supported{};
   persistence::version_record version{};
-  codec::group_level level = codec::group_level::first;  ///< at `applied`
+  codec::group_level level = codec::group_level::level_0;  ///< at `applied`
   raft::log_index last_skipped{};
   checkpoint_window checkpoints{};  ///< since the watch last took them
 

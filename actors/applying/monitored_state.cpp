@@ -46,7 +46,7 @@ void monitored_state::reload() {
   const auto level = persistence::agreement_of(*own).level;
   const auto at = stored_->point();
   std::unique_lock lock(guard_);
-  digests_.is_enabled = level >= codec::group_level::third;
+  digests_.is_enabled = level >= codec::group_level::level_2;
   digests_.stored = persistence::digest_of(*own);
   const auto now = digests_;
   lock.unlock();

@@ -134,7 +134,7 @@ bool directory_follower::can_follow() const {
   if (!nodes.founding_of(placement::directory_group).is_founded) {
     // It is about to be founded, perhaps with the members from before a change.
     const auto oldest = groups_->find(nodes.oldest_group());
-    return oldest && oldest->level() >= codec::group_level::third &&
+    return oldest && oldest->level() >= codec::group_level::level_2 &&
            nodes.founding_waits_for().empty();
   }
   const auto peers = nodes.configuration_of(placement::directory_group);

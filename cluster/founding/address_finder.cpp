@@ -40,7 +40,7 @@ actors::woken_actor::behavior_type make_finder(finder_pointer self,
     auto there = neighbours(facts, links).others();
     const auto unreachable =
         std::erase_if(there, [](const auto& other) { return !other.is_connected; });
-    if (unreachable == 0 || there.empty() || facts->nodes->agreed() < codec::group_level::second) {
+    if (unreachable == 0 || there.empty() || facts->nodes->agreed() < codec::group_level::level_1) {
       return;
     }
     ask_part(*links, there[self->state.questions++ % there.size()].node, addresses_question, {},

@@ -10,7 +10,7 @@ namespace {
 std::optional<anchor_view> view_in(const group_status& status) {
   const auto& core = status.core;
   if (core.soft.leader.is_none() || !core.peers_applied) return std::nullopt;
-  return anchor_view{core.peers, core.applied, status.level >= codec::group_level::third,
+  return anchor_view{core.peers, core.applied, status.level >= codec::group_level::level_2,
                      core.soft.role == raft::role::leader};
 }
 

@@ -39,7 +39,7 @@ bool can_be_created(const placement::directory& state, const node_facts& facts,
 /// Whether the directory has a quorum or is about to: all nodes are connected and support it, or
 /// there is no other group that would keep a new node unready until they are.
 bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr>& local) {
-  constexpr auto needed = codec::group_level::third;
+  constexpr auto needed = codec::group_level::level_2;
   const auto& facts = *node.facts;
   if (reachable_level(facts) >= needed) return true;
   return facts.level_max >= needed && std::ranges::all_of(local, [](const auto& entry) {

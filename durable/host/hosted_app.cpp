@@ -193,7 +193,7 @@ void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                           const propose_options& options, completion done) {
   // An older replica would reject it with another text, which looks like a faulty processor.
   const auto needs = level_of(command);
-  if (needs > codec::group_level::third && needs > node_.facts->nodes->agreed()) {
+  if (needs > codec::group_level::level_2 && needs > node_.facts->nodes->agreed()) {
     return done(raft::unexpected(error{error_code::refused,
                                        "this operation needs feature level 3. Upgrade every node, "
                                        "then run troupectl finish-upgrade",

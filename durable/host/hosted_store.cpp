@@ -100,7 +100,7 @@ class store_replica final : public hosted_store, public shard_gate, private stor
     auto why = check_level(view().agreement);
     if (why.code != error_code::no_leader) return why;
     // If every node supports the level, the leader's gate holds the command until it is agreed.
-    const bool is_supported = groups::reachable_level(*facts_) >= codec::group_level::third;
+    const bool is_supported = groups::reachable_level(*facts_) >= codec::group_level::level_2;
     return is_supported ? error{} : why;
   }
 

@@ -15,7 +15,7 @@
 namespace troupe::durable {
 namespace {
 
-constexpr auto app_level = codec::group_level::third;
+constexpr auto app_level = codec::group_level::level_2;
 /// Short, because the next attempt is harmless and may find a new leader.
 constexpr std::chrono::seconds delivery_timeout{3};
 /// The driver sets no timer for later work, so that an idle shard has none. See tick().

@@ -96,7 +96,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   const bool is_skipped = entry.data.view().starts_with(skipped_mark);
   auto sent = decode_command(entry.data.view().substr(is_skipped ? 1 : 0));
   if (!sent) return failed_reply(std::move(sent).error());
-  if (level_of(sent->command) > std::max(entry.level, codec::group_level::third)) {
+  if (level_of(sent->command) > std::max(entry.level, codec::group_level::level_2)) {
     // Retriable: its sender has seen level 3 elsewhere, so this shard is about to follow.
     return failed_reply(error_code::no_leader, "the shard is not at feature level 3 yet");
   }

@@ -45,7 +45,7 @@ class level_agreement {
   void proposed(raft::term term) { proposed_in_ = term; }
 
  private:
-  codec::group_level agreed_ = codec::group_level::first;
+  codec::group_level agreed_ = codec::group_level::level_0;
   raft::term proposed_in_;
   time_point next_look_ = time_point::min();
 };

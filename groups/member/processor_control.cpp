@@ -33,7 +33,7 @@ bool processor_control::lead(const actors::replica_facts& facts, bool is_faulty,
 void processor_control::activate_version(std::uint32_t version) {
   const std::pair wanted{of_.core.soft().term, version};
   if (version == 0 || wanted == activating_) return;
-  if (of_.level.level() < codec::group_level::third) return;
+  if (of_.level.level() < codec::group_level::level_2) return;
   const auto at = propose({control_kind::activate, version});
   if (!at) return;
   activating_ = wanted;
@@ -78,7 +78,7 @@ void processor_control::commit(control_request&& r) {
   const auto reject = [&](const std::string& why) {
     r.done->fail(error_code::refused, "group '" + of_.spec.name + "': " + why);
   };
-  if (of_.level.level() < codec::group_level::third) {
+  if (of_.level.level() < codec::group_level::level_2) {
     return reject("this needs level 2. Upgrade every node, then run troupectl finish-upgrade");
   }
   if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");

@@ -140,8 +140,8 @@ codec::group_level peer_table::common_level(codec::group_level own) const {
   for (const auto& [id, node] : nodes_) {
     if (id == self_ || node.removed) continue;
     const auto found = links_.find(id);
-    if (found == links_.end()) return codec::group_level::first;
-    lowest = std::min(lowest, found->second.level.value_or(codec::group_level::first));
+    if (found == links_.end()) return codec::group_level::level_0;
+    lowest = std::min(lowest, found->second.level.value_or(codec::group_level::level_0));
   }
   return lowest;
 }

@@ -84,7 +84,7 @@ class comparison {
     const bool is_ours = all == verdict_on_data::wrong;
     // Below level 2 the hashes also cover the responses in sessions, which may differ.
     const bool has_no_majority =
-        entry_->level() >= codec::group_level::third &&
+        entry_->level() >= codec::group_level::level_2 &&
         agreeing(own_, others_) + others.size() == members_ &&
         weigh(own_, others_, members_, raft::log_index::max()) == verdict_on_data::open;
     const difference found{own_.content.index, is_ours, has_no_majority};
@@ -153,7 +153,7 @@ void wake_after(self_pointer self, clock::duration pause) {
 void begin_round(checker_state& state) {
   const auto& local = *state.options.groups;
   for (const auto& entry : local.all()) {
-    if (entry->level() >= codec::group_level::second) state.left.push_back(entry->id());
+    if (entry->level() >= codec::group_level::level_1) state.left.push_back(entry->id());
   }
   state.groups_in_round = state.left.size();
   const std::lock_guard guard(state.found->guard);

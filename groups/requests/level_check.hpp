@@ -20,7 +20,7 @@ inline error below_level_2(const node_facts& facts, const std::string& feature) 
   const bool knows_all = std::ranges::all_of(facts.nodes->addresses(), [&facts](const auto& node) {
     return node.first == facts.self || facts.nodes->is_connected(node.first);
   });
-  constexpr auto needed = codec::group_level::third;
+  constexpr auto needed = codec::group_level::level_2;
   if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
     return {error_code::no_leader, "waits for all nodes to agree on feature level 2", {}};
   }

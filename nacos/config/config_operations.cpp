@@ -52,7 +52,7 @@ void find_type_before(config_centre& centre, const publication_ptr& p, publish_c
 
 void publish_at(codec::group_level level, config_centre& centre, const publication_ptr& p,
                 publish_callback then) {
-  if (level >= codec::group_level::second) {
+  if (level >= codec::group_level::level_1) {
     return centre.propose(
         p->by, cfg::encode(cfg::release{p->what, p->to}),
         [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
@@ -192,7 +192,7 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
   centre.when_level_known(by.call, [centre = centre.shared_from_this(), by, then = std::move(then),
                                     command = std::move(command)](auto level) {
     // Older nodes do not understand this command, and have no releases to remove.
-    if (level < codec::group_level::second) return then();
+    if (level < codec::group_level::level_1) return then();
     centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
   });
 }

@@ -64,7 +64,7 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
   // A group activates a level only when every node supports it.
   o.has_level_2 = [groups = on->inside().groups] {
     const auto naming = groups->find(std::string(http::instances_group));
-    return naming && naming->level() >= codec::group_level::third;
+    return naming && naming->level() >= codec::group_level::level_2;
   };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.

@@ -37,7 +37,7 @@ using batches = std::vector<std::vector<std::string>>;
 
 /// The replica restarts before each batch.
 std::uint64_t digest_after(const batches& all,
-                           codec::group_level level = codec::group_level::third) {
+                           codec::group_level level = codec::group_level::level_2) {
   const auto stored = std::make_shared<persistence::memory_state>();
   log_index index{1};
   const auto first = stored->begin();
@@ -87,7 +87,7 @@ TEST_CASE("the digest depends on each command's net writes, not on their order o
 }
 
 TEST_CASE("the digest is stored from level 2 on, and its value never changes") {
-  CHECK(digest_after({{"a=1 b"}}, codec::group_level::second) == 0);
+  CHECK(digest_after({{"a=1 b"}}, codec::group_level::level_1) == 0);
   CHECK(digest_after({{"a=1 b"}}) == 0x79ad2d08f7af122eULL);
 }
 

@@ -55,7 +55,7 @@ std::vector<node_id> voters_on(cluster& c, std::uint64_t id) {
 }  // namespace
 
 TEST_CASE("a group that is rolled out gets the members that the cluster has when all have it") {
-  const auto level = GENERATE(codec::group_level::second, codec::group_level::third);
+  const auto level = GENERATE(codec::group_level::level_1, codec::group_level::level_2);
   cluster c(1, {"counter"}, [level](node_options& o) {
     o.level_max = level;
     if (o.id == node_id{1}) o.members = {{o.id, o.members.at(o.id)}};
@@ -78,7 +78,7 @@ TEST_CASE("a group that is rolled out gets the members that the cluster has when
 
 TEST_CASE("at level 2 a group is founded while a node is down, which then joins it") {
   cluster c(3);
-  await_level(c, codec::group_level::third);
+  await_level(c, codec::group_level::level_2);
   for (const std::uint64_t id : {1, 2, 3}) add(c.at(id), "earlier");
   c.await_leader("earlier");
   c.stop(node_id{3});
@@ -92,7 +92,7 @@ TEST_CASE("at level 2 a group is founded while a node is down, which then joins 
 
 TEST_CASE("a write during a roll-out is stored by stand-ins, and applied once they have the code") {
   cluster c(3);
-  await_level(c, codec::group_level::third);
+  await_level(c, codec::group_level::level_2);
   add(c.at(1));
   REQUIRE(c.at(1).group("added").propose("5", {testing::patience, {}}).get());
   CHECK(voters_on(c, 1).size() == 3);
@@ -107,7 +107,7 @@ TEST_CASE("a write during a roll-out is stored by stand-ins, and applied once th
 TEST_CASE("many groups that are added together are founded by a few entries") {
   constexpr int count = 200;
   cluster c(1);
-  await_level(c, codec::group_level::third);
+  await_level(c, codec::group_level::level_2);
   const auto before = cluster::group_of(c.at(1)).core.last;
   for (int i = 0; i < count; ++i) add(c.at(1), "g" + std::to_string(i));
   await_ready(c);

@@ -117,10 +117,10 @@ TEST_CASE("a copied replica does not count against the others until all have bee
 }
 
 TEST_CASE("no hash is requested below the feature level that supports the request") {
-  checker_rig old(codec::group_level::first);
+  checker_rig old(codec::group_level::level_0);
   old.t.pass(1min);
   CHECK(old.link->requests.empty());
-  checker_rig now(codec::group_level::second);
+  checker_rig now(codec::group_level::level_1);
   now.t.pass(6s);
   REQUIRE(now.link->requests.size() == 2);
   CHECK(now.link->requests[0].request.group == "#content");
@@ -128,10 +128,10 @@ TEST_CASE("no hash is requested below the feature level that supports the reques
 }
 
 TEST_CASE("of many groups, five are compared each second") {
-  checker_rig r(codec::group_level::second);
+  checker_rig r(codec::group_level::level_1);
   for (std::uint64_t id = 2; id < 100; ++id) {
     r.add(std::make_shared<groups::group_entry>("g" + std::to_string(id), raft::group_id{id}),
-          codec::group_level::second);
+          codec::group_level::level_1);
   }
   r.t.pass(15s);
   const auto compared = r.link->requests.size() / 2;
@@ -140,7 +140,7 @@ TEST_CASE("of many groups, five are compared each second") {
 }
 
 TEST_CASE("a replica that was found wrong stays so until a majority agrees with it") {
-  checker_rig r(codec::group_level::second);
+  checker_rig r(codec::group_level::level_1);
   const auto answer = [&](std::uint64_t index, std::uint64_t hash) {
     r.link->requests.clear();
     REQUIRE(r.t.pass_until([&] { return r.link->requests.size() == 2; }));
@@ -156,7 +156,7 @@ TEST_CASE("a replica that was found wrong stays so until a majority agrees with 
 }
 
 TEST_CASE("a node that has lost its data receives it from a replica that is not wrong") {
-  checker_rig r(codec::group_level::second);
+  checker_rig r(codec::group_level::level_1);
   const auto answer = [&](response first, response second) {
     r.link->requests.clear();
     REQUIRE(r.t.pass_until([&] { return r.link->requests.size() == 2; }));
@@ -177,7 +177,8 @@ TEST_CASE("a lost state is rebuilt from the log or from another node") {
   cluster c(3, {"counter"}, [](node_options& o) { o.log_entries_kept = 0; });
   const auto lost = c.a_follower();
   auto& other = c.at(lost == raft::node_id{1} ? 2 : 1);
-  REQUIRE(eventually([&] { return cluster::group_of(other).level >= codec::group_level::second; }));
+  REQUIRE(
+      eventually([&] { return cluster::group_of(other).level >= codec::group_level::level_1; }));
   for (int i = 0; i < 5; ++i) REQUIRE(other.group("counter").propose("1").get());
   REQUIRE(eventually([&] { return cluster::same_content(other, *c.nodes().at(lost)); }));
   if (is_log_cut) {
@@ -205,7 +206,7 @@ TEST_CASE("a wrong replica is rebuilt from the others, whether or not it leads")
   const auto wrong = leads ? c.await_leader() : c.a_follower();
   auto& node = *c.nodes().at(wrong);
   auto& other = c.at(wrong == raft::node_id{1} ? 2 : 1);
-  REQUIRE(eventually([&] { return cluster::group_of(node).level >= codec::group_level::second; }));
+  REQUIRE(eventually([&] { return cluster::group_of(node).level >= codec::group_level::level_1; }));
   processors[wrong]->is_astray = true;
   REQUIRE(text_of(other.group("counter").propose("1").get()) == "1");
   REQUIRE(eventually([&] {

@@ -124,13 +124,13 @@ TEST_CASE("one directory is founded at level 2, although a node dies or joins me
   const bool does_die = GENERATE(true, false);
   bool is_held = true;
   cluster c(3, {"counter"}, [&](node_options& o) {
-    if (is_held && o.id == node_id{3}) o.level_max = codec::group_level::second;
+    if (is_held && o.id == node_id{3}) o.level_max = codec::group_level::level_1;
   });
   write_seven(c.at(1), "counter");
   const auto has_level = [&](codec::group_level level) {
     return eventually([&] { return cluster::group_of(c.at(1)).level == level; });
   };
-  REQUIRE(has_level(codec::group_level::second));
+  REQUIRE(has_level(codec::group_level::level_1));
   for (auto& [id, each] : c.nodes()) {
     await_ready(*each);
     CHECK_FALSE(each->inside().log->groups_with_history().contains(directory_group));

@@ -19,7 +19,7 @@ bool all_at(cluster& c, group_level level) {
 }
 
 void hold_at_level_1(node_options& o) {
-  o.level_max = group_level::second;
+  o.level_max = group_level::level_1;
 }
 
 /// As if no other node had received the request to adopt the level.
@@ -39,12 +39,12 @@ TEST_CASE("a group raises its level once the last node supports it, and keeps ea
   const raft::node_id last{3};
   bool is_old = true;
   cluster c(3, {"counter"}, [&](node_options& o) {
-    if (o.id == last && is_old) o.level_max = group_level::first;
+    if (o.id == last && is_old) o.level_max = group_level::level_0;
   });
   for (int i = 1; i <= 20; ++i) {
     REQUIRE(text_of(c.at(1).group("counter").propose("1").get()) == std::to_string(i));
   }
-  CHECK(all_at(c, group_level::first));
+  CHECK(all_at(c, group_level::level_0));
 
   is_old = false;
   c.stop(last);
@@ -56,7 +56,7 @@ TEST_CASE("a group raises its level once the last node supports it, and keeps ea
 TEST_CASE("a node keeps its committed level even if its maximum is set lower") {
   bool holds_back = false;
   cluster c(1, {"counter"}, [&](node_options& o) {
-    if (holds_back) o.level_max = group_level::first;
+    if (holds_back) o.level_max = group_level::level_0;
   });
   CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
   holds_back = true;
@@ -68,14 +68,14 @@ TEST_CASE("a node keeps its committed level even if its maximum is set lower") {
 
 TEST_CASE("a node that learns the level from the log starts its directory") {
   cluster c(3, {"counter"}, hold_at_level_1);
-  REQUIRE(eventually([&] { return all_at(c, group_level::second); }));
+  REQUIRE(eventually([&] { return all_at(c, group_level::level_1); }));
   const auto leader = cluster::group_of(c.at(1)).core.soft.leader;
   adopt_newest_level(c.at(leader.value()));
   CHECK(eventually([&] { return all_at(c, codec::newest_group_level) && all_have_directory(c); }));
 }
 
 TEST_CASE("a node that restarts before it has stored the level adopts it from a voter") {
-  const auto held = GENERATE(group_level::first, group_level::second, group_level::third);
+  const auto held = GENERATE(group_level::level_0, group_level::level_1, group_level::level_2);
   cluster c(3, {"counter"}, [held](node_options& o) { o.level_max = held; });
   REQUIRE(eventually([&] { return c.at(3).group("counter").propose("1").get().has_value(); }));
   REQUIRE(eventually([&] { return all_at(c, held); }));
@@ -89,7 +89,7 @@ TEST_CASE("a node that restarts before it has stored the level adopts it from a 
 
 TEST_CASE("once the level is adopted, a request that needs it waits despite level-max") {
   cluster c(3, {"counter"}, hold_at_level_1);
-  REQUIRE(eventually([&] { return all_at(c, group_level::second); }));
+  REQUIRE(eventually([&] { return all_at(c, group_level::level_1); }));
   const auto& facts = *c.at(1).inside().facts;
   const auto before = groups::below_level_2(facts, "an app");
   CHECK(before.code == error_code::refused);

@@ -370,7 +370,7 @@ TEST_CASE("a new shard gets its level and its version while one of its voters is
   }));
   add_one(c.at(4), "later");
   const auto status = c.status_on(c.await_leader("later"), "later");
-  CHECK(status.level >= codec::group_level::third);
+  CHECK(status.level >= codec::group_level::level_2);
   CHECK(status.versions.active == 2);
 }
 

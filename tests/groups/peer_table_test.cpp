@@ -22,14 +22,14 @@ groups::peer_table table_of_three() {
 }
 
 groups::introduction hello_of_three() {
-  return {three, 33, group_level::third, {group_id{7}, 70}, "h:3", 1};
+  return {three, 33, group_level::level_2, {group_id{7}, 70}, "h:3", 1};
 }
 
 }  // namespace
 
 TEST_CASE("a handshake is rejected for the level, cluster ID, membership, storage ID or a clone") {
   auto table = table_of_three();
-  table.agreed(group_level::second, {group_id{7}, 70});
+  table.agreed(group_level::level_1, {group_id{7}, 70});
   REQUIRE_FALSE(table.admit(hello_of_three()));
   const auto reason_if = [&](const auto& change) {
     auto hello = hello_of_three();
@@ -37,7 +37,7 @@ TEST_CASE("a handshake is rejected for the level, cluster ID, membership, storag
     const auto rejected = table.admit(hello);
     return rejected ? name_of(rejected->reason) : "accepted";
   };
-  CHECK(reason_if([](auto& h) { h.level = group_level::first; }) == "old_level");
+  CHECK(reason_if([](auto& h) { h.level = group_level::level_0; }) == "old_level");
   CHECK(reason_if([](auto& h) { h.lineage.number = 71; }) == "other_cluster");
   CHECK(reason_if([](auto& h) { h.lineage = {group_id{8}, 71}; }) == "accepted");
   CHECK(reason_if([](auto& h) { h.node = node_id{4}; }) == "not_member");
@@ -81,13 +81,13 @@ TEST_CASE("Raft messages pass only from an accepted process, and only within one
 
 TEST_CASE("the common level is the lowest of all nodes, and the first while one is disconnected") {
   auto table = table_of_three();
-  table.connected(two, group_level::second);
-  CHECK(table.common_level(group_level::third) == group_level::first);
-  table.connected(three, group_level::third);
-  CHECK(table.common_level(group_level::third) == group_level::second);
-  CHECK(table.common_level(group_level::first) == group_level::first);
+  table.connected(two, group_level::level_1);
+  CHECK(table.common_level(group_level::level_2) == group_level::level_0);
+  table.connected(three, group_level::level_2);
+  CHECK(table.common_level(group_level::level_2) == group_level::level_1);
+  CHECK(table.common_level(group_level::level_0) == group_level::level_0);
   table.disconnected(two);
-  CHECK(table.common_level(group_level::third) == group_level::first);
+  CHECK(table.common_level(group_level::level_2) == group_level::level_0);
 }
 
 }  // namespace peer_table_test

@@ -51,10 +51,10 @@ struct reconciled_group : scripted_group {
     start();
     term = lead();
     // Another group has the level, and no node is connected.
-    node.facts->nodes->agreed(codec::group_level::third);
+    node.facts->nodes->agreed(codec::group_level::level_2);
     actors::send(*member, actors::peer_lost{node_id{4}});
     run_for(200ms);
-    REQUIRE(status().level == codec::group_level::third);
+    REQUIRE(status().level == codec::group_level::level_2);
   }
 
   void desire(std::vector<node_id> voters, std::uint64_t generation, bool is_converged = false) {

@@ -64,7 +64,7 @@ TEST_CASE("an entry that needs more memory than most nodes have needs only one n
   const auto rich = leads ? c.await_leader() : c.a_follower();
   for (auto& [id, n] : c.nodes()) {
     REQUIRE(eventually(
-        [&, &at = *n] { return cluster::group_of(at).level >= codec::group_level::second; }));
+        [&, &at = *n] { return cluster::group_of(at).level >= codec::group_level::level_1; }));
     processors[id]->has_memory = false;
   }
   auto asked = c.nodes().at(rich)->group("counter").propose("7");

@@ -25,16 +25,16 @@ void apply(persistence::memory_state& data, const agreement& on) {
 TEST_CASE("a group starts at the first level, and its level never decreases") {
   persistence::memory_state data;
   CHECK(persistence::agreement_of(*data.own_view()) == agreement{});
-  apply(data, {group_level::second, 0});
-  apply(data, {group_level::first, 7});
-  CHECK(persistence::agreement_of(*data.own_view()) == agreement{group_level::second, 7});
+  apply(data, {group_level::level_1, 0});
+  apply(data, {group_level::level_0, 7});
+  CHECK(persistence::agreement_of(*data.own_view()) == agreement{group_level::level_1, 7});
   CHECK(data.keys().empty());  // invisible to the processor
 }
 
 TEST_CASE("of two cluster IDs the one applied first is permanent") {
   persistence::memory_state data;
-  apply(data, {group_level::second, 7});
-  apply(data, {group_level::second, 8});
+  apply(data, {group_level::level_1, 7});
+  apply(data, {group_level::level_1, 8});
   CHECK(persistence::agreement_of(*data.own_view()).lineage == 7);
 }
 

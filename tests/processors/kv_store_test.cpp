@@ -298,7 +298,7 @@ TEST_CASE("a command without a stamp is rejected exactly as by the plain process
 TEST_CASE("a stamped command below its level is rejected exactly as by the plain processor") {
   rig r;
   const bool is_of_level_3 = GENERATE(false, true);
-  r.level = is_of_level_3 ? codec::group_level::third : codec::group_level::second;
+  r.level = is_of_level_3 ? codec::group_level::level_2 : codec::group_level::level_1;
   const auto bytes = is_of_level_3 ? durable::encode(durable::restore_command{{1, true}})
                                    : durable::encode(durable::call_command{.name = "record"});
   CHECK(r.apply(bytes).error == test::applied_group<processors::key_value>().apply(bytes).error);

@@ -144,7 +144,7 @@ void lock_api::with_level_2(const call_ptr& call, std::function<void()> then) {
   if (has_level_2_) return then();
   view_->status([self = shared_from_this(), call, then = std::move(then)](const node_status& node) {
     for (const auto& g : node.groups) {
-      if (g.name == lock_group && g.level >= codec::group_level::third) self->has_level_2_ = true;
+      if (g.name == lock_group && g.level >= codec::group_level::level_2) self->has_level_2_ = true;
     }
     if (self->has_level_2_) return call->post(then);
     call->refuse(nacos_error::invalid,

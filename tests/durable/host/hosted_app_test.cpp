@@ -338,14 +338,14 @@ TEST_CASE("a poll ends when its time is over or its node stops") {
 }
 
 TEST_CASE("below level 2 an app is ready but rejects calls, until the level is raised") {
-  auto level = codec::group_level::second;
+  auto level = codec::group_level::level_1;
   app_cluster c(1, tallies(), [&level](node_options& o) { o.level_max = level; });
   const auto rejected = ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient).get();
   REQUIRE_FALSE(rejected);
   CHECK_THAT(rejected.error().message, Catch::Contains("needs feature level 2"));
   CHECK(c.report(1).shards.empty());
 
-  level = codec::group_level::third;
+  level = codec::group_level::level_2;
   c.restart(raft::node_id{1}, tallies());
   CHECK(value_of(ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient)) == 1);
 }

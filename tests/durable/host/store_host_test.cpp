@@ -65,7 +65,7 @@ TEST_CASE("a client cannot expire keys with a stamp of its own, even in a sessio
 TEST_CASE("below feature level 2, and in a subclass, only plain requests work") {
   struct subclass : processors::key_value {};
   auto r = GENERATE(true, false)
-               ? rig(std::make_shared<processors::key_value>(), codec::group_level::second)
+               ? rig(std::make_shared<processors::key_value>(), codec::group_level::level_1)
                : rig(std::make_shared<subclass>(), codec::newest_group_level);
   propose_options options;
   options.timeout = patience;

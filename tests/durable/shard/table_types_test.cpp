@@ -174,7 +174,7 @@ TEST_CASE("computed table names share one record beyond the first 256, and are s
 }
 
 TEST_CASE("below level 3 a table has no type, and it gets one at its next write") {
-  club_shard s(codec::group_level::third);
+  club_shard s(codec::group_level::level_2);
   CHECK(s.add("chess", {.as_guest = true}) == "1");
   CHECK(s.add() == "2");
   CHECK(s.record() == 0);

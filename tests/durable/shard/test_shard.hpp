@@ -77,7 +77,7 @@ class test_shard {
 /// A shard of a cluster that has not reached level 3.
 struct shard_at_level_2 : test_shard {
   explicit shard_at_level_2(shard_limits limits = {})
-      : test_shard(limits, probe_app(), true, 0, codec::group_level::third) {}
+      : test_shard(limits, probe_app(), true, 0, codec::group_level::level_2) {}
 };
 
 /// Gives `to` the state and the log position of `from`, as a backup or a lagging replica has them.

@@ -327,7 +327,7 @@ struct fails_handlers_when_full : shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
     auto older = entry;
-    older.level = codec::group_level::third;
+    older.level = codec::group_level::level_2;
     return shard::apply(older, batch);
   }
 };

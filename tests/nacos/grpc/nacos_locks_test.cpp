@@ -19,7 +19,7 @@ json operate(nacos_client& c, const char* what, const json& instance) {
 void raise_level(nacos_rig& rig) {
   auto& locks = rig.web.cluster->shown.groups.emplace_back();
   locks.name = "nacos_lock";
-  locks.level = codec::group_level::third;
+  locks.level = codec::group_level::level_2;
 }
 
 json reentrant(const char* owner, int wait_ms = 0) {

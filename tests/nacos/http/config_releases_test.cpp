@@ -101,7 +101,7 @@ TEST_CASE_METHOD(released_configs, "a poll is compared with what its client woul
 }
 
 TEST_CASE("gray releases are rejected until all nodes support them", "[config]") {
-  const released_configs old(codec::group_level::first);
+  const released_configs old(codec::group_level::level_0);
   const auto refused = old.publish("for one", {{"betaIps", "127.0.1.1"}});
   CHECK(refused.status == 400);
   CHECK(refused.body.find("nothing was published") != std::string::npos);
