@@ -101,13 +101,13 @@ error add_actor(node& on, std::string name, Make make) {
 
 /// Like group::propose().
 struct group_command {
-  raft::bytes data;
+  shared_bytes data;
   propose_options options;
 };
 
 /// Like group::query().
 struct group_query {
-  raft::bytes request;
+  shared_bytes request;
   query_options options;
 };
 

@@ -18,6 +18,8 @@
 
 namespace troupe {
 
+using shared_bytes = raft::bytes;
+
 namespace groups {
 class write_trace;
 using trace_ptr = std::shared_ptr<write_trace>;
@@ -25,7 +27,7 @@ using trace_ptr = std::shared_ptr<write_trace>;
 
 /// The outcome of a successful command or query.
 struct response {
-  raft::bytes data;       ///< the processor's reply::data; read it with view()
+  shared_bytes data;      ///< the processor's reply::data; read it with view()
   raft::log_index index;  ///< the command's position in the log; none for a query
   raft::term term;        ///< the term of that entry; none for a query
 };
@@ -67,9 +69,9 @@ class group_backend {
   group_backend& operator=(const group_backend&) = delete;
   virtual ~group_backend() = default;
 
-  virtual void propose(const std::string& group, raft::bytes command,
+  virtual void propose(const std::string& group, shared_bytes command,
                        const propose_options& options, completion done) = 0;
-  virtual void query(const std::string& group, raft::bytes request, const query_options& options,
+  virtual void query(const std::string& group, shared_bytes request, const query_options& options,
                      completion done) = 0;
 };
 
@@ -88,7 +90,7 @@ class group {
   /// Replicates `command` and passes it to processor::apply(). On success the command is durable on
   /// a majority. After an error that is_retriable() it was not applied. After outcome_unknown it
   /// may have been: retry only an idempotent command, or use a session (session.hpp).
-  void propose(raft::bytes command, const propose_options& options, completion done) const {
+  void propose(shared_bytes command, const propose_options& options, completion done) const {
     backend_->propose(name_, std::move(command), options, std::move(done));
   }
   /// The same with a future. Do not wait for it in a processor, a completion or an I/O thread.
@@ -96,7 +98,7 @@ class group {
                                             const propose_options& options = {}) const;
 
   /// Passes `request` to processor::query(). A query changes nothing, so a retry is always safe.
-  void query(raft::bytes request, const query_options& options, completion done) const {
+  void query(shared_bytes request, const query_options& options, completion done) const {
     backend_->query(name_, std::move(request), options, std::move(done));
   }
   /// The same with a future. Do not wait for it in a processor, a completion or an I/O thread.

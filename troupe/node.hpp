@@ -29,6 +29,9 @@ class memory_budget;
 
 namespace troupe {
 
+using actors::tls_context;
+using actors::tls_ptr;
+
 class app;
 
 /// `id`, `members` and `data_directory` are required. Most fields match a flag of trouped; see
@@ -71,7 +74,7 @@ struct node_options {
   bool begin_incomplete = false;
   /// The highest feature level that groups may activate. Keep it at the current level to allow a
   /// rollback; see docs/how-to/upgrade.md.
-  codec::group_level level_max = codec::newest_group_level;
+  feature_level level_max = codec::newest_group_level;
   /// Native client connections; more are rejected. Peers have separate slots.
   std::size_t clients_max = 4096;
   /// Authenticates a native client; empty: all are accepted. The credentials have a `user` and a
@@ -84,9 +87,9 @@ struct node_options {
   /// Limits the memory for clients' requests and unread responses; further requests fail with
   /// overloaded. Null: 25% of the machine's or container's memory.
   std::shared_ptr<actors::memory_budget> client_memory;
-  /// For peers and native clients; null: no TLS. Otherwise the value of actors::tls_context::load()
+  /// For peers and native clients; null: no TLS. Otherwise the value of tls_context::load()
   /// for the PEM files {.authority, .certificate, .key}; see docs/how-to/tls.md.
-  actors::tls_ptr tls{};
+  tls_ptr tls{};
   /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
   /// to date. Otherwise it is treated as moved. troupe::server sets this.
   bool refuses_old_copies = false;

@@ -4,7 +4,7 @@
 // Value types from troupe::raft that appear here and in the other public headers:
 //   term, log_index, node_id   distinct 64-bit numbers: construct with term(7), read with value(),
 //                              print with to_string(). Zero means none: is_none().
-//   bytes                      an immutable buffer that is cheap to copy: construct from a
+//   bytes, or shared_bytes     an immutable buffer that is cheap to copy: construct from a
 //                              std::string, read with view().
 //   expected<T, E>             a T or an E, like std::expected; return raft::unexpected(e) to fail.
 #pragma once
@@ -65,18 +65,21 @@ class state_batch : public state_view {
 
 namespace troupe {
 
+using shared_bytes = raft::bytes;
+
 using persistence::state_batch;
 using persistence::state_view;
+using feature_level = codec::group_level;
 
 /// A committed command. It is identical on every node.
 struct command {
   raft::log_index index;      ///< position in the group's log; rises, but not always by one
   raft::term term;            ///< the term in which the leader appended it
-  raft::bytes data;           ///< the bytes passed to group::propose(), at most 16 MiB
+  shared_bytes data;          ///< the bytes passed to group::propose(), at most 16 MiB
   bool in_session = false;    ///< `data` starts with a session header; false in processor::apply()
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
   /// The group's feature level at this index. Troupe's own processors choose their rules by it.
-  codec::group_level level = codec::newest_group_level;
+  feature_level level = codec::newest_group_level;
 };
 
 /// The result of apply() or query(). Create it with ok() or refused().

@@ -36,7 +36,7 @@ class session {
   ///   overloaded        64 commands of this session are already in flight
   ///   session_expired   the command was not applied; open a new session
   ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
-  void propose(raft::bytes command, const propose_options& options, completion done) const;
+  void propose(shared_bytes command, const propose_options& options, completion done) const;
   [[nodiscard]] std::future<result> propose(std::string command,
                                             const propose_options& options = {}) const;
 

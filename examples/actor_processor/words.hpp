@@ -70,7 +70,7 @@ inline void answer(actors::query_job& job) {
     if (const auto read = view->read_status(); !read.ok()) {
       query.done->fail(troupe::error_code::storage_failed, read.message());
     } else {
-      query.done->answer(troupe::response{troupe::raft::bytes(std::move(count)), {}, {}});
+      query.done->answer(troupe::response{troupe::shared_bytes(std::move(count)), {}, {}});
     }
   }
 }

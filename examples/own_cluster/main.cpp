@@ -45,7 +45,7 @@ class visits : public troupe::server_module {
 
   troupe::error setup(troupe::module_context& context) override {
     const auto count = [this, sum = context.group("counter")](const troupe::http_call& call) {
-      sum.propose(troupe::raft::bytes(std::to_string(weight_)), {}, [call](const auto& r) {
+      sum.propose(troupe::shared_bytes(std::to_string(weight_)), {}, [call](const auto& r) {
         r ? call.respond(200, std::string(r->data.view()) + "\n") : call.respond(r.error());
       });
     };
