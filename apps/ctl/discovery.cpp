@@ -30,6 +30,7 @@ struct node_identity {
   std::uint64_t id = 0;
   std::string cluster{};
   std::map<std::uint64_t, std::string> members{};  ///< their peer addresses
+  bool is_open = false;                            ///< it responded without a token
 
   /// Empty for a node that was removed.
   [[nodiscard]] std::string peer_address() const {
@@ -83,8 +84,14 @@ node_identity identify(const cluster_client& client, const std::string& endpoint
   }
 }
 
+bool demands_token(cluster_client client, const std::string& endpoint) {
+  client.use_token({});
+  const auto tried = client.ask(endpoint, {"GET", identity_target, {}, {}}, client.read_timeout());
+  return tried && (tried->status == 401 || tried->status == 403);
+}
+
 /// Another server may have taken over the address. It gets the token only if it responds as Troupe
-/// does and demands one: such a node is UP only if it shares the cluster's identity secret.
+/// does and demands one. Only TLS can expose a server that imitates that.
 node_identity identify_advertised(const cluster_client& client, const std::string& endpoint) {
   auto anonymous = client;
   anonymous.use_token({});
@@ -94,11 +101,10 @@ node_identity identify_advertised(const cluster_client& client, const std::strin
   if (!live->contains("status") || live->at("status") != "live") {
     return {endpoint, endpoint + ": not a Troupe node"};
   }
-  if (!client.has_token()) return identify(client, endpoint);
-  const auto tried =
-      anonymous.ask(endpoint, {"GET", identity_target, {}, {}}, client.read_timeout());
-  const bool demands_token = tried && (tried->status == 401 || tried->status == 403);
-  return identify(demands_token ? client : anonymous, endpoint);
+  const bool sends_token = client.has_token() && demands_token(client, endpoint);
+  auto found = identify(sends_token ? client : anonymous, endpoint);
+  found.is_open = !sends_token;
+  return found;
 }
 
 /// In parallel, so that the timeouts of lost machines do not add up.
@@ -223,9 +229,12 @@ void add_advertised(cluster_client& client, const std::vector<node_identity>& gi
   for (const auto& found : identify_all(client, unknown, identify_advertised)) {
     const auto& named = advertised.at(found.endpoint);
     auto& expected = nodes.at(named.id);
+    const bool lacks_accounts =
+        found.is_open && client.has_token() && demands_token(client, named.source->endpoint);
     if (!found.problem.empty()) {
       expected.problem = found.problem;
-    } else if (!is_same_cluster(*named.source, found) || !nodes.contains(found.id)) {
+    } else if (lacks_accounts || !is_same_cluster(*named.source, found) ||
+               !nodes.contains(found.id)) {
       expected.problem = found.endpoint + ": a node of another cluster";
     } else if (auto& node = nodes.at(found.id); node.endpoint.empty()) {
       endpoints.push_back(node.endpoint = found.endpoint);

@@ -122,6 +122,8 @@ class AdvertisedAddressTest(unittest.TestCase):
 
             def answer():
                 path = first.requests[-1][1]
+                if token and not first.requests[-1][-1]["Authorization"]:
+                    return self.DENIED
                 if path == "/nacos/v1/core/cluster/nodes":
                     return listings.pop(0) if len(listings) > 1 else listings[0]
                 return self.identity(1) if path == "/admin/v1/node" else (404, b"")
@@ -150,6 +152,9 @@ class AdvertisedAddressTest(unittest.TestCase):
     def test_a_node_of_another_cluster_with_the_same_name_gets_no_token(self):
         tokens = self.tokens_at([self.LIVE, self.identity(2, "127.0.0.1:720")])
         self.assertEqual(set(tokens), {None})
+
+    def test_a_copy_of_the_cluster_without_accounts_gets_no_token(self):
+        self.assertEqual(set(self.tokens_at([self.LIVE, self.identity(2)])), {None})
 
     def test_without_tls_a_token_for_loopback_stays_there(self):
         # With a zone, ::1 counts as another machine's address, although it leads to this socket.

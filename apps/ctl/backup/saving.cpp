@@ -242,7 +242,7 @@ class backup_run {
     }
     const auto target = "/admin/v1/copies/" + http::percent_encode(*copy);
     auto done = save_parts(group, [&](std::uint64_t number) {
-      return fetch(endpoint, target + "?part=" + std::to_string(number));
+      return fetch(endpoint, {"GET", target + "?part=" + std::to_string(number), {}, {}});
     });
     // If this fails, the export expires on the node.
     static_cast<void>(session_.client.ask(endpoint, {"DELETE", target, {}, {}}));
@@ -250,20 +250,15 @@ class backup_run {
   }
 
   bytes_result begin_copy(const std::string& endpoint, const std::string& group) {
-    const http_request request{"POST", group_target(group) + "/copies", {}, {}};
-    const auto answer = session_.client.ask(endpoint, request);
-    if (!answer) {
-      return raft::unexpected<failure>(answer.error());
-    }
-    const auto body = json::parse(answer->body, nullptr, false);
-    if (answer->status != 200 || !body.is_object()) {
-      return raft::unexpected<failure>(failure_of(request, *answer));
-    }
+    const auto answer = fetch(endpoint, {"POST", group_target(group) + "/copies", {}, {}});
+    if (!answer) return raft::unexpected<failure>(answer.error());
+    const auto body = json::parse(*answer, nullptr, false);
+    if (!body.contains("copy")) return backup_fails(exit_refused, endpoint + ": not a Troupe node");
     return body.at("copy").get<std::string>();
   }
 
-  bytes_result fetch(const std::string& endpoint, const std::string& target) {
-    const http_request request{"GET", target, {}, {}};
+  /// Repeats the request while the node is busy.
+  bytes_result fetch(const std::string& endpoint, const http_request& request) {
     const auto end = cluster_client::clock::now() + copy_timeouts * session_.client.timeout();
     milliseconds pause{1};
     for (int tries = 1;;) {
