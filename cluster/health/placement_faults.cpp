@@ -29,9 +29,11 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
     most_in_a_zone = std::max(most_in_a_zone, ++per_zone[node->description.zone]);
   }
   std::vector<std::string_view> faults;
-  if (up < (group.is_shard() ? state_->replicas : voters.size())) {
-    faults.push_back(missing_replica_fault);
-  }
+  // Any other group may have dropped a lost voter without a replacement.
+  const auto wanted = group.is_shard()
+                          ? state_->replicas
+                          : std::max(voters.size(), std::min<std::size_t>(3, state_->nodes.size()));
+  if (up < wanted) faults.push_back(missing_replica_fault);
   // With fewer zones, one of them must hold a majority.
   if (usable_zones_ >= 3 && 2 * most_in_a_zone > voters.size()) {
     faults.push_back(zone_majority_fault);

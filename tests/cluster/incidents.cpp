@@ -178,7 +178,9 @@ void removed_processor(cluster& c) {
   if (c.wanted.processors.erase("orders") == 0) return;
   require(roll_out(c, c.wanted, patience, {"orders"}), "can-stop --ignore ends a rollout");
   const auto state = c.directory_on(*c.members.begin());
-  const auto& voters = state->groups.at(state->group_ids.at("orders")).desired.voters;
+  const auto& voters = state->groups.at(state->group_ids.at("orders")).settled_voters;
+  // Its repair after an earlier incident was cut short, so it has no voter to spare.
+  if (voters.size() < 3) return;
   destroy_safely(c, c.w.one_of({voters.begin(), voters.end()}));
   if (c.w.below(2) != 0) return;
   // The operator removes the lost node, and then wants the processor back.

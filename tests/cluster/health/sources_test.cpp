@@ -1,5 +1,6 @@
 #include "cluster/health/sources.hpp"
 
+#include "cluster/health/placement_faults.hpp"
 #include "cluster/health/report_format.hpp"
 #include "tests/cluster/health/surveys.hpp"
 
@@ -28,6 +29,17 @@ TEST_CASE("a node that has never run blocks a version that is not active yet") {
   CHECK(summary_of(one, state, {}, 0)->apps.at("shop").blocked_by == std::vector{two});
   state.apps["shop"].active_version = 2;
   CHECK(summary_of(one, state, {}, 0)->apps.at("shop").blocked_by.empty());
+}
+
+TEST_CASE("a processor's group with two voters is missing a replica if there is a third node") {
+  placement::directory state;
+  state.mode = placement::placement_mode::running;
+  for (const auto id : {one, two}) state.nodes[id].id = id;
+  placement::group_record group;
+  group.settled_voters = {one, two};
+  CHECK(placement_faults(state).of(group).empty());
+  state.nodes[three].id = three;
+  CHECK(placement_faults(state).of(group) == std::vector<std::string_view>{missing_replica_fault});
 }
 
 TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
