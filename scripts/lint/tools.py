@@ -45,6 +45,7 @@ def mypy(root: pathlib.Path, files: list[str]) -> str:
     return "".join(findings(root, ["mypy", "--config-file=", "--cache-dir=build/lint/mypy",
                                    "--disallow-untyped-defs", "--follow-imports=silent",
                                    "--ignore-missing-imports", "--scripts-are-modules",
+                                   "--no-namespace-packages",  # cluster/ would hide cluster.py
                                    "--no-error-summary", *together])
                    for together in folders.values())
 

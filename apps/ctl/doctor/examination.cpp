@@ -285,8 +285,9 @@ health::node_report examine(const session& s, const contacted_node& node, health
   for (const auto& group : listing.value("unregistered", json())) {
     add_replica(group, n, n.unregistered);
   }
-  for (const auto& kept : listing.value("unknown", json()))
+  for (const auto& kept : listing.value("unknown", json())) {
     n.unaccounted.push_back(kept.at("name"));
+  }
   n.not_ready = reasons_at_several_looks([&] { return at("/health/ready"); });
   read_settings(s, node.endpoint, n, seen);
   for (const auto& app : at("/admin/v1/apps").value("apps", json())) {

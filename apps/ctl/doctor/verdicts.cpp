@@ -25,8 +25,9 @@ json verdict_from(const session& s, const std::string& endpoint) {
       s.client.ask(endpoint, {"GET", "/admin/v1/health", {}, {}}, s.client.timeout());
   auto verdict = answer ? read_json<json>(answer->body).value : json();
   const auto is_rejection = [](const json& found) { return found.at("topic") == "refused"; };
-  if (!verdict.contains("findings") || has_one(verdict.at("findings"), is_rejection))
+  if (!verdict.contains("findings") || has_one(verdict.at("findings"), is_rejection)) {
     return nullptr;
+  }
   return verdict;
 }
 
