@@ -55,14 +55,16 @@ void field_writer::number(double value) {
 
 void field_writer::text(std::string_view value) {
   ++outer_values_;
-  const auto size = static_cast<std::uint32_t>(value.size());
-  appender(*this)->pack_str(size).pack_str_body(value.data(), size);
+  appender out(*this);
+  out->pack_str(static_cast<std::uint32_t>(value.size()));
+  out.write(value.data(), value.size());
 }
 
 void field_writer::binary(std::string_view value) {
   ++outer_values_;
-  const auto size = static_cast<std::uint32_t>(value.size());
-  appender(*this)->pack_bin(size).pack_bin_body(value.data(), size);
+  appender out(*this);
+  out->pack_bin(static_cast<std::uint32_t>(value.size()));
+  out.write(value.data(), value.size());
 }
 
 void field_writer::array(std::size_t elements) {

@@ -35,8 +35,9 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       .last_gap_from = status.last_gap_from};
   for (const auto reason : durable::pause_reasons) {
     const auto& paused = status.backlogs.paused(reason);
-    if (paused.count != 0)
+    if (paused.count != 0) {
       out.pauses[std::string(name_of(reason))] = {paused.count, paused.since_ms};
+    }
   }
   return out;
 }

@@ -249,8 +249,9 @@ void cluster_picture::find_states() {
   }
   // Only leaders can tell a member from a node that is merely listed in --members.
   for (const auto* node : led_.empty() ? nodes_ : decltype(nodes_){}) {
-    for (const auto& [id, at] : node->addresses)
+    for (const auto& [id, at] : node->addresses) {
       states_.try_emplace(id, node_verdict{.address = at});
+    }
   }
   for (auto& [id, node] : states_) {
     if (node.has_reported || is_outsider(id)) continue;

@@ -193,8 +193,9 @@ remedy remedy_for_no_leader(const node_report& node, const std::vector<std::stri
         ". To go back to earlier data, use troupectl restore on new nodes; to continue with the "
         "copy and lose later writes: touch DATA-DIR/accept-copy, and restart");
   }
-  if (absent.empty())
+  if (absent.empty()) {
     return fix.offer(": check that they can reach each other's addresses", network);
+  }
   return fix.offer(", or check the network if they are running", network)
       .offer(
           "; only if that data is permanently lost, giving up the writes that no other node has: ",

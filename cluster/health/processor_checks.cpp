@@ -113,8 +113,9 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   const auto nodes = node_names(p.nodes);
   if (p.kind == "not_founded") {
     const auto missing = nodes_with(cluster, p.group, false);
-    if (missing.empty())
+    if (missing.empty()) {
       return remedy("start every node, with the program that has this processor");
+    }
     return remedy().offer("run the program that has this processor on " + node_names(missing),
                           action::fix_program, missing, p.group);
   }

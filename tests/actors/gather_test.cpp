@@ -12,7 +12,7 @@ TEST_CASE("gather delivers when the last request is answered or dropped") {
   std::vector<std::vector<int>> delivered;
   std::vector<std::function<void(int)>> requests;
   {
-    const gather<std::vector<int>> all([&](auto found) { delivered.push_back(found); }, {1});
+    const gather<std::vector<int>> all([&](const auto& found) { delivered.push_back(found); }, {1});
     requests.assign(2, [all](int n) { all.update([n](auto& found) { found.push_back(n); }); });
   }
   requests.back()(2);

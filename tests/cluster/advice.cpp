@@ -24,8 +24,8 @@ node_id any_endpoint(cluster& c) {
 /// Empty if there is none, or if it may pass by itself.
 std::string obstacle_to_drain(cluster& c, node_id id) {
   const auto via = any_endpoint(c);
-  const auto reports =
-      c.ask<placement::cluster_reports>(via, [](auto& n, auto done) { n.collect_reports(done); });
+  const auto reports = c.ask<placement::cluster_reports>(
+      via, [](auto& n, const auto& done) { n.collect_reports(done); });
   std::string obstacle;
   c.w.on(via, [&](const node_access& n) {
     const auto status = check_drain(*n.directory.snapshot(), *reports, id, n.directory.now_ms());
@@ -87,7 +87,7 @@ void take_step(cluster& c, const health::step& s) {
       return remove_member(c, id);
     case action::replace_member:
       c.insist(command_of(s),
-               [id](auto& n, auto done) { groups::replace_node(n.self, id, {}, done); });
+               [id](auto& n, const auto& done) { groups::replace_node(n.self, id, {}, done); });
       c.destroyed.erase(id);
       return;
     case action::cancel_drain:
@@ -95,7 +95,8 @@ void take_step(cluster& c, const health::step& s) {
     case action::resume_placement:
       return c.propose(placement::set_paused{false});
     case action::remove_group:
-      c.insist(command_of(s), [&s](auto& n, auto done) { n.self.remove_group(s.name, done); });
+      c.insist(command_of(s),
+               [&s](auto& n, const auto& done) { n.self.remove_group(s.name, done); });
       return c.writes.forget(s.name);
     default:
       return;
@@ -140,8 +141,9 @@ std::string actual_fault(cluster& c) {
         return "app " + name + " does not have the wanted version";
       }
     }
-    if (const auto why = c.not_ready(id); !why.empty())
+    if (const auto why = c.not_ready(id); !why.empty()) {
       return "a node is not ready: " + why.front();
+    }
   }
   return {};
 }
@@ -149,9 +151,10 @@ std::string actual_fault(cluster& c) {
 }  // namespace
 
 health::survey survey(cluster& c, bool needs_current) {
-  const auto seen = c.ask<health::survey>(any_endpoint(c), [=](const node_access& n, auto done) {
-    n.health.survey(needs_current, [done](const auto& all, const auto&) { done(all); });
-  });
+  const auto seen =
+      c.ask<health::survey>(any_endpoint(c), [=](const node_access& n, const auto& done) {
+        n.health.survey(needs_current, [done](const auto& all, const auto&) { done(all); });
+      });
   require(seen.has_value(), "a health survey never ends");
   return *seen;
 }
@@ -169,7 +172,7 @@ void remove_member(cluster& c, node_id id) {
       12 * timeout);
   require(is_accepted, command + " is rejected: " + obstacle);
   c.insist(
-      command, [id](auto& n, auto done) { groups::remove_node(n.self, id, done); }, id);
+      command, [id](auto& n, const auto& done) { groups::remove_node(n.self, id, done); }, id);
   if (c.w.running().contains(id)) c.w.crash(id);
   c.members.erase(id);
   c.destroyed.erase(id);

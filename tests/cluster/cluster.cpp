@@ -44,8 +44,9 @@ void cluster::found(bool enables_placement) {
     return state->groups.size() == groups().size() && state->nodes.size() == members.size();
   };
   require(w.pass_until(is_founded, patience), "the cluster is not founded");
-  if (enables_placement)
+  if (enables_placement) {
     propose(placement::enable_placement{3, std::uint64_t{repair_after.count()}});
+  }
   keep_writing();
   watch_lost_nodes();
 }
@@ -70,8 +71,8 @@ void cluster::destroy(node_id id) {
 }
 
 void cluster::add_node(node_id id) {
-  insist("member add " + to_string(id), [id](const node_access& n, auto done) {
-    groups::add_node(n.self, id, world::address_of(id), std::move(done));
+  insist("member add " + to_string(id), [id](const node_access& n, const auto& done) {
+    groups::add_node(n.self, id, world::address_of(id), done);
   });
   members.insert(id);
   joiners.insert(id);
@@ -101,7 +102,7 @@ void cluster::insist(const std::string& what, const request& send, node_id avoid
 
 void cluster::propose(const placement::command& command) {
   insist("directory command " + std::to_string(command.index()),
-         [&](const node_access& n, auto done) {
+         [&](const node_access& n, const auto& done) {
            n.directory.propose(command, std::nullopt, [done](const auto& r) { done(r.why); });
          });
 }
@@ -113,7 +114,8 @@ std::shared_ptr<const placement::directory> cluster::directory_on(node_id id) {
 }
 
 std::vector<std::string> cluster::not_ready(node_id id) {
-  return ask<std::vector<std::string>>(id, [](auto& n, auto done) { n.self.readiness(done); })
+  return ask<std::vector<std::string>>(id,
+                                       [](auto& n, const auto& done) { n.self.readiness(done); })
       .value();
 }
 
@@ -185,7 +187,7 @@ void cluster::verify_writes() {
       writes.compare(group, records_of(*shard).calls);
       continue;
     }
-    insist("reading " + group, [&](const node_access& n, auto done) {
+    insist("reading " + group, [&](const node_access& n, const auto& done) {
       n.self.group(group).query({}, {}, [this, group, done](const result& r) {
         if (r) writes.compare(group, r->data.view());
         done(r ? error{} : r.error());
@@ -208,7 +210,7 @@ std::optional<std::uint32_t> cluster::relay_of(const std::string& group) const {
 
 relay_app::records cluster::records_of(std::uint32_t shard) {
   const auto found = std::make_shared<relay_app::records>();
-  insist("reading the actor of shard " + std::to_string(shard), [&](auto& n, auto done) {
+  insist("reading the actor of shard " + std::to_string(shard), [&](auto& n, const auto& done) {
     shop().read(n.self, shard, [found, done](const outcome<relay_app::records>& r) {
       if (r) *found = *r;
       done(r ? error{} : r.error());

@@ -100,12 +100,12 @@ void idle_directory(cluster& c) {
   const auto witness = other_than(c, {restarted, victim});
   c.restart(restarted, c.installed.at(restarted));
   await_ready(c, restarted);
-  c.ask<error>(witness, [&](auto& n, auto done) {
+  c.ask<error>(witness, [&](auto& n, const auto& done) {
     n.self.transfer(std::string(codec::directory_group_name), to_string(restarted), done);
   });
   c.w.crash(victim);
   c.w.pass_until([&] { return c.directory_on(witness)->down_count() > 0; }, repair_after);
-  c.ask<groups::directory_result>(witness, [](auto& n, auto done) {
+  c.ask<groups::directory_result>(witness, [](auto& n, const auto& done) {
     n.directory.propose(placement::set_paused{false}, std::nullopt, done);
   });
   c.w.pass(timeout);

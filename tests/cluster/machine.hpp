@@ -9,7 +9,7 @@
 
 namespace troupe::simulated {
 
-struct machine {
+struct machine {  // NOLINT(bugprone-random-generator-seed): the simulation seeds it
   std::chrono::steady_clock::time_point steady;
   std::chrono::system_clock::time_point wall;
   std::mt19937_64 random;

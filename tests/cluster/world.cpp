@@ -135,8 +135,9 @@ class world::host final : public node_simulator {
       if (why.code != error_code::ok) fail("rejects its program: " + why.message);
     };
     const auto& make = world_.make_processor_;
-    for (const auto& name : runs.processors)
+    for (const auto& name : runs.processors) {
       check(node_->add(make(name, codec::group_id_of(name))));
+    }
     auto& inside = node_->inside();
     for (const auto& [name, app] : runs.apps) {
       if (app.has_actors) {

@@ -19,7 +19,7 @@ TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized versio
   const auto whole = codec::encode_control(skip.wanted);
   CHECK_FALSE(codec::decode_control(whole + '\1'));
   CHECK_FALSE(codec::decode_control(whole.substr(0, 3)));
-  CHECK_FALSE(codec::decode_control(codec::encode_control({codec::control_kind{}})));
+  CHECK_FALSE(codec::decode_control(std::string("\x93\x00\x07\x02", 4)));
   CHECK_FALSE(codec::decode_control("\x93\x05\x07\x02"));
   CHECK_FALSE(
       codec::decode_control(codec::encode_control({codec::control_kind::pin, 1ULL << 32U})));

@@ -192,8 +192,9 @@ TEST_CASE("the nodes that a rescue gave up are blamed, although they have leader
     replica.progress = {{three, {true, replica.last}}};
   }
   const auto reject = [&seen](const char* reason) {
-    for (const int stale : {0, 1})
+    for (const int stale : {0, 1}) {
       seen.nodes[stale].rejections = {{three, "h:3", true, reason, ""}};
+    }
   };
   SECTION("by their terms") {
     reject("not_member");
