@@ -2,6 +2,8 @@
 // counting processor. Waits for conditions, never for time.
 #pragma once
 
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <boost/asio/ip/tcp.hpp>
@@ -44,6 +46,20 @@ class counter : public processor {
   std::string name_;
 };
 
+/// A number below `blocks` that no other running test has. An abstract socket is the lock: the
+/// kernel releases it when the process ends.
+inline int lock_port_block(int blocks) {
+  const int lock = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  for (int tried = 0; tried < blocks; ++tried) {
+    const int block = (static_cast<int>(getpid()) + tried) % blocks;
+    sockaddr_un name{AF_UNIX, {}};
+    ("troupe-test-ports-" + std::to_string(block))
+        .copy(name.sun_path + 1, sizeof name.sun_path - 1);
+    if (bind(lock, reinterpret_cast<const sockaddr*>(&name), sizeof name) == 0) return block;
+  }
+  throw std::runtime_error("no free block of ports");
+}
+
 /// Below the range that outgoing connections take theirs from, and in a block of this process's
 /// own: tests run side by side, and a node that is started again must find its port free.
 inline std::uint16_t free_port() {
@@ -51,7 +67,7 @@ inline std::uint16_t free_port() {
   constexpr int blocks = 1200;
   constexpr int block_ports = 8;
   static int turn = 0;
-  const int block = first + static_cast<int>(getpid()) * 97 % blocks * block_ports;
+  static const int block = first + lock_port_block(blocks) * block_ports;
   boost::asio::io_context io;
   for (int tried = 0; tried < block_ports; ++tried) {
     const auto port = static_cast<std::uint16_t>(block + turn++ % block_ports);
