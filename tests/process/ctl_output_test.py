@@ -118,7 +118,7 @@ class PagesTest(unittest.TestCase):
                    if line.startswith("  ") and line[2] != " "]
         self.assertEqual([word for word in commands if not word.startswith("-")], in_help)
         for command in in_help:
-            self.assertIn(f".SS {command}", manual)
+            self.assertIn(".SS " + command.replace("-", r"\-"), manual)
 
     def test_the_man_pages_render_without_warnings(self):
         for page, part in (("troupectl", b"config put"), ("trouped", b"client-memory-mib-max")):
