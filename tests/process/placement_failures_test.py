@@ -118,7 +118,8 @@ class FlappingNodeTest(unittest.TestCase):
         # A delay that is not restarted by the node's return would run out before the last outage.
         first_down = flap()
         wait_until(lambda: flap() > first_down + REPAIR_AFTER_S, "the last outage")
-        self.assertEqual({state for state, _ in seen}, {"up", "down"})
+        # A killed node is unknown until the directory records it as down.
+        self.assertEqual({state for state, _ in seen} - {"unknown"}, {"up", "down"})
         self.assertEqual([now for _, now in seen if now != voters], [])
 
 
