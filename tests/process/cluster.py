@@ -113,6 +113,11 @@ class Node:
         self.process.wait()
         _running.discard(self)
 
+    def pause(self):
+        """SIGSTOP, and waits until it has reached every thread."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOWAIT)
+
     def terminate(self):
         """SIGTERM; the exit code and the seconds it took."""
         begin = time.monotonic()

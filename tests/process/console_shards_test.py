@@ -51,7 +51,7 @@ class ConsoleShardsTest(ConsoleCase):
 
         # The move cannot finish while its target is stopped.
         cluster.wait_converged()
-        new.process.send_signal(signal.SIGSTOP)
+        new.pause()
         cluster.ctl("group", "move", "bank:5", "--from", 1, "--to", 4, at=self.node.http_address)
         self.go("shards")
         browser.wait_text("main", label("move.requested"))

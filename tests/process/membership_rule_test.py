@@ -37,7 +37,7 @@ class MembershipRuleTest(unittest.TestCase):
         cluster.transfer(KV, one)
 
         # Its connections stay open, so only a fresh request shows that it does not respond.
-        two.process.send_signal(signal.SIGSTOP)
+        two.pause()
         os.waitpid(two.process.pid, os.WUNTRACED)  # its threads run on until the signal is handled
         status, body = post(one, f"/admin/v1/groups/{KV}/members",
                             {"changes": [{"op": "demote", "id": 3}]})

@@ -132,7 +132,7 @@ class MetricsTest(unittest.TestCase):
             with socket.create_connection((leader.http_host, leader.http_port + GRPC_OFFSET)):
                 wait_until(lambda: used(leader, "grpc_connections") == 1, "the connection")
             wait_until(lambda: used(leader, "grpc_connections") == 0, "its end")
-            follower.process.send_signal(signal.SIGSTOP)
+            follower.pause()
             writer = self.enterContext(
                 socket.create_connection((leader.http_host, leader.http_port)))
             writer.sendall(b"PUT /kv/v1/k HTTP/1.0\r\nContent-Length: 9000\r\n\r\n" + bytes(9000))
