@@ -1,8 +1,6 @@
 """A membership change that would leave no responding majority is rejected before it does harm."""
 
 import json
-import os
-import signal
 import unittest
 
 from cluster import KV, Cluster
@@ -38,7 +36,6 @@ class MembershipRuleTest(unittest.TestCase):
 
         # Its connections stay open, so only a fresh request shows that it does not respond.
         two.pause()
-        os.waitpid(two.process.pid, os.WUNTRACED)  # its threads run on until the signal is handled
         status, body = post(one, f"/admin/v1/groups/{KV}/members",
                             {"changes": [{"op": "demote", "id": 3}]})
         self.assertEqual((status, body["code"]), (422, "refused"))

@@ -70,7 +70,7 @@ class WithoutNacosTest(unittest.TestCase):
             self.assertEqual(browser.text("header nav a").split("\n"),
                              ["Overview", "Actors", "Groups", "Nodes", "Keys", "Users", "Orders"])
             self.assertNotRegex(browser.text("body"), "(?i)service|instance|namespace")
-            for page, shown in (("Groups", "notes"), ("Nodes", "UP"), ("Users", "ann")):
+            for page, shown in (("Groups", "notes"), ("Nodes", "up"), ("Users", "ann")):
                 browser.click("header nav a", page)
                 browser.wait_text("main table", shown)
             self.assertNotIn("New permission", browser.text("main"))
