@@ -42,6 +42,17 @@ finding about(const placement_summary& placement, std::vector<std::string> group
   return found;
 }
 
+/// A node that the cluster rejects is running, but not with the data that its groups need.
+remedy start_or_rescue(const cluster_picture& cluster, const node_set& absent) {
+  auto words = "start " + node_names(absent);
+  if (std::ranges::any_of(absent, [&](node_id id) { return cluster.is_outsider(id); })) {
+    words += " with the previous data";
+  }
+  return remedy()
+      .offer(words, action::start_node, absent)
+      .offer("; only if that data is permanently lost: ", {action::rescue});
+}
+
 // ---- leaders -----------------------------------------------------------------------------------
 
 /// The voters of a group that certainly has no leader, and no other finding that says why.
@@ -90,8 +101,7 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
     fix.offer("restart " + node_names(without_program) + " with a program that runs them",
               action::fix_program, without_program, groups.front());
   } else if (!absent.empty()) {
-    fix.offer("start " + node_names(absent), action::start_node, absent);
-    fix.offer("; only if that data is permanently lost: ", {action::rescue});
+    fix = start_or_rescue(cluster, absent);
   } else {
     fix.offer("check that their voters reach each other: troupectl placement show",
               {action::fix_network});
@@ -121,8 +131,7 @@ void check_directory_quorum(const cluster_picture& cluster, findings& out) {
   if (absent.empty()) {
     fix.offer("check that its voters reach each other", {action::fix_network});
   } else {
-    fix.offer("start " + node_names(absent), action::start_node, absent);
-    fix.offer("; only if that data is permanently lost: ", {action::rescue});
+    fix = start_or_rescue(cluster, absent);
   }
   out.push_back({kind_named("directory"),
                  "the directory has no quorum, so no group can be created, moved or repaired",
@@ -164,13 +173,21 @@ void check_planner(const placement_summary& placement, findings& out) {
 }
 
 /// A group that is moving is about to lose its fault, or is reported as stuck.
-void check_redundancy(const placement_summary& placement, findings& out) {
+void check_redundancy(const cluster_picture& cluster, findings& out) {
+  const auto& placement = cluster.placement();
   const auto down = placed_nodes_where(placement, [](const auto& node) { return node.is_down; });
   const auto missing = placed_groups_where(
       placement, [](const auto& group) { return group.has_missing_replica && !group.is_moving; });
   if (!missing.empty()) {
+    // For the planner, a node that is rejected or waits to be added is down too.
+    auto stopped = down;
+    std::erase_if(stopped, [&](node_id id) {
+      return cluster.is_outsider(id) || cluster.state_of(id) == node_state::up;
+    });
     remedy fix;
-    if (!down.empty()) fix.offer("start " + node_names(down) + "; or, ", action::start_node, down);
+    if (!stopped.empty()) {
+      fix.offer("start " + node_names(stopped) + "; or, ", action::start_node, stopped);
+    }
     fix.say("to see what the repair waits for: troupectl placement plan");
     out.push_back(about(placement, missing, kind_named("missing_replica"),
                         "groups with a missing replica: ", fix));
@@ -210,11 +227,13 @@ void check_zone_spread(const placement_summary& placement, findings& out) {
 /// Zones that promise more than they can do.
 void check_zone_layout(const placement_summary& placement, findings& out) {
   std::map<std::string, std::set<std::string>> spellings;
+  std::set<std::string> zones;
   for (const auto& [id, node] : placement.nodes) {
     if (node.zone.empty() || node.is_draining) continue;
     auto folded = node.zone;
     for (auto& c : folded) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     spellings[folded].insert(node.zone);
+    zones.insert(node.zone);
   }
   for (const auto& [folded, names] : spellings) {
     if (names.size() < 2) continue;
@@ -223,10 +242,10 @@ void check_zone_layout(const placement_summary& placement, findings& out) {
                        " differ only in case, but count as separate zones",
                    remedy("restart their nodes with one spelling of --zone")});
   }
-  if (spellings.size() != 2) return;
+  if (zones.size() != 2) return;
   out.push_back({kind_named("zone_layout"),
-                 "there are only two zones, " + *spellings.begin()->second.begin() + " and " +
-                     *spellings.rbegin()->second.begin() + ", so losing one can stop every group",
+                 "there are only two zones, " + *zones.begin() + " and " + *zones.rbegin() +
+                     ", so losing one can stop every group",
                  remedy("give the nodes at least three values of --zone, or none")});
 }
 
@@ -280,7 +299,7 @@ void check_placement(const cluster_picture& cluster, findings& out) {
   check_zone_layout(placement, out);
   if (!placement.is_enabled) return;
   check_planner(placement, out);
-  check_redundancy(placement, out);
+  check_redundancy(cluster, out);
   check_zone_spread(placement, out);
 }
 

@@ -84,7 +84,9 @@ void check_level_max(const survey& seen, findings& out) {
     out.push_back({kind_named("level_max"),
                    "--level-max on " + node_names(overridden) +
                        " is below the cluster's feature level, so it allows no rollback",
-                   remedy("remove the setting; no restart is needed"), *overridden.begin()});
+                   remedy("remove the setting; it does no harm, and this notice ends when the node "
+                          "next restarts"),
+                   *overridden.begin()});
   }
   if (holding.empty()) return;
   out.push_back({kind_named("level_max"),

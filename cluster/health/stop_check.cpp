@@ -40,6 +40,9 @@ class group_quorum {
     return placed_.app.empty() ? name_ : placed_.app;
   }
 
+  /// Whether a rollout that removes the group has reached one of its voters.
+  [[nodiscard]] bool is_being_removed() const { return !running_without_program().empty(); }
+
   [[nodiscard]] std::optional<stop_obstacle> obstacle_to(node_id stopped) const {
     if (is_without_program(stopped)) return std::nullopt;
     if (placed_.leader.is_none()) return without_leader(stopped);
@@ -63,6 +66,30 @@ class group_quorum {
     }
     const auto* app = lookup(cluster_.placement().apps, placed_.app);
     return app != nullptr && std::ranges::count(app->hosts, id) == 0;
+  }
+
+  /// According to the directory and the leader, or without a leader to any replica.
+  [[nodiscard]] node_set known_voters() const {
+    node_set voters(placed_.possible_voters.begin(), placed_.possible_voters.end());
+    const auto add = [&voters](const raft::configuration& peers) {
+      for (const auto id : peers.members()) {
+        if (peers.is_voter(id)) voters.insert(id);
+      }
+    };
+    if (!placed_.leader.is_none()) {
+      add(placed_.peers);
+      return voters;
+    }
+    for (const auto* replica : replicas_) add(replica->peers);
+    return voters;
+  }
+
+  [[nodiscard]] node_set running_without_program() const {
+    auto voters = known_voters();
+    std::erase_if(voters, [this](node_id id) {
+      return cluster_.state_of(id) != node_state::up || !is_without_program(id);
+    });
+    return voters;
   }
 
   /// Whether the node runs a release that would report its replicas, and has not.
@@ -116,7 +143,7 @@ class group_quorum {
       found.reason = "unknown";
       found.message += "; " + node_name(id) + " has not reported";
     }
-    found.message += advice_on_removal(peers.voters);
+    found.message += advice_on_removal();
     return found;
   }
 
@@ -126,29 +153,23 @@ class group_quorum {
     if (placed_.app.empty() && !is_directory() && std::ranges::none_of(replicas_, is_founded)) {
       return std::nullopt;
     }
-    auto voters = placed_.possible_voters;
+    const auto voters = known_voters();
     node_id leader;
     for (const auto* replica : replicas_) {
-      for (const auto id : replica->peers.members()) {
-        if (replica->peers.is_voter(id)) voters.push_back(id);
-      }
       if (cluster_.find(replica->leader) == nullptr) leader = std::max(leader, replica->leader);
     }
     // If no replica knows the voters, the node may be one.
-    if (!voters.empty() && std::ranges::count(voters, stopped) == 0) return std::nullopt;
+    if (!voters.empty() && !voters.contains(stopped)) return std::nullopt;
     if (!leader.is_none()) {
       return stop_obstacle{name_, stopped, "unknown",
                            "its leader, " + node_name(leader) + ", has not reported"};
     }
     return stop_obstacle{name_, stopped, "no_leader",
-                         "the group has no leader" + advice_on_removal(voters)};
+                         "the group has no leader" + advice_on_removal()};
   }
 
-  [[nodiscard]] std::string advice_on_removal(const std::vector<node_id>& voters) const {
-    node_set without;
-    for (const auto id : voters) {
-      if (is_without_program(id)) without.insert(id);
-    }
+  [[nodiscard]] std::string advice_on_removal() const {
+    const auto without = running_without_program();
     if (without.empty()) return {};
     return "; it does not run on " + node_names(without) +
            ". If you are removing it on purpose, add --ignore " + owner();
@@ -179,7 +200,7 @@ std::optional<stop_verdict> check_stop(const survey& seen, node_id node,
   const auto candidates = node.is_none() ? all : node_set{node};
   for (const auto& name : cluster.all_groups()) {
     const group_quorum group(seen, cluster, name);
-    if (ignored.contains(group.owner())) continue;
+    if (ignored.contains(group.owner()) && group.is_being_removed()) continue;
     for (const auto id : candidates) {
       auto obstacle = group.obstacle_to(id);
       if (!obstacle) continue;

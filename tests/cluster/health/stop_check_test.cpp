@@ -42,7 +42,40 @@ TEST_CASE("a replica counts only if it is running and can write") {
   CHECK(obstacles(seen, two) == "shop:0 no_quorum");
   CHECK(obstacles(seen, {}) == "shop:0 no_quorum");
   CHECK(obstacles(seen, three).empty());
-  CHECK(obstacles(seen, two, {"shop"}).empty());
+}
+
+TEST_CASE("an ignored group is skipped only while a running voter's program lacks it") {
+  auto seen = placed();
+  const auto group = GENERATE(as<std::string>{}, "a", "shop:0");
+  const std::set<std::string> ignored{group == "a" ? "a" : "shop"};
+  const auto is_obstacle = [&](node_id id) {
+    return obstacles(seen, id, ignored).find(group + " no_") != std::string::npos;
+  };
+  SECTION("a rollout passes every node") {
+    CHECK(obstacles(seen, three, ignored).empty());
+    unregister(seen.nodes[2], group);
+    CHECK(obstacles(seen, two) == group + " no_quorum");
+    CHECK(obstacles(seen, two, ignored).empty());
+    unregister(seen.nodes[1], group);
+    lose_leader(seen.nodes[0], group);
+    CHECK(obstacles(seen, one) == group + " no_leader");
+    CHECK(obstacles(seen, one, ignored).empty());
+  }
+  SECTION("every program has it") {
+    kill(seen, three);
+    CHECK(is_obstacle(one));
+  }
+  SECTION("the voter that lacks it is down") {
+    kill(seen, three);
+    seen.placement->apps["shop"].hosts = {one, two};
+    CHECK(is_obstacle(one));
+    CHECK_THAT(check_stop(seen, one)->obstacles.back().message, !Catch::Contains("--ignore"));
+  }
+  SECTION("the node that lacks it is no voter") {
+    seen.nodes.push_back({four, "1.0"});
+    kill(seen, three);
+    CHECK(is_obstacle(one));
+  }
 }
 
 TEST_CASE("a node that is down or has a full disk counts in no group") {
@@ -91,11 +124,11 @@ TEST_CASE("a group that an older node leads is judged by what it told the planne
   auto seen = placed();
   lose_report(seen, one, true);
   seen.placement->source = two;
-  CHECK(obstacles(seen, two, {"a", "b"}) == "shop:0 unknown");
+  CHECK(obstacles(seen, two) == "a unknown, b unknown, shop:0 unknown");
   auto& shard = seen.placement->groups["shop:0"];
   shard.leader = one;
   shard.peers.voters = shard.caught_up = shard.voters;
-  CHECK(obstacles(seen, two, {"a", "b"}).empty());
+  CHECK(obstacles(seen, two) == "a unknown, b unknown");
 }
 
 TEST_CASE("a group without a leader is an obstacle, unless no program runs it") {

@@ -267,6 +267,7 @@ TEST_CASE("a setting is compared between the nodes that report it") {
       node.settings["level-max"] = node.id == one ? "1" : "2";
     }
     CHECK_THAT(only_finding(seen), Contains("level_max: --level-max on node 1 is below"));
+    CHECK_THAT(only_finding(seen), Contains("ends when the node next restarts"));
     seen.nodes[0].level = 1;
     CHECK_THAT(only_finding(seen), Contains("setting: ") && Contains("troupectl finish-upgrade"));
   }
@@ -372,6 +373,24 @@ TEST_CASE("a shard's leader is believed over a follower that is behind") {
   CHECK(lines_of(seen).empty());
 }
 
+TEST_CASE("a node that runs without its data is not merely to be started") {
+  auto seen = placed();
+  seen.placement->nodes[two].is_down = true;
+  seen.placement->groups["shop:0"].has_missing_replica = true;
+  SECTION("it waits to be added") {
+    seen.nodes[1].not_ready = {"a: waits to be added"};
+  }
+  SECTION("it is rejected") {
+    kill(seen, two);
+    CHECK_THAT(lines_of(seen), Contains("missing replica: shop:0; start node 2;"));
+    seen.nodes[0].rejections = {{two, "h:2", false, "lost_data", "other data"}};
+    auto leaderless = seen;
+    for (auto& node : leaderless.nodes) lose_leader(node, "shop:0");
+    CHECK_THAT(lines_of(leaderless), Contains("shop:0; start node 2 with the previous data"));
+  }
+  CHECK_THAT(lines_of(seen), Contains("missing replica: shop:0; to see what the repair waits"));
+}
+
 TEST_CASE("each fault of placement is reported with its remedy") {
   auto seen = placed();
   auto& placement = *seen.placement;
@@ -413,6 +432,10 @@ TEST_CASE("each fault of placement is reported with its remedy") {
   }
   SECTION("two spellings of a zone") {
     placement.nodes[four].zone = "A";
+    expected = "zone_layout: the zones A, a differ only in case";
+  }
+  SECTION("two spellings count as two zones") {
+    placement.nodes[three].zone = "A";
     expected = "zone_layout: the zones A, a differ only in case";
   }
   SECTION("a version that a node blocks") {
