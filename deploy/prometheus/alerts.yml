@@ -18,10 +18,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.kind }}: troupectl doctor has the evidence and the remedy"
+      # level_max and zone_layout describe a configuration that may be deliberate, and raise no alert.
       - alert: TroupeWarning
         expr: >
           max by (kind) (troupe_health_findings{
-            severity="warning",kind!~"missing_replica|version|commit|not_founded|unregistered|placement|zone"}) > 0
+            severity="warning",kind!~"level_max|zone_layout",
+            kind!~"missing_replica|version|commit|not_founded|unregistered|placement|zone"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
