@@ -1,4 +1,5 @@
 // troupectl node: prepares a node for a restart or for its removal.
+#include <algorithm>
 #include <thread>
 
 #include "apps/ctl/commands.hpp"
@@ -41,29 +42,32 @@ parsed<std::uint64_t> parse_stop_wait(const std::string& text) {
 }
 
 /// A healthy group has no leader for a moment during a transfer, so even without --wait the node
-/// cannot stop only if several looks say so.
+/// cannot stop only if that lasts longer.
 raft::expected<nlohmann::json, failure> await_safe_stop(const session& s,
                                                         const node_arguments& given) {
   using std::chrono::milliseconds;
-  constexpr int quick_looks = 5;
+  constexpr milliseconds transfer_time{520};
   constexpr milliseconds quick_interval{130};
   constexpr milliseconds slow_interval{1'000};
   constexpr std::size_t tolerant_cluster_size_min = 3;
   const std::set ignored(given.ignored.begin(), given.ignored.end());
-  const auto end = cluster_client::clock::now() +
-                   milliseconds(given.wait.empty() ? 0 : *parse_stop_wait(given.wait));
-  for (int looks = 1;; ++looks) {
+  const auto start = cluster_client::clock::now();
+  const auto end = start + milliseconds(given.wait.empty() ? 0 : *parse_stop_wait(given.wait));
+  for (;;) {
     auto judged = stop_verdict(s, given.id, ignored);
-    const bool is_waiting = cluster_client::clock::now() < end;
+    const auto now = cluster_client::clock::now();
+    const bool is_early = now < start + transfer_time;
+    const bool is_waiting = now < end;
     if (!judged) {
       if (!is_waiting || judged.error().exit_code != exit_unreachable) return judged;
     } else if (judged->at("can_stop") == true) {
       return judged;
-    } else if (looks >= quick_looks) {
+    } else if (!is_early) {
       const auto& size = judged->at("cluster_size");
       if (!is_waiting || (size != 0 && size < tolerant_cluster_size_min)) return judged;
     }
-    std::this_thread::sleep_for(looks < quick_looks ? quick_interval : slow_interval);
+    std::this_thread::sleep_until(is_early ? now + quick_interval
+                                           : std::min(now + slow_interval, end));
   }
 }
 
@@ -72,7 +76,10 @@ outcome run_can_stop(session& s, const node_arguments& given) {
   if (!judged) return raft::unexpected(judged.error());
   if (judged->at("can_stop") == true) {
     const auto who = given.id == 0 ? "any one node" : given.name();
-    return report(s, *judged, who + " can stop: every group keeps its quorum");
+    const auto* outlook = given.ignored.empty()
+                              ? "every group keeps its quorum"
+                              : "only what you are removing (--ignore) may lose its quorum";
+    return report(s, *judged, who + " can stop: " + outlook);
   }
   std::string text;
   for (const auto& line : wait_lines(judged->at("obstacles"))) {
