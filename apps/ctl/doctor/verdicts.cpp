@@ -75,8 +75,14 @@ raft::expected<json, failure> stop_verdict(session s, std::uint64_t id,
   const http_request request{"GET", target, {}, {}};
   const auto is_final = [](const json& obstacle) { return obstacle.at("reason") == "no_quorum"; };
   json judged;
-  for (const auto& endpoint : s.client.endpoints()) {
-    const auto answer = s.client.ask(endpoint, request, s.client.timeout());
+  // A node needs up to 3 s if another one does not respond.
+  constexpr std::chrono::milliseconds verdict_time{4'000};
+  const auto limit = std::min(s.client.timeout(), std::max(s.client.read_timeout(), verdict_time));
+  const auto given = s.client.endpoints();
+  for (const auto& endpoint : given) {
+    const auto answer = s.client.ask(endpoint, request, limit);
+    // Each later step would wait for it again.
+    if (!answer) s.client.drop(endpoint);
     auto body = answer ? read_json<json>(answer->body).value : json();
     // An older release counts a replica on every node that is connected, even if none runs there.
     if (!body.contains("cluster_size")) continue;
