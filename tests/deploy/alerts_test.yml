@@ -14,6 +14,13 @@ tests:
       - {series: 'troupe_health_findings{kind="dead_letters",severity="warning",instance="a"}', values: "0x70"}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[70m])', eval_time: 70m, exp_samples: []}
+  - name: a rollback window and two zones raise no alert, however long they last
+    interval: 1m
+    input_series:
+      - {series: 'troupe_health_findings{kind="level_max",severity="warning",instance="a"}', values: "1x70"}
+      - {series: 'troupe_health_findings{kind="zone_layout",severity="warning",instance="a"}', values: "1x70"}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[70m])', eval_time: 70m, exp_samples: []}
   - name: a finding that lasts raises one alert, however many nodes report it
     interval: 1m
     input_series:
