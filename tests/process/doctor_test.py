@@ -50,7 +50,9 @@ class DoctorTest(unittest.TestCase):
             self.assertEqual(findings(cluster.nodes, "clock"), [])
             gone.kill()
             self.assertIn(gone.http_address, findings(cluster.nodes, "endpoint")[0]["fault"])
-            found, = wait_until(lambda: findings(left, "member"), "an unresponsive member")
+            # The removal is offered only once the groups that it led have new leaders.
+            found, = wait_until(lambda: [each for each in findings(left, "member")
+                                         if "member remove" in each["remedy"]], "the advice")
             self.assertIn(f"node 3 at {gone.peer_address} does not respond", found["fault"])
             done = ctl(cluster.endpoints(), *found["remedy"].split("troupectl ")[1].split())
             self.assertEqual(done.returncode, 0, done.stderr)
