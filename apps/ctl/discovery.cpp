@@ -84,10 +84,11 @@ node_identity identify(const cluster_client& client, const std::string& endpoint
   }
 }
 
-bool demands_token(cluster_client client, const std::string& endpoint) {
+/// The status of a request without a token; 0 if there is no response.
+int anonymous_status(cluster_client client, const std::string& endpoint) {
   client.use_token({});
   const auto tried = client.ask(endpoint, {"GET", identity_target, {}, {}}, client.read_timeout());
-  return tried && (tried->status == 401 || tried->status == 403);
+  return tried ? static_cast<int>(tried->status) : 0;
 }
 
 /// Another server may have taken over the address. It gets the token only if it responds as Troupe
@@ -101,7 +102,8 @@ node_identity identify_advertised(const cluster_client& client, const std::strin
   if (!live->contains("status") || live->at("status") != "live") {
     return {endpoint, endpoint + ": not a Troupe node"};
   }
-  const bool sends_token = client.has_token() && demands_token(client, endpoint);
+  const auto status = client.has_token() ? anonymous_status(client, endpoint) : 0;
+  const bool sends_token = status == 401 || status == 403;
   auto found = identify(sends_token ? client : anonymous, endpoint);
   found.is_open = !sends_token;
   return found;
@@ -229,8 +231,8 @@ void add_advertised(cluster_client& client, const std::vector<node_identity>& gi
   for (const auto& found : identify_all(client, unknown, identify_advertised)) {
     const auto& named = advertised.at(found.endpoint);
     auto& expected = nodes.at(named.id);
-    const bool lacks_accounts =
-        found.is_open && client.has_token() && demands_token(client, named.source->endpoint);
+    const bool lacks_accounts = found.is_open && client.has_token() &&
+                                anonymous_status(client, named.source->endpoint) != 200;
     if (!found.problem.empty()) {
       expected.problem = found.problem;
     } else if (lacks_accounts || !is_same_cluster(*named.source, found) ||

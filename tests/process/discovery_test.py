@@ -105,6 +105,7 @@ class AdvertisedAddressTest(unittest.TestCase):
 
     LIVE = (200, b'{"status":"live"}')
     DENIED = (403, b"{}")
+    anonymous_answer = DENIED
 
     def identity(self, node, prefix="127.0.0.1:710"):
         members = [{"id": i, "address": f"{prefix}{i}"} for i in (1, 2)]
@@ -123,7 +124,7 @@ class AdvertisedAddressTest(unittest.TestCase):
             def answer():
                 path = first.requests[-1][1]
                 if token and not first.requests[-1][-1]["Authorization"]:
-                    return self.DENIED
+                    return self.anonymous_answer
                 if path == "/nacos/v1/core/cluster/nodes":
                     return listings.pop(0) if len(listings) > 1 else listings[0]
                 return self.identity(1) if path == "/admin/v1/node" else (404, b"")
@@ -154,7 +155,9 @@ class AdvertisedAddressTest(unittest.TestCase):
         self.assertEqual(set(tokens), {None})
 
     def test_a_copy_of_the_cluster_without_accounts_gets_no_token(self):
-        self.assertEqual(set(self.tokens_at([self.LIVE, self.identity(2)])), {None})
+        for answer in (self.DENIED, (503, b"{}")):
+            self.anonymous_answer = answer
+            self.assertEqual(set(self.tokens_at([self.LIVE, self.identity(2)])), {None}, answer)
 
     def test_without_tls_a_token_for_loopback_stays_there(self):
         # With a zone, ::1 counts as another machine's address, although it leads to this socket.
