@@ -18,6 +18,10 @@
 #include "nacos/grpc/client_link.hpp"
 #include "nacos/operations/nacos_parts.hpp"
 
+namespace boost::asio {
+class io_context;
+}  // namespace boost::asio
+
 namespace troupe::grpc {
 
 struct nacos_options {
