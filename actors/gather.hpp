@@ -31,7 +31,7 @@ class gather {
   }
 
   /// The callback for one request. Its first call runs `add(Value&, arguments...)` under the lock
-  /// and releases its copy, so the value does not wait for whoever keeps the callback.
+  /// and releases its copy, so a stored callback does not delay the value.
   template <class Add>
   [[nodiscard]] auto callback(Add add) const {
     return [held = std::make_shared<std::optional<gather>>(*this),
