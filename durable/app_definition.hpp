@@ -90,6 +90,10 @@ struct actor_definition {
   void (*migrate)(void* actor, context& c, int from) = nullptr;  ///< null if the type has none
   /// About hooks and handlers that would never run.
   std::vector<std::string> (*warnings)() = nullptr;
+  // See schema_actor.
+  std::vector<std::string> indexes{};
+  std::chrono::milliseconds expiry{};
+  bool is_workflow = false;
 
   /// Null if there is none.
   [[nodiscard]] const handler_definition* find_handler(std::string_view handler) const;
@@ -117,6 +121,8 @@ struct app_definition {
   by_name<effect_definition> effects;
   durable::schema schema;  ///< of `version`
   std::uint32_t shard_count = 1;
+  /// Its handlers run in workers. It then has only a name and a shard count.
+  bool has_workers = false;
 
   /// Null if there is none.
   [[nodiscard]] const actor_definition* find_actor(std::string_view type) const;

@@ -26,6 +26,8 @@ struct app_options {
   std::uint32_t oldest_version = 1;
   /// How long the response to a call with an idempotency key is kept.
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
+  /// How long a finished run of a workflow is kept.
+  std::chrono::milliseconds workflow_retention = std::chrono::days{7};
 };
 
 /// One run of an effect handler.
@@ -57,6 +59,20 @@ class app {
   app& actors() {
     static_assert(durable::has_unique_wire_names<Actors...>);
     (actors_.push_back(durable::define_actor<Actors>()), ...);
+    return *this;
+  }
+
+  /// Sends the actor this message once, when the first version with this start becomes active. Use
+  /// it to set the first timer of a recurring job.
+  template <class Actor, class Message>
+  app& start(std::string key, const Message& message) {
+    static_assert(durable::accepts<Actor, Message>,
+                  "troupe: add this message to the receiver's `api` or `internal` list");
+    starts_.push_back({.type = std::string(Actor::troupe_name()),
+                       .key = std::move(key),
+                       .name = std::string(Message::troupe_name()),
+                       .message = raft::bytes(durable::encode_or_fail(
+                           "the message", durable::type_of<Message>(), std::addressof(message)))});
     return *this;
   }
 
@@ -110,6 +126,7 @@ class app {
   int shard_count_ = 1;
   std::vector<durable::actor_definition> actors_;
   std::vector<durable::effect_definition> effects_;
+  std::vector<durable::schema_start> starts_;
 };
 
 }  // namespace troupe

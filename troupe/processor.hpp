@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "codec/group_level.hpp"
 #include "persistence/status.hpp"
@@ -47,6 +48,19 @@ class state_view {
   /// is a whole key, prefix included; leave it empty to start at the first match.
   virtual void scan(std::string_view prefix, std::string_view from,
                     const key_visitor& visit) const = 0;
+  /// Visits, in reverse byte order, the keys that start with `prefix` and are less than `before`.
+  /// `before` is a whole key; leave it empty to start at the last match. The default reads all
+  /// these keys first, so Troupe's own views override it.
+  virtual void scan_reverse(std::string_view prefix, std::string_view before,
+                            const key_visitor& visit) const {
+    std::vector<std::pair<std::string, std::string>> rows;
+    scan(prefix, {}, [&](std::string_view key, std::string_view value) {
+      if (!before.empty() && key >= before) return false;
+      rows.emplace_back(key, value);
+      return true;
+    });
+    while (!rows.empty() && visit(rows.back().first, rows.back().second)) rows.pop_back();
+  }
   /// The first read error of this object. Only code that creates its own views must check it.
   [[nodiscard]] virtual status read_status() const { return {}; }
 };

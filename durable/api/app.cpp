@@ -76,6 +76,9 @@ durable::schema schema_of_app(const durable::app_definition& app) {
     auto& entry = described.actors[name];
     entry.state = types.add(actor.state());
     entry.event = types.add(actor.event());
+    entry.indexes = actor.indexes;
+    entry.expiry_ms = static_cast<std::uint64_t>(actor.expiry.count());
+    entry.is_workflow = actor.is_workflow;
     for (const auto& [message, handler] : actor.handlers) {
       entry.handlers[message] = {types.add(handler.message()), types.add(handler.result()),
                                  handler.is_public, handler.is_query};
@@ -123,6 +126,9 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     defined->actors = index_definitions("actor type", actors_);
     defined->effects = index_definitions("effect", effects_);
     defined->schema = schema_of_app(*defined);
+    defined->schema.workflow_retention_ms =
+        static_cast<std::uint64_t>(options_.workflow_retention.count());
+    defined->schema.starts = starts_;
     const auto size =
         durable::check_value_size("the schema", durable::encode_schema(defined->schema).size());
     if (size.code != error_code::ok) throw std::length_error(size.message);

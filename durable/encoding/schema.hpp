@@ -48,7 +48,19 @@ struct schema_actor {
   schema_type state;
   schema_type event;  ///< kind `nothing` if the actor publishes none
   by_name<schema_handler> handlers;
-  TROUPE_FIELDS(schema_actor, state, event, handlers)
+  std::vector<std::string> indexes{};  ///< fields of `state` by which actors can be listed
+  std::uint64_t expiry_ms = 0;         ///< an actor is deleted after this idle time; 0: never
+  bool is_workflow = false;
+  TROUPE_FIELDS(schema_actor, state, event, handlers, indexes, expiry_ms, is_workflow)
+};
+
+/// A message that an actor receives when the app starts.
+struct schema_start {
+  std::string type;
+  std::string key;
+  std::string name;     ///< of the handler
+  raft::bytes message;  ///< encoded
+  TROUPE_FIELDS(schema_start, type, key, name, message)
 };
 
 struct schema_effect {
@@ -65,7 +77,10 @@ struct schema {
   by_name<by_name<schema_field>> structs;
   /// Stored, because it decides what a call writes. The default is part of the format.
   std::uint64_t idempotency_key_ttl_ms = 86'400'000;
-  TROUPE_FIELDS(schema, app, version, actors, effects, structs, idempotency_key_ttl_ms)
+  std::uint64_t workflow_retention_ms = 604'800'000;  ///< likewise
+  std::vector<schema_start> starts{};
+  TROUPE_FIELDS(schema, app, version, actors, effects, structs, idempotency_key_ttl_ms,
+                workflow_retention_ms, starts)
 };
 
 /// Equal schemas give equal bytes.
