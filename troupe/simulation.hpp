@@ -24,9 +24,23 @@
 namespace troupe::durable {
 class shard;
 class simulated_cluster;
+class simulation_hooks;
 struct commit_summary;
 struct simulated_backup;
 struct simulated_program;
+
+template <class Request, class Handler>
+effect_definition define_stub(Handler handler) {
+  using returned = std::invoke_result_t<Handler&, Request, const attempt&>;
+  using value = typename without_outcome<std::remove_cvref_t<returned>>::type;
+  auto run = [handler = std::move(handler)](std::string_view bytes, const attempt& a) mutable {
+    return encode_result_of(
+        [&] { return handler(decode_or_fail<Request>("the effect", bytes), a); });
+  };
+  return {.name = std::string(Request::troupe_name()),
+          .result = &type_of<value>,
+          .run = std::move(run)};
+}
 }  // namespace troupe::durable
 
 namespace troupe::testing {
@@ -46,6 +60,7 @@ struct simulation_options {
                                                 std::function<void(const durable::commit_summary&)>,
                                                 std::uint32_t index)>
       make_shard{};
+  durable::simulation_hooks* hooks = nullptr;  ///< internal: for the explorer
 };
 
 /// An effect that was attempted at least once.
@@ -92,15 +107,7 @@ class simulation final : public test_cluster {
   /// stub; one with a result needs a stub. `handler` is like that of app::effect().
   template <class Request, class Handler>
   void stub(Handler handler) {
-    using returned = std::invoke_result_t<Handler&, Request, const attempt&>;
-    using value = typename durable::without_outcome<std::remove_cvref_t<returned>>::type;
-    auto run = [handler = std::move(handler)](std::string_view bytes, const attempt& a) mutable {
-      return durable::encode_result_of(
-          [&] { return handler(durable::decode_or_fail<Request>("the effect", bytes), a); });
-    };
-    add_stub({.name = std::string(Request::troupe_name()),
-              .result = &durable::type_of<value>,
-              .run = std::move(run)});
+    add_stub(durable::define_stub<Request>(std::move(handler)));
   }
 
   /// Restarts one node with another version of the app, which must support the active version. The
@@ -126,9 +133,10 @@ class simulation final : public test_cluster {
   /// Internal.
   [[nodiscard]] std::shared_ptr<durable::app_client> app_client() override;
   [[nodiscard]] troupe::group shard_group(int shard) override;
+  [[nodiscard]] int current_leader(int shard) override;
+  [[nodiscard]] durable::simulated_cluster& cluster() const { return *cluster_; }
 
  private:
-  [[nodiscard]] int current_leader(int shard) override;
   [[nodiscard]] bool is_running(int node) override;
   void start_node(int node) override;
   void kill_node(int node) override;

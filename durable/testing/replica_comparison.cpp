@@ -15,11 +15,13 @@ std::size_t combined(std::size_t first, std::size_t second) {
 
 void recording_batch::put(std::string_view key, std::string_view value) {
   value_hashes_[std::string(key)] = text_hash(value);
+  if (copies_ != nullptr) (*copies_)[std::string(key)] = std::string(value);
   target_.put(key, value);
 }
 
 void recording_batch::erase(std::string_view key) {
   value_hashes_[std::string(key)] = 0;
+  if (copies_ != nullptr) (*copies_)[std::string(key)] = std::nullopt;
   target_.erase(key);
 }
 

@@ -14,10 +14,14 @@
 
 namespace troupe::durable {
 
+/// The last write to each key; nullopt for an erased key.
+using written_rows = std::map<std::string, std::optional<std::string>>;
+
 /// Passes everything on to another batch, and remembers the last write to each key.
 class recording_batch final : public state_batch {
  public:
-  explicit recording_batch(state_batch& target) : target_(target) {}
+  /// `copies`, unless it is null, receives the written rows.
+  recording_batch(state_batch& target, written_rows* copies) : target_(target), copies_(copies) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
     return target_.get(key);
@@ -25,6 +29,10 @@ class recording_batch final : public state_batch {
   void scan(std::string_view prefix, std::string_view from,
             const persistence::key_visitor& visit) const override {
     target_.scan(prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const persistence::key_visitor& visit) const override {
+    target_.scan_reverse(prefix, before, visit);
   }
   void put(std::string_view key, std::string_view value) override;
   void erase(std::string_view key) override;
@@ -34,6 +42,7 @@ class recording_batch final : public state_batch {
 
  private:
   state_batch& target_;
+  written_rows* copies_;
   std::map<std::string, std::size_t> value_hashes_;  ///< 0 for an erased key
 };
 
@@ -42,6 +51,9 @@ class replica_comparison {
   /// Returns how this run of the entry differs from the first one, or nothing.
   [[nodiscard]] std::string compare(int node, const command& entry, const reply& replied,
                                     std::size_t writes_hash);
+  [[nodiscard]] bool has_run(raft::log_index index) const {
+    return first_runs_.contains(index.value());
+  }
 
  private:
   struct run {

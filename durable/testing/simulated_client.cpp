@@ -35,6 +35,8 @@ class client_request : public std::enable_shared_from_this<client_request> {
   }
 
  private:
+  [[nodiscard]] random_stream choices() const { return random_stream::of_link(from_, from_); }
+
   template <class Step>
   void later(std::chrono::milliseconds delay, Step step) {
     cluster_.events().after(delay, [self = shared_from_this(), step = std::move(step)] {
@@ -50,15 +52,15 @@ class client_request : public std::enable_shared_from_this<client_request> {
       if (level_ ? member.is_running() : !member.led_term().is_none()) candidates.push_back(id);
     }
     if (candidates.empty()) return retry();
-    const int id = candidates[cluster_.events().random() % candidates.size()];
+    const int id = candidates[cluster_.events().random(choices()) % candidates.size()];
     is_in_flight_ = true;
-    later(cluster_.latency(),
+    later(cluster_.latency(from_, id),
           [id](client_request& r) { r.arrive(r.cluster_.members(r.shard_).at(id)); });
   }
 
   void arrive(simulated_member& member) {
-    auto respond = [self = shared_from_this()](result r) {
-      self->later(self->cluster_.latency(),
+    auto respond = [self = shared_from_this(), id = member.id()](result r) {
+      self->later(self->cluster_.latency(id, self->from_),
                   [r = std::move(r)](client_request& same) { same.receive(r); });
     };
     if (level_) {
@@ -77,7 +79,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
   }
 
   void retry() {
-    later(cluster_.events().random_delay(200), [](client_request& r) { r.send(); });
+    later(cluster_.events().random_delay(choices(), 200), [](client_request& r) { r.send(); });
   }
 
   void time_out() {

@@ -17,7 +17,8 @@ simulated_cluster::simulated_cluster(std::string name, const simulated_program& 
     : name_(std::move(name)),
       seed_(options.seed.value),
       repeats_(options.repeats),
-      events_(std::make_shared<event_queue>(seed_)),
+      hooks_(options.hooks),
+      events_(std::make_shared<event_queue>(seed_, hooks_ != nullptr)),
       nodes_(options.nodes, simulated_node{program}),
       links_(static_cast<std::size_t>(options.nodes) * options.nodes),
       active_version_(program.app ? program.app->version : 1) {
@@ -65,7 +66,7 @@ std::vector<simulated_member*> simulated_cluster::members_on(int id) {
 
 time_point simulated_cluster::now() const {
   constexpr std::chrono::sys_days first_day = std::chrono::year{2030} / 1 / 1;
-  return first_day + events_->now();
+  return first_day + events_->elapsed();
 }
 
 void simulated_cluster::fail(const std::string& what) {
@@ -89,6 +90,15 @@ bool simulated_cluster::run_until(const std::function<bool()>& is_done, duration
     }
     is_in_event_ = false;
   }
+}
+
+void simulated_cluster::skip(duration time) {
+  events_->skip(time);
+  events_->after({}, [this] {
+    for (auto& shard : shards_) {
+      for (auto& [id, member] : shard.members) member.wake();
+    }
+  });
 }
 
 void simulated_cluster::start(int id) {
@@ -191,7 +201,8 @@ void simulated_cluster::set_link(int id, int peer, bool is_cut) {
 void simulated_cluster::reset_link(int id, int peer, std::uint32_t delay_ms_max) {
   for (const auto& ends : {std::pair(id, peer), std::pair(peer, id)}) {
     ++link_between(ends.first, ends.second).connection;
-    events_->after(events_->random_delay(delay_ms_max), [this, ends] {
+    const auto stream = random_stream::of_link(ends.first, ends.second);
+    events_->after(events_->random_delay(stream, delay_ms_max), [this, ends] {
       for (auto* member : members_on(ends.first)) {
         if (members(member->shard()).contains(ends.second)) member->link_changed(ends.second);
       }
@@ -204,8 +215,9 @@ bool simulated_cluster::is_connected(int id, int peer) {
   return !link_between(id, peer).is_cut && responds(node(id)) && responds(node(peer));
 }
 
-simulated_cluster::duration simulated_cluster::latency() {
-  return events_->random_delay(is_unreliable_ && events_->one_in(50) ? 200 : 3);
+simulated_cluster::duration simulated_cluster::latency(int from, int to) {
+  const auto stream = random_stream::of_link(from, to);
+  return events_->random_delay(stream, is_unreliable_ && events_->one_in(stream, 50) ? 200 : 3);
 }
 
 void simulated_cluster::send(std::uint32_t shard, raft::message m, const checkpoint_ptr& snapshot) {
@@ -214,7 +226,7 @@ void simulated_cluster::send(std::uint32_t shard, raft::message m, const checkpo
   const bool is_snapshot = std::holds_alternative<raft::install_snapshot>(m.body);
   if (!is_connected(from, to) && !is_snapshot) return;
   auto& used = link_between(from, to);
-  used.last_arrival = std::max(used.last_arrival, events_->now() + latency());
+  used.last_arrival = std::max(used.last_arrival, events_->now() + latency(from, to));
   auto arrive = [this, shard, from, to, connection = used.connection, m = std::move(m),
                  state = is_snapshot ? snapshot : nullptr]() mutable {
     const bool arrives = is_connected(from, to) && link_between(from, to).connection == connection;

@@ -19,6 +19,7 @@
 #include "durable/testing/replica_comparison.hpp"
 #include "durable/testing/shard_layout.hpp"
 #include "durable/testing/simulated_member.hpp"
+#include "durable/testing/simulation_hooks.hpp"
 
 namespace troupe::durable {
 
@@ -46,6 +47,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   // For the test.
 
   bool run_until(const std::function<bool()>& is_done, duration timeout);
+  /// Moves all clocks forward at once; see event_queue.
+  void skip(duration time);
   void start(int id);
   void kill(int id);
   void set_paused(int id, bool is_paused);
@@ -72,8 +75,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   [[nodiscard]] troupe::group group(std::uint32_t shard, int from = 0);
   [[nodiscard]] std::optional<std::uint32_t> find_shard(const std::string& group) const;
   [[nodiscard]] bool is_connected(int id, int peer);
-  [[nodiscard]] duration latency();
-  [[nodiscard]] bool loses_response() { return is_unreliable_ && events_->one_in(20); }
+  [[nodiscard]] duration latency(int from, int to);
+  [[nodiscard]] bool loses_response() { return is_unreliable_ && events_->one_in({}, 20); }
 
   [[nodiscard]] int size() const { return static_cast<int>(nodes_.size()); }
   [[nodiscard]] simulated_node& node(int id) { return nodes_[id - 1]; }
@@ -89,6 +92,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   [[nodiscard]] bool repeats() const { return repeats_; }
   [[nodiscard]] std::uint64_t origin() const { return origin_; }
   [[nodiscard]] std::uint32_t active_version() const { return active_version_; }
+  /// Null outside the explorer.
+  [[nodiscard]] simulation_hooks* hooks() const { return hooks_; }
   [[nodiscard]] event_queue& events() { return *events_; }
   [[nodiscard]] effect_recorder& effects() { return effects_; }
   [[nodiscard]] replica_comparison& comparison(std::uint32_t shard) {
@@ -120,6 +125,7 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   std::string name_;
   std::uint64_t seed_;
   bool repeats_;
+  simulation_hooks* hooks_;
   std::shared_ptr<event_queue> events_;
   std::vector<simulated_node> nodes_;
   std::deque<shard_group> shards_;

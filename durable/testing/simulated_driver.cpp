@@ -35,11 +35,18 @@ void simulated_driver::later(std::chrono::milliseconds delay,
 
 void simulated_driver::submit(driver_request request) {
   auto& events = cluster_.events();
-  const raft::bytes bytes(std::move(request.bytes));
+  const auto stream = random_stream::of_driver(member_.shard());
   const auto to = request.to_shard.value_or(member_.shard());
-  if (!request.is_query && cluster_.repeats() && events.one_in(16)) {
+  const bool delivers = request.to_shard || operation_of(request.bytes) == operation::deliver;
+  if (const auto* hooks = cluster_.hooks(); hooks && delivers && hooks->stall_of(to).count() > 0) {
+    return events.after_elapsed(hooks->stall_of(to), [weak = weak_from_this(), request] {
+      if (const auto self = weak.lock()) self->submit(request);
+    });
+  }
+  const raft::bytes bytes(std::move(request.bytes));
+  if (!request.is_query && cluster_.repeats() && events.one_in(stream, 16)) {
     // Like a deposed leader whose proposal is forwarded to its successor.
-    events.after(events.random_delay(3000), [&cluster = cluster_, bytes, to] {
+    events.after(events.random_delay(stream, 3000), [&cluster = cluster_, bytes, to] {
       cluster.group(to).propose(bytes, {}, [](const result&) {});
     });
   }
@@ -63,19 +70,32 @@ void simulated_driver::submit(driver_request request) {
 
 void simulated_driver::start(effect_attempt effect) {
   slots_[effect.id] = std::move(effect.slot);
-  later(cluster_.events().random_delay(20), [effect = std::move(effect)](simulated_driver& d) {
+  if (auto* const hooks = cluster_.hooks()) {
+    auto done = [weak = weak_from_this(), id = effect.id](attempt_result finished) {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->finish(id, std::move(finished));
+      self->member_.wake();
+    };
+    return hooks->attempt(cluster_, app_, std::move(effect), std::move(done));
+  }
+  later(cluster_.events().random_delay({}, 20), [effect = std::move(effect)](simulated_driver& d) {
     auto& cluster = d.cluster_;
     auto ran = cluster.effects().run(*d.app_, effect, cluster.now());
-    if (cluster.repeats() && cluster.events().one_in(8)) {
+    if (cluster.repeats() && cluster.events().one_in({}, 8)) {
       ran = cluster.effects().run(*d.app_, effect, cluster.now());
     }
     if (!ran) cluster.fail(ran.error().message);
-    d.later(cluster.events().random_delay(20),
+    d.later(cluster.events().random_delay({}, 20),
             [id = effect.id, finished = *std::move(ran)](simulated_driver& same) {
-              same.slots_.erase(id);
-              same.driver_.attempt_finished(id, finished);
+              same.finish(id, finished);
             });
   });
+}
+
+void simulated_driver::finish(std::uint64_t effect_id, attempt_result outcome) {
+  slots_.erase(effect_id);
+  driver_.attempt_finished(effect_id, std::move(outcome));
 }
 
 }  // namespace troupe::durable

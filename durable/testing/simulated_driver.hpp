@@ -20,10 +20,12 @@ class simulated_driver : public std::enable_shared_from_this<simulated_driver> {
 
   /// Returns the cluster time at which to call it again, or never_ms.
   std::uint64_t step(const shard_status& status, std::uint64_t now_ms);
+  [[nodiscard]] const effect_schedule& effects() const { return driver_.effects(); }
 
  private:
   void submit(driver_request request);
   void start(effect_attempt effect);
+  void finish(std::uint64_t effect_id, attempt_result outcome);
   /// Calls `input` after `delay` if this driver still exists, and then lets the member react.
   void later(std::chrono::milliseconds delay, std::function<void(simulated_driver&)> input);
 

@@ -45,7 +45,7 @@ void simulated_member::start() {
   options.election_timeout_ticks = 100;
   options.heartbeat_ticks = 10;
   options.quiesce_after_ticks = 50;
-  options.seed = cluster_.events().random();
+  options.seed = cluster_.events().random(random_stream::of_node(id_));
   replica_ = std::make_shared<simulated_replica>(cluster_, id_, shard_, program(),
                                                  [this] { return cluster_time_ms(); });
   replica_->load(*disk_.state());
@@ -237,9 +237,10 @@ simulated_member::duration simulated_member::step_driver() {
 std::uint64_t simulated_member::cluster_time_ms() {
   clock_read_at_ = cluster_.events().now();
   const auto& voters = cluster_.members(shard_);
-  clock_inputs inputs{.voters = voters.size(),
-                      .monotonic_ms = static_cast<std::uint64_t>(clock_read_at_.count()),
-                      .shard_ms = replica_->status().now_ms};
+  clock_inputs inputs{
+      .voters = voters.size(),
+      .monotonic_ms = static_cast<std::uint64_t>(cluster_.events().elapsed().count()),
+      .shard_ms = replica_->status().now_ms};
   for (const auto& [peer, member] : voters) {
     if (peer != id_ && !cluster_.is_connected(id_, peer)) continue;
     const auto wall = cluster_.now() + cluster_.node(peer).clock_offset;

@@ -38,6 +38,8 @@ class simulated_member {
   [[nodiscard]] bool is_ready_leader() const;
   [[nodiscard]] int id() const { return id_; }
   [[nodiscard]] std::uint32_t shard() const { return shard_; }
+  /// Null unless it is a ready leader of a shard.
+  [[nodiscard]] const simulated_driver* active_driver() const { return driver_.get(); }
   [[nodiscard]] checkpoint_ptr save() const { return replica_->save(); }
 
   // Inputs. A node that is down ignores them, or fails the request with unreachable.

@@ -67,6 +67,17 @@ checkpoint_ptr simulated_replica::save() const {
 
 std::vector<result> simulated_replica::apply(const raft::entries& committed) {
   std::vector<result> results;
+  // Hooks need a summary for each entry.
+  const auto step = cluster_.hooks() != nullptr ? 1 : committed.size();
+  for (std::size_t first = 0; first < committed.size(); first += step) {
+    apply_batch(std::span(committed).subspan(first, step), results);
+  }
+  return results;
+}
+
+void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
+                                    std::vector<result>& results) {
+  std::optional<committed_entry> observed;
   const auto write = state_->begin();
   for (const auto& e : committed) {
     if (e->type != raft::entry_type::data) {
@@ -75,7 +86,10 @@ std::vector<result> simulated_replica::apply(const raft::entries& committed) {
     }
     const auto entry = command_in(*e);
     version_ = entry.version;
-    recording_batch recorded(*write);
+    const bool is_observed =
+        cluster_.hooks() != nullptr && !cluster_.comparison(index_).has_run(e->index);
+    written_rows rows;
+    recording_batch recorded(*write, is_observed ? &rows : nullptr);
     auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch&) {
       return processor_->apply(c, recorded);
     });
@@ -88,11 +102,17 @@ std::vector<result> simulated_replica::apply(const raft::entries& committed) {
       commit(*write, *e);  // for the summary, which names the handlers
       cluster_.fail(difference + ": " + describe(entry) + " is not deterministic");
     }
+    if (is_observed && replied.success && !rows.empty()) {
+      observed = committed_entry{index_, entry.data, replied.data, {}, std::move(rows)};
+    }
     results.push_back(to_result(std::move(replied), e->index, e->term));
   }
   commit(*write, *committed.back());
+  if (observed) {
+    observed->summary = summary_;
+    cluster_.hooks()->committed(*std::move(observed));
+  }
   wake_polls();
-  return results;
 }
 
 void simulated_replica::commit(persistence::state_write& write, const raft::entry& last) {

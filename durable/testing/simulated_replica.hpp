@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +39,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   /// Replaces the state.
   void load(const checkpoint& from);
   [[nodiscard]] checkpoint_ptr save() const;
-  /// Applies the entries in one batch, and returns one result for each.
+  /// Returns one result for each entry. They form one batch, unless the cluster has hooks.
   std::vector<result> apply(const raft::entries& committed);
   [[nodiscard]] result query(std::string_view request) const;
   /// Like query(), but a poll waits for an update. `done` must not call this replica.
@@ -60,6 +61,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   };
   using polls = std::map<std::uint64_t, waiting_poll>;
 
+  void apply_batch(std::span<const raft::entry_ptr> committed, std::vector<result>& results);
   void commit(persistence::state_write& write, const raft::entry& last);
   [[nodiscard]] std::string describe(const command& entry) const;
   /// Responds unless the poll may wait longer, and returns whether it did.

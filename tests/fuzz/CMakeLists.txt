@@ -20,6 +20,7 @@ set(fuzz_target_sources
   ${root}/durable/effects/effect_report.cpp
   ${root}/durable/protocol.cpp
   ${root}/durable/shard_report.cpp
+  ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp
   ${root}/nacos/state/configuration/release_audience.cpp
