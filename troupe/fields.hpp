@@ -1,9 +1,10 @@
 // fields: TROUPE_FIELDS lists the fields of an actor or a message once, for storage, JSON and the
 // schema. Includes neither CAF, msgpack-c nor a JSON library.
 //
-// A field is a bool, an integer, a double, an enum, a std::string, raft::bytes, a duration, a
-// troupe::time_point, a struct with TROUPE_FIELDS, or a std::optional, std::vector or
-// std::map<std::string, V> of these. The struct must be default-constructible and assignable.
+// A field is a bool, an integer, a float, a double, an enum, a std::string, raft::bytes, a
+// duration, a troupe::time_point, a struct with TROUPE_FIELDS, or a std::optional, std::vector,
+// std::array, std::set, std::variant or std::map of these. A map's keys are strings, integers or
+// enums. The struct must be default-constructible and assignable.
 //
 // A field that equals its default is not stored. A default must therefore be a constant, and can
 // never change. The order of the fields does not matter.
@@ -21,6 +22,7 @@
   TROUPE_WIRE_NAME(type, #type, #__VA_ARGS__)                                 \
   auto troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
     TROUPE_CHECK_SELF(type)                                                   \
+    TROUPE_CHECK_FIELDS(1, __VA_ARGS__)                                       \
     return troupe_list.add(#__VA_ARGS__, false __VA_OPT__(, ) __VA_ARGS__);   \
   }
 
@@ -32,6 +34,7 @@
   TROUPE_WIRE_NAME(type, name, #__VA_ARGS__)                                  \
   auto troupe_fields(::troupe::durable::field_collector& troupe_list) const { \
     TROUPE_CHECK_SELF(type)                                                   \
+    TROUPE_CHECK_FIELDS(2, __VA_ARGS__)                                       \
     return troupe_list.add_named(__VA_ARGS__);                                \
   }
 
@@ -40,6 +43,7 @@
 /// is missing from JSON, and clients cannot set it.
 #define TROUPE_RETIRED_FIELDS(...)                                                    \
   auto troupe_retired_fields(::troupe::durable::field_collector& troupe_list) const { \
+    TROUPE_CHECK_FIELDS(1, __VA_ARGS__)                                               \
     return troupe_list.add(#__VA_ARGS__, true, __VA_ARGS__);                          \
   }
 
@@ -49,6 +53,23 @@
 #define TROUPE_TRANSIENT_FIELDS(...)                                                    \
   auto troupe_transient_fields(::troupe::durable::field_collector& troupe_list) const { \
     return troupe_list.add_transient(#__VA_ARGS__, __VA_ARGS__);                        \
+  }
+
+/// Gives an enum names in JSON and OpenAPI, and lets clients send only these values. It is still
+/// stored as an integer. Put it right after the enum; inside a struct, write `friend` before it.
+///
+///     enum class phase { pending, reserved };
+///     TROUPE_ENUM(phase, pending, reserved)
+#define TROUPE_ENUM(type, ...)                                                         \
+  inline __attribute__((unused)) ::troupe::durable::value_names operator->*(           \
+      type, ::troupe::durable::enum_names_tag) { /* in a struct: friend TROUPE_ENUM */ \
+    using enum type;                                                                   \
+    constexpr ::std::array troupe_values{__VA_ARGS__};                                 \
+    static_assert(::troupe::durable::are_distinct(troupe_values),                      \
+                  "troupe: list each value of " #type " only once");                   \
+    static_assert(::troupe::durable::has_enum_names<type>,                             \
+                  "troupe: move TROUPE_ENUM into the namespace of " #type);            \
+    return ::troupe::durable::name_values(#__VA_ARGS__, troupe_values);                \
   }
 
 // Internal.

@@ -12,6 +12,7 @@ import { h } from "./page.js";
 /** @typedef {Record<string, any>} Structs the document's schemas, by name */
 
 const SAMPLE_LEVELS = 3;
+const SAMPLE_ELEMENTS_MAX = 32;
 
 /**
  * @param {any} schema
@@ -24,8 +25,11 @@ const structName = (schema) => (schema.allOf?.[0] ?? schema).$ref?.split("/").po
  * @returns {string}
  */
 function typeName(schema) {
-  if (schema.type === "array") return `${typeName(schema.items)}[]`;
-  if (schema.type === "object") return `map<${typeName(schema.additionalProperties)}>`;
+  if (schema.uniqueItems) return `set<${typeName(schema.items)}>`;
+  if (schema.type === "array") return `${typeName(schema.items)}[${schema.maxItems ?? ""}]`;
+  if (schema.additionalProperties) return `map<${typeName(schema.additionalProperties)}>`;
+  if (schema.properties) return Object.keys(schema.properties).join(" | ");
+  if (schema.enum) return "enum";
   return structName(schema) ?? (schema.format === "byte" ? "Base64" : schema.type);
 }
 
@@ -39,9 +43,18 @@ function typeName(schema) {
 function sampleOf(schema, structs, levels) {
   /** @param {any} inner */
   const sample = (inner) => sampleOf(inner, structs, levels - 1);
-  if (schema.type === "array") return levels > 0 ? [sample(schema.items)] : [];
+  if (schema.type === "array") {
+    const length = levels > 0 ? Math.min(schema.minItems ?? 1, SAMPLE_ELEMENTS_MAX) : 0;
+    return Array.from({ length }, () => sample(schema.items));
+  }
   const values = schema.additionalProperties;
-  if (values) return levels > 0 ? { key: sample(values) } : {};
+  const keys = schema["x-troupe-keys"];
+  if (values) return levels > 0 ? { [keys ? (keys.enum?.[0] ?? 0) : "key"]: sample(values) } : {};
+  if (schema.properties) {
+    const [[alternative, inner]] = Object.entries(schema.properties);
+    return { [alternative]: sample(inner) };
+  }
+  if (schema.enum) return schema.default ?? schema.enum[0];
   const name = structName(schema);
   if (!name) return schema.default ?? { string: "", boolean: false }[String(schema.type)] ?? 0;
   const fields = levels > 0 ? Object.entries(structs[name].properties) : [];
@@ -57,6 +70,15 @@ function sampleOf(schema, structs, levels) {
 function valueEditor(schema, structs, path) {
   if (structName(schema)) return structEditor(schema, structs, path);
   const named = { name: path, "aria-label": path, autocomplete: "off", spellcheck: "false" };
+  if (schema.properties) return variantEditor(schema, structs, path);
+  if (schema.enum) {
+    /** @type {string[]} */
+    const names = schema.enum.filter((/** @type {unknown} */ name) => name !== null);
+    const options = names.map((name) => h("option", { value: name }, name));
+    const element = h("select", named, options);
+    element.value = schema.default ?? names[0];
+    return { element, read: () => JSON.stringify(element.value) };
+  }
   if (schema.type === "boolean") {
     const element = h("input", { ...named, type: "checkbox", checked: schema.default });
     return { element, read: () => String(element.checked) };
@@ -90,6 +112,32 @@ function valueEditor(schema, structs, path) {
     return element.value;
   };
   return { element, read };
+}
+
+/**
+ * @param {any} schema an object that has exactly one of its properties
+ * @param {Structs} structs
+ * @param {string} path
+ * @returns {Editor}
+ */
+function variantEditor(schema, structs, path) {
+  /** @type {Editor} */
+  let editor;
+  const region = h("div");
+  const choose = () => {
+    editor = valueEditor(schema.properties[choice.value], structs, `${path}.${choice.value}`);
+    region.replaceChildren(h("div", {}, editor.element));
+  };
+  const choice = h(
+    "select",
+    { name: path, "aria-label": path, onchange: choose },
+    Object.keys(schema.properties).map((name) => h("option", { value: name }, name)),
+  );
+  choose();
+  return {
+    element: [choice, region],
+    read: () => `{${JSON.stringify(choice.value)}:${editor.read()}}`,
+  };
 }
 
 /**

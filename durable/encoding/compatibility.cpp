@@ -1,7 +1,10 @@
 // Implements check_compatible() and first_difference() of schema.hpp.
+#include <algorithm>
 #include <optional>
 
 #include "durable/encoding/schema.hpp"
+#include "durable/encoding/value_codec.hpp"
+#include "durable/encoding/value_reader.hpp"
 
 namespace troupe::durable {
 
@@ -17,6 +20,7 @@ class schema_comparison {
          [&](const auto& name, const auto& a, const auto& b) { compare_actor(name, a, b); });
     each("effect ", base.effects, extended.effects,
          [&](const auto& name, const auto& a, const auto& b) {
+           compare_type("the request of effect " + name, a.request, b.request);
            compare_type("the result of effect " + name, a.result, b.result);
          });
     each("struct ", base.structs, extended.structs,
@@ -41,6 +45,11 @@ class schema_comparison {
 
   void compare_actor(const std::string& actor, const schema_actor& base,
                      const schema_actor& extended) {
+    if (base.is_workflow != extended.is_workflow) {
+      const auto role = [](const auto& a) { return a.is_workflow ? "a workflow" : "no workflow"; };
+      differs("actor type " + actor, role(base), role(extended));
+    }
+    compare_type("the state of " + actor, base.state, extended.state);
     if (base.event.kind != type_kind::nothing) {
       compare_type("the event of " + actor, base.event, extended.event);
     }
@@ -48,6 +57,7 @@ class schema_comparison {
     each(prefix, base.handlers, extended.handlers,
          [&](const auto& name, const schema_handler& a, const schema_handler& b) {
            const auto role = [](const auto& h) { return h.is_query ? "a query" : "a command"; };
+           compare_type("the message of " + prefix + name, a.message, b.message);
            compare_type("the result of " + prefix + name, a.result, b.result);
            if (a.is_query != b.is_query) differs(prefix + name, role(a), role(b));
            if (a.is_public && !b.is_public) differs(prefix + name, "public", "internal");
@@ -68,9 +78,42 @@ class schema_comparison {
   }
 
   void compare_type(const std::string& what, const schema_type& base, const schema_type& extended) {
-    if (base.kind != extended.kind || name_of(base) != name_of(extended)) {
-      differs(what, name_of(base), name_of(extended));
+    if (!compare_parts(what, base, extended)) differs(what, name_of(base), name_of(extended));
+  }
+
+  /// Reports lost names. Returns false for any other difference.
+  bool compare_parts(const std::string& what, const schema_type& base,
+                     const schema_type& extended) {
+    if (base.kind != extended.kind || base.bits != extended.bits || base.unit != extended.unit ||
+        base.name != extended.name || base.length != extended.length) {
+      return false;
     }
+    if (base.kind == type_kind::variant) return compare_alternatives(what, base, extended);
+    for (const auto& [value, name] : base.names) {
+      const auto found = extended.names.find(value);
+      const bool is_named = found != extended.names.end();
+      if (is_named && found->second == name) continue;
+      differs("value " + std::to_string(value) + " of " + what, "'" + name + "'",
+              is_named ? "'" + found->second + "'" : "without a name");
+    }
+    const auto compare = [&](const auto& a, const auto& b) { return compare_parts(what, a, b); };
+    return std::ranges::equal(base.key, extended.key, compare) &&
+           std::ranges::equal(base.element, extended.element, compare);
+  }
+
+  /// Values store the name of an alternative, so its position may change.
+  bool compare_alternatives(const std::string& what, const schema_type& base,
+                            const schema_type& extended) {
+    for (const auto& [position, name] : base.names) {
+      const auto found = std::ranges::find(extended.names, name, &value_names::value_type::second);
+      if (found == extended.names.end()) {
+        differs("alternative " + name + " of " + what, "present", "missing");
+      } else if (!compare_parts(what, base.element[static_cast<std::size_t>(position)],
+                                extended.element[static_cast<std::size_t>(found->first)])) {
+        return false;
+      }
+    }
+    return true;
   }
 
   void differs(const std::string& what, const std::string& in_base,
@@ -84,6 +127,46 @@ class schema_comparison {
   std::string extended_name_;
   std::optional<std::string> difference_;
 };
+
+/// The options that a new version may change, each with its value as text.
+by_name<std::string> versioned_options_of(const schema& described) {
+  const auto period = [](std::uint64_t ms) { return std::to_string(ms) + " ms"; };
+  by_name<std::string> options{{"idempotency_key_ttl", period(described.idempotency_key_ttl_ms)},
+                               {"workflow_retention", period(described.workflow_retention_ms)}};
+  for (const auto& [name, actor] : described.actors) {
+    options["the expiry of " + name] = actor.expiry_ms == 0 ? "unset" : period(actor.expiry_ms);
+    std::string fields;
+    for (const auto& field : actor.indexes) fields += (fields.empty() ? "" : ", ") + field;
+    options["the list of indexes of " + name] = "[" + fields + "]";
+  }
+  return options;
+}
+
+struct option_difference {
+  std::string what;
+  std::string stored;
+  std::string own;
+};
+
+std::optional<option_difference> first_option_difference(const schema& stored, const schema& own) {
+  auto own_options = versioned_options_of(own);
+  for (const auto& [name, value] : versioned_options_of(stored)) {
+    if (own_options[name] != value) return option_difference{name, value, own_options[name]};
+  }
+  const auto target_of = [](const std::vector<schema_start>& starts, std::size_t i) {
+    if (i >= starts.size()) return std::string("missing");
+    return starts[i].name + " for " + starts[i].type + "/" + printable(starts[i].key);
+  };
+  for (std::size_t i = 0; i < std::max(stored.starts.size(), own.starts.size()); ++i) {
+    const bool is_in_both = i < stored.starts.size() && i < own.starts.size();
+    if (is_in_both && encode_value(stored.starts[i]) == encode_value(own.starts[i])) continue;
+    option_difference found{"start " + std::to_string(i + 1), target_of(stored.starts, i),
+                            target_of(own.starts, i)};
+    if (found.own == found.stored) found.own = "has another message";
+    return found;
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -116,12 +199,11 @@ error check_compatible(const schema& stored, const schema& own) {
                                               std::to_string(stored.version));
     }
   }
-  if (own.version == stored.version &&
-      own.idempotency_key_ttl_ms != stored.idempotency_key_ttl_ms) {
+  if (own.version != stored.version) return {};
+  if (const auto changed = first_option_difference(stored, own)) {
     return failure(
-        "idempotency_key_ttl is " + std::to_string(stored.idempotency_key_ttl_ms) + " ms in " +
-            stored_name + " but " + std::to_string(own.idempotency_key_ttl_ms) + " ms in " +
-            own_name,
+        changed->what + " is " + changed->stored + " in " + stored_name + " but " + changed->own +
+            " in " + own_name,
         "undo this change, or give the app a version above " + std::to_string(stored.version));
   }
   return {};

@@ -1,5 +1,8 @@
 #include "durable/encoding/json.hpp"
 
+#include <array>
+#include <charconv>
+#include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "codec/base64.hpp"
@@ -30,6 +33,27 @@ nlohmann::json parse_json_text(std::string_view text) {
   }
 }
 
+/// Accepts only the form that wide_integer::text() writes, so that each number has one text.
+std::optional<wide_integer> parse_decimal(std::string_view text) {
+  wide_integer number{0, text.starts_with('-')};
+  const auto digits = text.substr(number.is_negative ? 1 : 0);
+  std::from_chars(digits.data(), digits.data() + digits.size(), number.bits);
+  if (number.is_negative) number.bits = 0 - number.bits;
+  if (number.text() != text) return std::nullopt;
+  return number;
+}
+
+/// The double with the fewest digits that rounds to `value`: 0.1 instead of 0.10000000149011612.
+double shortest_double(float value) {
+  if (!std::isfinite(value)) return value;
+  std::array<char, 32> text{};
+  const auto* end = std::to_chars(text.data(), text.data() + text.size(), value).ptr;
+  double shortest = 0;
+  std::from_chars(text.data(), end, shortest);
+  // Rounding twice can give the neighbouring float.
+  return value_path().to_float(shortest) == value ? shortest : value;
+}
+
 class json_importer {
  public:
   json_importer(const schema& active, value_writer& out) : active_(active), out_(out) {}
@@ -47,6 +71,7 @@ class json_importer {
         return write_integer(type, value, at);
       case type_kind::real:
         if (!value.is_number()) at.fail("must be a number");
+        if (type.bits != 0) return out_.single(at.to_float(value.get<double>()));
         return out_.real(value.get<double>());
       case type_kind::text:
         if (!value.is_string()) at.fail("must be a string");
@@ -68,6 +93,7 @@ class json_importer {
         }
         return;
       case type_kind::map:
+        if (!type.key.empty()) return write_integer_map(type, value, at);
         out_.map(members_of(value, at).size());
         for (const auto& [key, element] : members_of(value, at)) {
           out_.text(key);
@@ -76,6 +102,10 @@ class json_importer {
         return;
       case type_kind::structure:
         return write_fields(type, value, at);
+      case type_kind::set:
+        return write_set(type.element.front(), value, at);
+      case type_kind::variant:
+        return write_alternative(type, value, at);
     }
   }
 
@@ -87,14 +117,74 @@ class json_importer {
     return value.get_ref<const nlohmann::json::object_t&>();
   }
 
-  void write_integer(const schema_type& type, const nlohmann::json& value, const value_path& at) {
+  /// A name of the enum, or else decimal digits if they are allowed.
+  static std::optional<wide_integer> integer_in(const schema_type& type, std::string_view text,
+                                                bool allows_digits) {
+    for (const auto& [value, name] : type.names) {
+      if (name != text) continue;
+      return wide_integer{static_cast<std::uint64_t>(value),
+                          type.kind == type_kind::signed_integer && value < 0};
+    }
+    return allows_digits ? parse_decimal(text) : std::nullopt;
+  }
+
+  /// check_value() rejects a number that the enum does not name.
+  void write_checked(const schema_type& type, const std::optional<wide_integer>& given,
+                     const value_path& at) {
     const bool is_signed = type.kind == type_kind::signed_integer;
-    if (!value.is_number_integer()) at.fail_range(is_signed, type.bits);
-    const wide_integer given{value.get<std::uint64_t>(),
-                             !value.is_number_unsigned() && value.get<std::int64_t>() < 0};
-    if (!given.fits(is_signed, type.bits)) at.fail_range(is_signed, type.bits);
-    if (given.is_negative) return out_.signed_integer(value.get<std::int64_t>());
-    out_.unsigned_integer(given.bits);
+    if (!given || !given->fits(is_signed, type.bits)) {
+      if (!type.names.empty()) at.fail_name(type.names);
+      at.fail_range(is_signed, type.bits);
+    }
+    if (given->is_negative) return out_.signed_integer(static_cast<std::int64_t>(given->bits));
+    out_.unsigned_integer(given->bits);
+  }
+
+  void write_integer(const schema_type& type, const nlohmann::json& value, const value_path& at) {
+    std::optional<wide_integer> given;
+    if (value.is_number_integer()) {
+      given = wide_integer{value.get<std::uint64_t>(),
+                           !value.is_number_unsigned() && value.get<std::int64_t>() < 0};
+    } else if (value.is_string()) {
+      given = integer_in(type, value.get_ref<const std::string&>(), type.bits == 64);
+    }
+    write_checked(type, given, at);
+  }
+
+  void write_integer_map(const schema_type& type, const nlohmann::json& value,
+                         const value_path& at) {
+    const auto& key_type = type.key.front();
+    std::vector<std::string> entries;
+    for (const auto& [key, element] : members_of(value, at)) {
+      value_writer entry;
+      json_importer inner(active_, entry);
+      const auto member = at.field(key);
+      inner.write_checked(key_type, integer_in(key_type, key, true), member.field("(key)"));
+      inner.write(type.element.front(), element, member);
+      entries.push_back(std::move(entry).take());
+    }
+    if (!out_.sorted(type_kind::map, key_type.kind, entries)) at.fail("has a key twice");
+  }
+
+  void write_set(const schema_type& element, const nlohmann::json& value, const value_path& at) {
+    if (!value.is_array()) at.fail("must be an array");
+    std::vector<std::string> entries;
+    for (std::size_t i = 0; i < value.size(); ++i) {
+      value_writer entry;
+      json_importer(active_, entry).write(element, value[i], at.element(i));
+      entries.push_back(std::move(entry).take());
+    }
+    if (!out_.sorted(type_kind::set, element.kind, entries)) at.fail("has an element twice");
+  }
+
+  void write_alternative(const schema_type& type, const nlohmann::json& value,
+                         const value_path& at) {
+    const auto& members = members_of(value, at);
+    const auto name = members.empty() ? std::string_view() : members.begin()->first;
+    const auto position = at.find_alternative(type.names, members.size(), name);
+    out_.map(1);
+    out_.text(name);
+    write(type.element[position], members.begin()->second, at.field(name));
   }
 
   void write_fields(const schema_type& type, const nlohmann::json& value, const value_path& at) {
@@ -116,8 +206,8 @@ struct json_too_large {};
 /// Builds text instead of a tree, and counts each byte when it is first written.
 class json_exporter {
  public:
-  json_exporter(const schema& active, std::size_t bytes_max)
-      : active_(active), bytes_left_(bytes_max) {}
+  json_exporter(const schema& active, std::size_t bytes_max, int64_form wide)
+      : active_(active), bytes_left_(bytes_max), wide_(wide) {}
 
   std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
     // Defaults add levels below the stored ones.
@@ -129,18 +219,18 @@ class json_exporter {
       case type_kind::boolean:
         return scalar(in.boolean(at));
       case type_kind::signed_integer:
-        return scalar(static_cast<std::int64_t>(in.integer(at, true, type.bits).bits));
       case type_kind::unsigned_integer:
-        return scalar(in.integer(at, false, type.bits).bits);
+        return scalar(integer_of(type, in, at, type.bits == 64 && wide_ == int64_form::string));
       case type_kind::real:
-        return scalar(in.real(at));
+        return scalar(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
       case type_kind::text:
         return scalar(in.text(at));
       case type_kind::bytes:
         return scalar(codec::to_base64(in.binary(at)));
       case type_kind::optional:
         return in.take_nil() ? scalar(nullptr) : text_of(type.element.front(), in, at);
-      case type_kind::list: {
+      case type_kind::list:
+      case type_kind::set: {
         spend(2);
         std::string text = "[";
         for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
@@ -150,7 +240,15 @@ class json_exporter {
         text += ']';
         return text;
       }
+      case type_kind::variant: {
+        const auto position = in.alternative(at, type.names);
+        const auto& name = type.names.at(static_cast<std::int64_t>(position));
+        member_texts members;
+        members[name] = text_of(type.element[position], in, at.field(name));
+        return object_of(members);
+      }
       case type_kind::map: {
+        if (!type.key.empty()) return integer_map_of(type, in, at);
         member_texts members;
         for (auto left = in.map(at); left > 0; --left) {
           const auto key = in.text(at.field("(key)"));
@@ -166,6 +264,31 @@ class json_exporter {
 
  private:
   using member_texts = std::map<std::string_view, std::string>;
+
+  static nlohmann::json integer_of(const schema_type& type, value_reader& in, const value_path& at,
+                                   bool is_string) {
+    const auto number = in.integer(at, type.kind == type_kind::signed_integer, type.bits);
+    const auto named = type.names.find(static_cast<std::int64_t>(number.bits));
+    if (named != type.names.end()) return named->second;
+    if (is_string) return number.text();
+    if (number.is_negative) return static_cast<std::int64_t>(number.bits);
+    return number.bits;
+  }
+
+  /// Keeps the numeric order of the keys.
+  std::string integer_map_of(const schema_type& type, value_reader& in, const value_path& at) {
+    const auto count = in.map(at);
+    spend(2 + count);
+    std::string text = "{";
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto key = integer_of(type.key.front(), in, at.field("(key)"), true);
+      separate(text);
+      text.append(scalar(key)).append(":");
+      text += text_of(type.element.front(), in, at.field(key.get_ref<const std::string&>()));
+    }
+    text += '}';
+    return text;
+  }
 
   member_texts fields_of(const schema_type& type, value_reader& in, const value_path& at) {
     const auto& fields = active_.structs.at(type.name);
@@ -218,6 +341,7 @@ class json_exporter {
 
   const schema& active_;
   std::size_t bytes_left_;
+  int64_form wide_;
 };
 
 }  // namespace
@@ -243,10 +367,11 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
-                                                 std::string_view bytes, std::size_t bytes_max) {
+                                                 std::string_view bytes, std::size_t bytes_max,
+                                                 int64_form wide) {
   try {
     value_reader in(bytes);
-    auto text = json_exporter(active, bytes_max).text_of(type, in, {});
+    auto text = json_exporter(active, bytes_max, wide).text_of(type, in, {});
     in.finish();
     return text;
   } catch (const json_too_large&) {

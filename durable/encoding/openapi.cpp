@@ -1,8 +1,11 @@
 #include "durable/encoding/openapi.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/schema_lookup.hpp"
 
 namespace troupe::durable {
 
@@ -10,71 +13,207 @@ namespace {
 
 using document = nlohmann::json;
 
-/// Wire names have no '.', so this cannot collide with a struct.
-constexpr const char* error_component = "troupe.Error";
+/// A response has null for NaN and infinity, which a request cannot have.
+enum class json_direction : std::uint8_t { request, response };
 
 document component_reference(const std::string& name) {
   return {{"$ref", "#/components/schemas/" + name}};
 }
 
-document integer_schema(const schema_type& type) {
+document number_schema(const schema_type& type) {
   const bool is_signed = type.kind == type_kind::signed_integer;
   const auto value_bits = type.bits - (is_signed ? 1 : 0);
-  document described = {{"type", "integer"}};
-  if (value_bits < 64) described["format"] = value_bits < 32 ? "int32" : "int64";
+  // Generators know no wider format, and take an integer without one for 32 bits.
+  document described = {{"type", "integer"}, {"format", value_bits < 32 ? "int32" : "int64"}};
   if (!is_signed) described["minimum"] = 0;
   // Tools read numbers as doubles, which cannot hold the 64-bit limits.
   if (type.bits < 64) {
     described["maximum"] = (std::int64_t{1} << value_bits) - 1;
     if (is_signed) described["minimum"] = -(std::int64_t{1} << value_bits);
   }
+  return described;
+}
+
+document integer_schema(const schema_type& type, bool is_string) {
+  document described = {{"type", "string"}};
+  if (!type.names.empty()) {
+    for (const auto& entry : type.names) described["enum"].push_back(entry.second);
+  } else if (is_string) {
+    const bool is_signed = type.kind == type_kind::signed_integer;
+    described["format"] = (is_signed ? "int" : "uint") + std::to_string(type.bits);
+    described["pattern"] = is_signed ? "^(0|-?[1-9][0-9]{0,18})$" : "^(0|[1-9][0-9]{0,19})$";
+  } else {
+    described = number_schema(type);
+  }
   if (!type.unit.empty()) described["description"] = "In " + type.unit + ".";
   return described;
 }
 
-document type_schema(const schema_type& type) {
-  switch (type.kind) {
-    case type_kind::nothing:
-      return {{"nullable", true}, {"description", "Always null."}};
-    case type_kind::boolean:
-      return {{"type", "boolean"}};
-    case type_kind::signed_integer:
-    case type_kind::unsigned_integer:
-      return integer_schema(type);
-    case type_kind::real:
-      return {{"type", "number"}, {"format", "double"}};
-    case type_kind::text:
-      return {{"type", "string"}};
-    case type_kind::bytes:
-      return {{"type", "string"}, {"format", "byte"}};
-    case type_kind::optional: {
-      auto inner = type_schema(type.element.front());
-      // OpenAPI 3.0 ignores the siblings of a reference.
-      if (inner.contains("$ref")) inner = {{"allOf", document::array({inner})}};
-      inner["nullable"] = true;
-      return inner;
-    }
-    case type_kind::list:
-      return {{"type", "array"}, {"items", type_schema(type.element.front())}};
-    case type_kind::map:
-      return {{"type", "object"}, {"additionalProperties", type_schema(type.element.front())}};
-    case type_kind::structure:
-      break;
+document real_schema(const schema_type& type, json_direction direction) {
+  document described = {{"type", "number"}, {"format", type.bits == 0 ? "double" : "float"}};
+  if (direction == json_direction::response) {
+    described["nullable"] = true;
+  } else if (type.bits != 0) {
+    described["minimum"] = -3.4028235e38;
+    described["maximum"] = 3.4028235e38;
   }
-  return component_reference(type.name);
+  return described;
 }
 
-document struct_schema(const schema& active, const by_name<schema_field>& fields) {
-  auto properties = document::object();
-  for (const auto& [name, field] : fields) {
-    if (field.is_retired) continue;
-    auto& property = properties[name] = type_schema(field.type);
-    if (field.type.kind > type_kind::text) continue;  // generators differ on other defaults
-    const auto text = value_to_json(active, field.type, field.default_value.view());
-    if (text && *text != "null") property["default"] = document::parse(*text);
+/// Describes types, and the structs that clients can see in them.
+class openapi_types {
+ public:
+  openapi_types(const schema& active, int64_form wide) : active_(active), wide_(wide) {
+    std::vector<std::string> in_responses;
+    for (const auto& entry : active.actors) {
+      add_struct_names(entry.second.event, in_responses);
+      for (const auto& handler : entry.second.handlers) {
+        if (handler.second.is_public) add_struct_names(handler.second.result, in_responses);
+      }
+    }
+    by_name<std::vector<std::string>> inner;
+    by_name<std::vector<std::string>> outer;
+    std::vector<std::string> with_reals;
+    for (const auto& [name, fields] : active.structs) {
+      for (const auto& field : fields) {
+        if (field.second.is_retired) continue;
+        add_struct_names(field.second.type, inner[name]);
+        if (has_real(field.second.type)) with_reals.push_back(name);
+      }
+      for (const auto& one : inner[name]) outer[one].push_back(name);
+    }
+    const auto differing = reachable(std::move(with_reals), outer);
+    for (const auto& name : reachable(std::move(in_responses), inner)) {
+      if (differing.contains(name)) with_two_forms_.insert(name);
+    }
   }
-  return {{"type", "object"}, {"additionalProperties", false}, {"properties", properties}};
-}
+
+  document describe(const schema_type& type, json_direction direction) {
+    const auto element = [&] { return describe(type.element.front(), direction); };
+    switch (type.kind) {
+      case type_kind::nothing:
+        return {{"type", "object"}, {"nullable", true}, {"description", "Always null."}};
+      case type_kind::boolean:
+        return {{"type", "boolean"}};
+      case type_kind::signed_integer:
+      case type_kind::unsigned_integer:
+        return integer_schema(type, type.bits == 64 && wide_ == int64_form::string);
+      case type_kind::real:
+        return real_schema(type, direction);
+      case type_kind::text:
+        return {{"type", "string"}};
+      case type_kind::bytes:
+        return {{"type", "string"}, {"format", "byte"}};
+      case type_kind::optional:
+        return nullable(element());
+      case type_kind::list: {
+        document described = {{"type", "array"}, {"items", element()}};
+        if (type.length != 0) described["minItems"] = described["maxItems"] = type.length;
+        return described;
+      }
+      case type_kind::set:
+        return {{"type", "array"}, {"items", element()}, {"uniqueItems", true}};
+      case type_kind::map: {
+        document described = {{"type", "object"}, {"additionalProperties", element()}};
+        // OpenAPI 3.0 cannot describe keys.
+        for (const auto& key : type.key) described["x-troupe-keys"] = integer_schema(key, true);
+        return described;
+      }
+      case type_kind::variant:
+        return variant_schema(type, direction);
+      case type_kind::structure:
+        break;
+    }
+    const bool is_second_form =
+        direction == json_direction::request && with_two_forms_.contains(type.name);
+    const auto component = type.name + (is_second_form ? "-input" : "");
+    if (referenced_.insert(component).second) pending_.push_back({component, type.name, direction});
+    return component_reference(component);
+  }
+
+  /// The structs that describe() has referred to, and those inside them.
+  document take_components() {
+    auto components = document::object();
+    while (!pending_.empty()) {
+      const auto next = std::move(pending_.back());
+      pending_.pop_back();
+      components[next.component] = struct_schema(active_.structs.at(next.name), next.direction);
+    }
+    return components;
+  }
+
+ private:
+  struct pending_struct {
+    std::string component;
+    std::string name;
+    json_direction direction;
+  };
+
+  static void add_struct_names(const schema_type& type, std::vector<std::string>& names) {
+    if (type.kind == type_kind::structure) names.push_back(type.name);
+    for (const auto& element : type.element) add_struct_names(element, names);
+  }
+
+  static bool has_real(const schema_type& type) {
+    return type.kind == type_kind::real || std::ranges::any_of(type.element, has_real);
+  }
+
+  static std::set<std::string> reachable(std::vector<std::string> from,
+                                         by_name<std::vector<std::string>>& edges) {
+    std::set<std::string> found;
+    while (!from.empty()) {
+      const auto [name, is_new] = found.insert(std::move(from.back()));
+      from.pop_back();
+      if (is_new) from.insert(from.end(), edges[*name].begin(), edges[*name].end());
+    }
+    return found;
+  }
+
+  static document nullable(document inner) {
+    // OpenAPI 3.0 ignores the siblings of a reference, and `nullable` without a type.
+    if (inner.contains("$ref")) inner = {{"type", "object"}, {"allOf", document::array({inner})}};
+    if (inner.contains("enum")) inner["enum"].push_back(nullptr);
+    inner["nullable"] = true;
+    return inner;
+  }
+
+  /// Generators handle this better than `oneOf`.
+  document variant_schema(const schema_type& type, json_direction direction) {
+    document described = {{"type", "object"},
+                          {"additionalProperties", false},
+                          {"minProperties", 1},
+                          {"maxProperties", 1}};
+    for (const auto& [position, name] : type.names) {
+      described["properties"][name] =
+          describe(type.element[static_cast<std::size_t>(position)], direction);
+    }
+    return described;
+  }
+
+  document struct_schema(const by_name<schema_field>& fields, json_direction direction) {
+    auto properties = document::object();
+    for (const auto& [name, field] : fields) {
+      if (field.is_retired) continue;
+      auto& property = properties[name] = describe(field.type, direction);
+      if (field.type.kind > type_kind::text) continue;  // generators differ on other defaults
+      const auto text = value_to_json(active_, field.type, field.default_value.view(),
+                                      json_output_bytes_max, wide_);
+      if (!text || *text == "null") continue;
+      auto value = document::parse(*text);
+      if (!property.contains("enum") ||
+          std::count(property["enum"].begin(), property["enum"].end(), value) != 0) {
+        property["default"] = std::move(value);
+      }
+    }
+    return {{"type", "object"}, {"additionalProperties", false}, {"properties", properties}};
+  }
+
+  const schema& active_;
+  int64_form wide_;
+  std::set<std::string> with_two_forms_;  ///< structs whose request and response differ
+  std::set<std::string> referenced_;
+  std::vector<pending_struct> pending_;
+};
 
 document object_with(const document& properties) {
   auto required = document::array();
@@ -90,7 +229,7 @@ document responses_with(const std::string& description, const document& body) {
   return {{"200", {{"description", description}, {"content", json_content(body)}}},
           {"default",
            {{"description", "An error. A rejection by the handler has status 422."},
-            {"content", json_content(component_reference(error_component))}}}};
+            {"content", json_content(component_reference(error_struct_name))}}}};
 }
 
 document parameter(const std::string& name, const std::string& in, const std::string& description,
@@ -102,20 +241,42 @@ document parameter(const std::string& name, const std::string& in, const std::st
           {"schema", type}};
 }
 
-document key_parameter() {
-  return parameter("key", "path", "The actor's key: 1 to 256 bytes of UTF-8.",
-                   {{"type", "string"}});
+document key_schema() {
+  return {{"type", "string"}, {"minLength", 1}, {"maxLength", 256}};
+}
+
+document range_schema(int minimum, int maximum) {
+  return {{"type", "integer"}, {"format", "int32"}, {"minimum", minimum}, {"maximum", maximum}};
+}
+
+document key_parameters() {
+  return document::array(
+      {parameter("key", "path", "The actor's key: 1 to 256 bytes of UTF-8.", key_schema()),
+       parameter("key", "query",
+                 "The key, if the path has '-' instead. URL parsers remove the keys '.' and '..'.",
+                 key_schema())});
+}
+
+document timeout_parameter() {
+  return parameter("timeout_ms", "query", "How long to try.", range_schema(1, 60'000));
+}
+
+document consistency_parameter() {
+  return parameter("consistency", "query", "A local read needs no leader, and may be stale.",
+                   {{"type", "string"}, {"enum", document::array({"linearizable", "local"})}});
 }
 
 document call_operation(const std::string& actor, const std::string& name,
-                        const schema_handler& handler) {
-  auto parameters = document::array({key_parameter()});
-  if (!handler.is_query) {
-    parameters.push_back(parameter("Idempotency-Key", "header",
-                                   "A repeat with the same key returns the first response.",
-                                   {{"type", "string"}}));
-  }
-  auto responses = responses_with("The handler's result.", type_schema(handler.result));
+                        const schema_handler& handler, openapi_types& types) {
+  auto parameters = key_parameters();
+  parameters.push_back(timeout_parameter());
+  parameters.push_back(handler.is_query
+                           ? consistency_parameter()
+                           : parameter("Idempotency-Key", "header",
+                                       "A repeat with the same key returns the first response.",
+                                       key_schema()));
+  auto responses = responses_with("The handler's result.",
+                                  types.describe(handler.result, json_direction::response));
   responses["200"]["headers"]["Troupe-Cursor"] = {
       {"description", "The position from which to watch for later events."},
       {"schema", {{"type", "string"}}}};
@@ -123,39 +284,36 @@ document call_operation(const std::string& actor, const std::string& name,
           {"tags", document::array({actor})},
           {"summary", (handler.is_query ? "Query " : "Command ") + name},
           {"parameters", parameters},
-          {"requestBody", {{"content", json_content(type_schema(handler.message))}}},
+          {"requestBody",
+           {{"content", json_content(types.describe(handler.message, json_direction::request))}}},
           {"responses", responses}};
 }
 
-document events_operation(const std::string& actor, const schema_type& event) {
+document events_operation(const std::string& actor, const document& event) {
   const document text = {{"type", "string"}};
-  const auto range = [](int minimum, int maximum) {
-    return document{{"type", "integer"}, {"minimum", minimum}, {"maximum", maximum}};
-  };
-  const auto entry = object_with({{"value", type_schema(event)}, {"cursor", text}});
+  const auto entry = object_with({{"value", event}, {"cursor", text}});
   const auto page =
       object_with({{"events", {{"type", "array"}, {"items", entry}}}, {"cursor", text}});
+  auto parameters = key_parameters();
+  parameters.push_back(
+      parameter("cursor", "query", "Without it, the current cursor is returned at once.", text));
+  parameters.push_back(
+      parameter("wait_ms", "query", "How long to wait for an event.", range_schema(0, 60'000)));
+  parameters.push_back(
+      parameter("limit", "query", "The most events to return.", range_schema(1, 1000)));
   return {{"operationId", actor + "_poll_events"},
           {"tags", document::array({actor})},
           {"summary", "Wait for the events after a cursor"},
-          {"parameters",
-           document::array(
-               {key_parameter(),
-                parameter("cursor", "query", "Without it, the current cursor is returned at once.",
-                          text),
-                parameter("wait_ms", "query", "How long to wait for an event.", range(0, 60'000)),
-                parameter("limit", "query", "The most events to return.", range(1, 1000))})},
+          {"parameters", parameters},
           {"responses", responses_with("The events, and the cursor for the next poll.", page)}};
 }
 
-/// Adds the structs that clients can see in this type.
-void add_components(const schema& active, const schema_type& type, document& components) {
-  for (const auto& element : type.element) add_components(active, element, components);
-  if (type.kind != type_kind::structure || components.contains(type.name)) return;
-  const auto& fields = active.structs.at(type.name);
-  components[type.name] = struct_schema(active, fields);
-  for (const auto& [name, field] : fields) {
-    if (!field.is_retired) add_components(active, field.type, components);
+void require_int64_strings(document& paths) {
+  auto form = parameter("int64", "query", "Makes the response's 64-bit integers strings.",
+                        {{"type", "string"}, {"enum", document::array({"string"})}});
+  form["required"] = true;
+  for (auto& path : paths) {
+    for (auto& operation : path) operation["parameters"].push_back(form);
   }
 }
 
@@ -174,29 +332,36 @@ void make_operation_ids_unique(document& paths) {
 
 }  // namespace
 
-std::string openapi_document(const schema& active) {
+std::string openapi_document(const schema& active, const openapi_options& options) {
   auto paths = document::object();
-  auto components = document::object();
-  components[error_component] = object_with({{"code", {{"type", "string"}}},
-                                             {"message", {{"type", "string"}}},
-                                             {"retriable", {{"type", "boolean"}}}});
+  openapi_types types(active, options.wide);
   for (const auto& [type, actor] : active.actors) {
     const auto prefix = "/actors/v1/" + active.app + "/" + type + "/{key}/";
+    const auto add = [&, is_workflow = actor.is_workflow](const std::string& name,
+                                                          const char* method, document operation) {
+      if (is_workflow) operation["x-troupe-workflow"] = true;
+      paths[prefix + name][method] = std::move(operation);
+    };
     for (const auto& [name, handler] : actor.handlers) {
-      if (!handler.is_public) continue;
-      paths[prefix + name]["post"] = call_operation(type, name, handler);
-      add_components(active, handler.message, components);
-      add_components(active, handler.result, components);
+      if (handler.is_public) add(name, "post", call_operation(type, name, handler, types));
     }
     if (actor.event.kind == type_kind::nothing) continue;
-    paths[prefix + "events"]["get"] = events_operation(type, actor.event);
-    add_components(active, actor.event, components);
+    add("events", "get",
+        events_operation(type, types.describe(actor.event, json_direction::response)));
   }
   make_operation_ids_unique(paths);
+  if (options.wide == int64_form::string) require_int64_strings(paths);
+
+  auto components = types.take_components();
+  components[error_struct_name] = object_with({{"code", {{"type", "string"}}},
+                                               {"message", {{"type", "string"}}},
+                                               {"retriable", {{"type", "boolean"}}}});
+  components[error_struct_name]["properties"]["leader"] = {{"type", "string"}};
 
   document all;
   all["openapi"] = "3.0.3";
   all["info"] = {{"title", active.app}, {"version", std::to_string(active.version)}};
+  if (!options.base_path.empty()) all["servers"][0]["url"] = options.base_path;
   all["paths"] = std::move(paths);
   all["components"]["schemas"] = std::move(components);
   all["components"]["securitySchemes"]["token"] = {{"type", "http"}, {"scheme", "bearer"}};

@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/encoding/value_codec.hpp"
 
 namespace troupe::durable {
 
@@ -33,6 +34,14 @@ std::string encode_structs(const type_info& type) {
   return encode_schema(described);
 }
 
+raft::expected<schema, error> decode_structs(std::string_view bytes) {
+  auto decoded = decode_value<schema>(bytes);
+  auto problem = decoded ? check_schema_types(*decoded) : decoded.error();
+  if (problem.code == error_code::ok) return decoded;
+  problem.message.insert(0, "the schema is corrupt: ");
+  return raft::unexpected(std::move(problem));
+}
+
 }  // namespace
 
 row_type::row_type(const type_info& described)
@@ -48,9 +57,9 @@ bool row_type::has_constant_defaults() const {
 std::optional<std::string> row_type_difference(std::string_view earlier, std::string earlier_name,
                                                std::string_view later, std::string later_name) {
   if (earlier == later) return std::nullopt;
-  const auto base = decode_schema(earlier);
+  const auto base = decode_structs(earlier);
   if (!base) return base.error().message;
-  const auto extended = decode_schema(later);
+  const auto extended = decode_structs(later);
   if (!extended) return extended.error().message;
   return first_difference(*base, std::move(earlier_name), *extended, std::move(later_name));
 }

@@ -18,7 +18,8 @@ struct row_type {
   [[nodiscard]] bool has_constant_defaults() const;
 
   const type_info& info;
-  /// Such as "int32" or "list<member>". No legal change of the type alters it.
+  /// Such as "int32" or "list<member>". It can never change, so a variant can gain alternatives
+  /// only as a field.
   std::string name;
   /// An encoded schema that has only the structs in this type.
   std::string structs;

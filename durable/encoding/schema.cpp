@@ -9,45 +9,10 @@ namespace troupe::durable {
 
 namespace {
 
-bool is_complete_type(const schema& in, const schema_type& type) {
-  switch (type.kind) {
-    case type_kind::nothing:
-    case type_kind::boolean:
-    case type_kind::real:
-    case type_kind::text:
-    case type_kind::bytes:
-      return true;
-    case type_kind::signed_integer:
-    case type_kind::unsigned_integer:
-      return type.bits == 8 || type.bits == 16 || type.bits == 32 || type.bits == 64;
-    case type_kind::optional:
-    case type_kind::list:
-    case type_kind::map:
-      return type.element.size() == 1 && is_complete_type(in, type.element.front());
-    case type_kind::structure:
-      return in.structs.contains(type.name);
-  }
-  return false;
-}
-
-/// The name of the first entry with an incomplete type, or null.
-const std::string* first_incomplete(const schema& in) {
-  const auto complete = [&](const auto&... types) { return (is_complete_type(in, types) && ...); };
-  for (const auto& [name, actor] : in.actors) {
-    if (!complete(actor.state, actor.event)) return &name;
-    for (const auto& [message, handler] : actor.handlers) {
-      if (!complete(handler.message, handler.result)) return &message;
-    }
-  }
-  for (const auto& [name, effect] : in.effects) {
-    if (!complete(effect.request, effect.result)) return &name;
-  }
-  for (const auto& [name, fields] : in.structs) {
-    for (const auto& field : fields) {
-      if (!complete(field.second.type)) return &name;
-    }
-  }
-  return nullptr;
+bool needs_level_3(const schema_type& type) {
+  return type.kind > type_kind::structure || (type.kind == type_kind::real && type.bits != 0) ||
+         !type.key.empty() || type.length != 0 || !type.names.empty() ||
+         std::ranges::any_of(type.element, needs_level_3);
 }
 
 raft::unexpected<error> schema_error(std::string message) {
@@ -63,10 +28,28 @@ std::string encode_schema(const schema& described) {
 raft::expected<schema, error> decode_schema(std::string_view bytes) {
   auto decoded = decode_value<schema>(bytes);
   if (!decoded) return schema_error("the schema is corrupt: " + decoded.error().message);
-  if (const auto* name = first_incomplete(*decoded)) {
-    return schema_error("the schema is corrupt: '" + printable(*name) + "' has an invalid type");
+  const auto problem = check_schema(*decoded);
+  if (problem.code != error_code::ok) {
+    return schema_error("the schema is corrupt: " + problem.message);
   }
   return decoded;
+}
+
+std::optional<std::string> level_3_feature_of(const schema& described) {
+  for (const auto& [name, actor] : described.actors) {
+    if (actor.is_workflow) return "workflow " + name;
+    if (!actor.indexes.empty()) return "an index of " + name;
+    if (actor.expiry_ms != 0) return "the expiry of " + name;
+  }
+  if (!described.starts.empty()) return "the start of " + described.starts.front().type;
+  if (described.workflow_retention_ms != schema().workflow_retention_ms) {
+    return "workflow_retention";
+  }
+  std::optional<std::string> found;
+  for_each_type(described, [&](const std::string& what, const schema_type& type) {
+    if (!found && needs_level_3(type)) found = "the type of " + what;
+  });
+  return found;
 }
 
 std::string name_of(const schema_type& type) {
@@ -81,7 +64,7 @@ std::string name_of(const schema_type& type) {
     case type_kind::unsigned_integer:
       return "uint" + std::to_string(type.bits) + unit;
     case type_kind::real:
-      return "double";
+      return type.bits == 0 ? "double" : "float";
     case type_kind::text:
       return "string";
     case type_kind::bytes:
@@ -89,9 +72,20 @@ std::string name_of(const schema_type& type) {
     case type_kind::optional:
       return "optional<" + name_of(type.element.front()) + ">";
     case type_kind::list:
+      if (type.length != 0) {
+        return "array<" + name_of(type.element.front()) + "," + std::to_string(type.length) + ">";
+      }
       return "list<" + name_of(type.element.front()) + ">";
     case type_kind::map:
-      return "map<" + name_of(type.element.front()) + ">";
+      return "map<" + (type.key.empty() ? "" : name_of(type.key.front()) + ",") +
+             name_of(type.element.front()) + ">";
+    case type_kind::set:
+      return "set<" + name_of(type.element.front()) + ">";
+    case type_kind::variant: {
+      std::string names;
+      for (const auto& one : type.element) names += (names.empty() ? "" : ",") + name_of(one);
+      return "variant<" + names + ">";
+    }
     case type_kind::structure:
       break;
   }

@@ -22,11 +22,15 @@ using by_name = std::map<std::string, T, std::less<>>;
 
 struct schema_type {
   type_kind kind = type_kind::nothing;
-  std::uint8_t bits = 0;  ///< of an integer
+  std::uint8_t bits = 0;  ///< of an integer; 32 for a float, 0 for a double
   std::string unit{};     ///< of a duration or time point, such as "ms" or "ms since 1970"
   std::string name{};     ///< of a struct: a key of schema::structs
-  std::vector<schema_type> element{};  ///< exactly one for an optional, a list or a map
-  TROUPE_FIELDS(schema_type, kind, bits, unit, name, element)
+  /// One for an optional, a list, a map or a set; a variant's alternatives.
+  std::vector<schema_type> element{};
+  std::vector<schema_type> key{};  ///< one for a map with integer keys
+  std::uint32_t length = 0;        ///< of a list with a fixed length
+  value_names names{};             ///< of an enum's values or a variant's alternatives
+  TROUPE_FIELDS(schema_type, kind, bits, unit, name, element, key, length, names)
 };
 
 struct schema_field {
@@ -85,9 +89,19 @@ struct schema {
 
 /// Equal schemas give equal bytes.
 std::string encode_schema(const schema& described);
-/// Also checks that every type is complete, which the functions that take a schema rely on.
-/// Error: invalid_argument.
+/// Includes check_schema(). Error: invalid_argument.
 raft::expected<schema, error> decode_schema(std::string_view bytes);
+
+inline constexpr std::size_t actor_indexes_max = 4;
+
+/// Checks the names, types, defaults and options of a schema from any source. The functions that
+/// take a schema rely on this. Error: invalid_argument, naming the first problem; too_large.
+[[nodiscard]] error check_schema(const schema& described);
+/// Checks only that all types are complete, which suffices for first_difference().
+[[nodiscard]] error check_schema_types(const schema& described);
+
+/// The first thing in the schema that needs feature level 3, such as "the type of field a.b".
+std::optional<std::string> level_3_feature_of(const schema& described);
 
 /// Such as "int32", "list<string>" or "place".
 std::string name_of(const schema_type& type);
@@ -101,6 +115,8 @@ raft::expected<const schema_handler*, error> find_public_handler(const schema& a
 
 /// In one value from a client. A struct takes one byte when encoded, but any size in memory.
 inline constexpr std::size_t value_structs_max = 65'536;
+/// Likewise for the elements of arrays, which take memory even if a value omits them.
+inline constexpr std::size_t value_array_elements_max = std::size_t{1} << 22U;
 
 /// Checks a value from a client: unknown or retired fields, types, ranges and limits. A value that
 /// passes can be decoded. Deterministic. Errors: invalid_argument, naming the field; too_large.
@@ -109,8 +125,8 @@ inline constexpr std::size_t value_structs_max = 65'536;
 
 /// Whether a program with the schema `own` may run on state written under `stored`. Under the same
 /// version they must be equal. Otherwise the higher version may only add to the lower one,
-/// retire fields and change idempotency_key_ttl_ms. Error: invalid_argument, naming the first
-/// difference and the fix.
+/// retire fields and change options other than is_workflow. Error: invalid_argument, naming the
+/// first difference and the fix.
 [[nodiscard]] error check_compatible(const schema& stored, const schema& own);
 /// The first thing in `base` that `extended` does not keep. The names stand for the two in it.
 std::optional<std::string> first_difference(const schema& base, std::string base_name,

@@ -1,7 +1,8 @@
 #include "durable/encoding/schema_builder.hpp"
 
-#include <algorithm>
 #include <stdexcept>
+
+#include "durable/encoding/schema_lookup.hpp"
 
 namespace troupe::durable {
 
@@ -18,26 +19,17 @@ std::string unit_of(const type_info& type) {
          (type.is_time_point ? " since 1970" : "");
 }
 
-/// Names appear in URLs, row keys and generated clients.
-void require_wire_name(const std::string& what, std::string_view name) {
-  const auto is_letter = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
-  };
-  const auto is_allowed = [&](char c) { return is_letter(c) || (c >= '0' && c <= '9'); };
-  if (name.empty() || name.size() > 64 || !is_letter(name.front()) ||
-      !std::all_of(name.begin(), name.end(), is_allowed)) {
-    throw std::invalid_argument(what + " has an invalid name; use a letter or '_', then letters, " +
-                                "digits or '_', at most 64 bytes");
-  }
-}
-
 }  // namespace
 
 schema_type schema_type_of(const type_info& type) {
   schema_type described{.kind = type.kind,
                         .bits = static_cast<std::uint8_t>(8 * type.size_bytes),
                         .unit = unit_of(type),
-                        .name = std::string(type.name)};
+                        .name = std::string(type.name),
+                        .length = static_cast<std::uint32_t>(type.length),
+                        .names = type.names};
+  if (type.key != nullptr) described.key.push_back(schema_type_of(type.key()));
+  for (const auto one : type.alternatives) described.element.push_back(schema_type_of(one()));
   if (type.element != nullptr) described.element.push_back(schema_type_of(type.element()));
   return described;
 }
@@ -46,6 +38,7 @@ schema_type schema_builder::add(const type_info& type) {
   const auto* innermost = &type;
   while (innermost->element != nullptr) innermost = &innermost->element();
   if (innermost->kind == type_kind::structure) add_struct(*innermost);
+  for (const auto alternative : innermost->alternatives) add(alternative());
   return schema_type_of(type);
 }
 

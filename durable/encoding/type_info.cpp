@@ -23,6 +23,7 @@ std::vector<const type_info*> structs_in(std::vector<const type_info*> types) {
   for (std::size_t next = 0; next < types.size(); ++next) {
     const auto* type = types[next];
     while (type->element != nullptr) type = &type->element();
+    for (const auto alternative : type->alternatives) types.push_back(&alternative());
     if (type->kind != type_kind::structure || std::ranges::count(structs, type) != 0) continue;
     structs.push_back(type);
     for (const auto& field : type->fields) types.push_back(&field.type());

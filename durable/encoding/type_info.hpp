@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,14 +22,26 @@ enum class type_kind : std::uint8_t {
   boolean = 1,
   signed_integer = 2,  ///< also enums, durations and time points
   unsigned_integer = 3,
-  real = 4,
+  real = 4,  ///< double or float
   text = 5,
   bytes = 6,
   optional = 7,
-  list = 8,
+  list = 8,  ///< also std::array
   map = 9,
   structure = 10,
+  set = 11,
+  variant = 12,
 };
+
+constexpr bool is_integer(type_kind kind) {
+  return kind == type_kind::signed_integer || kind == type_kind::unsigned_integer;
+}
+
+/// The names of an enum by value, or of a variant's alternatives by position. A uint64 above
+/// INT64_MAX is negative here.
+using value_names = std::map<std::int64_t, std::string>;
+inline constexpr std::size_t enum_names_max = 256;
+inline constexpr std::size_t alternatives_max = 64;
 
 struct type_info;
 /// Types refer to each other through functions, because a struct may contain a vector of itself.
@@ -42,28 +55,37 @@ struct field_info {
   std::string default_value{};  ///< encoded
 };
 
-/// `key` is empty except in a map.
-using element_visitor = void (*)(void* state, std::string_view key, const void* element);
+/// `key` is null except in a map.
+using element_visitor = void (*)(void* state, const void* key, const void* element);
+/// Assigns the key of a map, or the element of a set.
+using key_reader = void (*)(void* state, void* key);
 
 struct type_info {
   type_kind kind = type_kind::nothing;
 
-  // Integers.
+  // Integers and floats.
   std::uint8_t size_bytes = 0;
   /// A duration or time point counts units of `unit_num / unit_den` seconds. Otherwise 0.
   std::int64_t unit_num = 0;
   std::int64_t unit_den = 0;
   bool is_time_point = false;
+  value_names names{};
 
   /// Containers and structs: assigns a default-constructed value.
   void (*reset)(void* value) = nullptr;
 
-  // Containers: optional, list and map.
-  type_getter element = nullptr;
+  // Containers: optional, list, map, set and variant.
+  type_getter element = nullptr;            ///< null for a variant
+  type_getter key = nullptr;                ///< of a map, unless it is a string
+  std::size_t length = 0;                   ///< of a std::array
+  std::vector<type_getter> alternatives{};  ///< of a variant
+  /// For a variant, the position of its alternative.
   std::size_t (*size)(const void* container) = nullptr;
   void (*visit)(const void* container, void* state, element_visitor each) = nullptr;
-  /// Adds a default-constructed element and returns it.
-  void* (*insert)(void* container, std::string_view key) = nullptr;
+  /// Returns a default-constructed element at this position. Null for a map or a set.
+  void* (*insert)(void* container, std::size_t position) = nullptr;
+  /// Adds a key, and returns its value in a map.
+  void* (*insert_key)(void* container, void* state, key_reader read) = nullptr;
 
   // Structs.
   std::string_view name{};

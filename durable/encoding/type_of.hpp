@@ -2,49 +2,41 @@
 // Independent of actors and of any encoding library.
 #pragma once
 
-#include <chrono>
-#include <map>
+#include <array>
 #include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "durable/encoding/compile_warning.hpp"
 #include "durable/encoding/member_access.hpp"
+#include "durable/encoding/supported_types.hpp"
 #include "durable/encoding/type_info.hpp"
 #include "durable/encoding/unlisted_members.hpp"
 #include "raft/bytes.hpp"
 
 namespace troupe::durable {
 
-/// A struct with its own TROUPE_FIELDS, not one inherited from a base.
+/// TROUPE_ENUM defines `value->*enum_names_tag()`. As a member, where it would never be found, an
+/// operator with two parameters does not compile.
+struct enum_names_tag {};
 template <class T>
-concept has_fields = std::is_same_v<typename T::troupe_self, T>;
+concept has_enum_names = requires(T value) {
+  value->*enum_names_tag();
+};
 
-template <class T, template <class...> class Template>
-inline constexpr bool is_instance = false;
-template <template <class...> class Template, class... Arguments>
-inline constexpr bool is_instance<Template<Arguments...>, Template> = true;
-
-template <class T>
-inline constexpr bool never = false;
-
-/// Whether char and wchar_t are signed depends on the platform.
-template <class T>
-concept portable_integer = std::is_integral_v<T> && sizeof(T) <= 8 && !std::is_same_v<T, char> &&
-                           !std::is_same_v<T, wchar_t>;
-template <class T>
-concept integer_duration =
-    is_instance<T, std::chrono::duration> && portable_integer<typename T::rep>;
-template <class T>
-concept wall_time = integer_duration<typename T::duration> &&
-    std::is_same_v<T, std::chrono::sys_time<typename T::duration>>;
-template <class T>
-concept string_map = is_instance<T, std::map> &&
-    (std::is_same_v<typename T::key_compare, std::less<std::string>> ||
-     std::is_same_v<typename T::key_compare, std::less<>>)&&std::is_same_v<typename T::key_type,
-                                                                           std::string>;
+/// `items` is the text of the macro's arguments.
+template <class Enum, std::size_t Count>
+value_names name_values(std::string_view items, const std::array<Enum, Count>& values) {
+  static_assert(integer_key<Enum>, "troupe: give an enum with names an integer type, not bool");
+  static_assert(Count <= enum_names_max, "troupe: give an enum at most 256 names");
+  value_names names;
+  for (const auto value : values) names.emplace(static_cast<std::int64_t>(value), take_item(items));
+  return names;
+}
 
 template <class T>
 const type_info& type_of();
@@ -72,7 +64,10 @@ type_info describe_time(bool is_time_point) {
 
 template <class T, class Element, type_kind Kind>
 type_info describe_container() {
-  type_info info{.kind = Kind, .reset = &reset_value<T>, .element = &type_of<Element>};
+  type_info info{.kind = Kind,
+                 .reset = &reset_value<T>,
+                 .element = &type_of<Element>,
+                 .length = array_length<T>};
   info.size = [](const void* container) -> std::size_t {
     if constexpr (Kind == type_kind::optional) {
       return static_cast<const T*>(container)->has_value() ? 1 : 0;
@@ -83,22 +78,59 @@ type_info describe_container() {
   info.visit = [](const void* container, void* state, element_visitor each) {
     const auto& values = *static_cast<const T*>(container);
     if constexpr (Kind == type_kind::optional) {
-      if (values) each(state, {}, std::addressof(*values));
-    } else if constexpr (Kind == type_kind::list) {
-      for (const auto& value : values) each(state, {}, std::addressof(value));
+      if (values) each(state, nullptr, std::addressof(*values));
+    } else if constexpr (Kind == type_kind::map) {
+      for (const auto& [key, value] : values) {
+        each(state, std::addressof(key), std::addressof(value));
+      }
     } else {
-      for (const auto& [key, value] : values) each(state, key, std::addressof(value));
+      for (const auto& value : values) each(state, nullptr, std::addressof(value));
     }
   };
-  info.insert = [](void* container, [[maybe_unused]] std::string_view key) -> void* {
-    auto& values = *static_cast<T*>(container);
-    if constexpr (Kind == type_kind::optional) {
-      return std::addressof(*(values = Element()));
-    } else if constexpr (Kind == type_kind::list) {
-      return std::addressof(values.emplace_back());
-    } else {
-      return std::addressof(values[std::string(key)]);
-    }
+  if constexpr (integer_map<T>) info.key = &type_of<typename T::key_type>;
+  if constexpr (Kind == type_kind::map || Kind == type_kind::set) {
+    info.insert_key = [](void* container, void* state, key_reader read) -> void* {
+      auto key = typename T::key_type();
+      read(state, std::addressof(key));
+      if constexpr (Kind == type_kind::map) {
+        return std::addressof((*static_cast<T*>(container))[std::move(key)]);
+      } else {
+        static_cast<T*>(container)->insert(std::move(key));
+        return nullptr;
+      }
+    };
+  } else {
+    info.insert = [](void* container, [[maybe_unused]] std::size_t position) -> void* {
+      auto& values = *static_cast<T*>(container);
+      if constexpr (Kind == type_kind::optional) {
+        return std::addressof(*(values = Element()));
+      } else if constexpr (array_length<T> != 0) {
+        return std::addressof(values[position]);
+      } else {
+        return std::addressof(values.emplace_back());
+      }
+    };
+  }
+  return info;
+}
+
+template <class T, std::size_t... Position>
+type_info describe_variant(std::index_sequence<Position...> /*all*/) {
+  type_info info{.kind = type_kind::variant,
+                 .alternatives = {&type_of<std::variant_alternative_t<Position, T>>...}};
+  (info.names.emplace(Position, alternative_name<std::variant_alternative_t<Position, T>>()), ...);
+  info.size = [](const void* variant) { return static_cast<const T*>(variant)->index(); };
+  info.visit = [](const void* variant, void* state, element_visitor each) {
+    const auto* held = static_cast<const T*>(variant);
+    const std::array<const void*, sizeof...(Position)> values{std::get_if<Position>(held)...};
+    each(state, nullptr, values.at(held->index()));
+  };
+  info.insert = [](void* variant, std::size_t position) {
+    auto* held = static_cast<T*>(variant);
+    void* value = nullptr;
+    ((value = position == Position ? std::addressof(held->template emplace<Position>()) : value),
+     ...);
+    return value;
   };
   return info;
 }
@@ -143,16 +175,21 @@ type_info describe_struct() {
 
 template <class T>
 type_info describe() {
-  if constexpr (std::is_void_v<T>) {
+  TROUPE_REQUIRE_SUPPORTED(problem_of<T>(), "")
+  if constexpr (std::is_void_v<T> || !are_supported<T>) {
     return {};
   } else if constexpr (std::is_same_v<T, bool>) {
     return {.kind = type_kind::boolean};
   } else if constexpr (portable_integer<T>) {
     return describe_integer<T>();
   } else if constexpr (std::is_enum_v<T>) {
-    return describe<std::underlying_type_t<T>>();
+    auto info = describe<std::underlying_type_t<T>>();
+    if constexpr (has_enum_names<T>) info.names = T()->*enum_names_tag();
+    return info;
   } else if constexpr (std::is_same_v<T, double>) {
     return {.kind = type_kind::real};
+  } else if constexpr (std::is_same_v<T, float>) {
+    return {.kind = type_kind::real, .size_bytes = sizeof(float)};
   } else if constexpr (std::is_same_v<T, std::string>) {
     return {.kind = type_kind::text};
   } else if constexpr (std::is_same_v<T, raft::bytes>) {
@@ -162,27 +199,21 @@ type_info describe() {
   } else if constexpr (wall_time<T>) {
     return describe_time<typename T::duration>(true);
   } else if constexpr (is_instance<T, std::optional>) {
-    static_assert(!is_instance<typename T::value_type, std::optional>,
-                  "troupe: wrap the inner std::optional of a nested one in a struct");
     return describe_container<T, typename T::value_type, type_kind::optional>();
-  } else if constexpr (std::is_same_v<T, std::vector<bool>>) {
-    static_assert(never<T>, "troupe: replace std::vector<bool> with std::vector<std::uint8_t>");
-  } else if constexpr (is_instance<T, std::vector>) {
+  } else if constexpr (is_instance<T, std::vector> || array_length<T> != 0) {
     return describe_container<T, typename T::value_type, type_kind::list>();
-  } else if constexpr (string_map<T>) {
+  } else if constexpr (is_instance<T, std::set>) {
+    return describe_container<T, typename T::value_type, type_kind::set>();
+  } else if constexpr (is_instance<T, std::map>) {
     return describe_container<T, typename T::mapped_type, type_kind::map>();
-  } else if constexpr (has_fields<T>) {
-    return describe_struct<T>();
-  } else if constexpr (requires { typename T::hasher; }) {
-    static_assert(never<T>,
-                  "troupe: replace the unordered container with std::map<std::string, V> or "
-                  "std::vector, because its order differs between nodes");
+  } else if constexpr (is_instance<T, std::variant>) {
+    return describe_variant<T>(std::make_index_sequence<std::variant_size_v<T>>());
+  } else if constexpr (std::is_same_v<T, std::monostate>) {
+    return {.kind = type_kind::structure,
+            .name = alternative_name<T>(),
+            .has_constant_defaults = [] { return true; }};
   } else {
-    static_assert(
-        never<T>,
-        "troupe: add TROUPE_FIELDS(type, fields...) to this struct, or change the type to "
-        "bool, an integer, double, an enum, std::string, raft::bytes, a duration, "
-        "troupe::time_point, std::optional, std::vector or std::map<std::string, V>");
+    return describe_struct<T>();
   }
 }
 
@@ -196,17 +227,22 @@ const type_info& type_of() {
 template <class... Members>
 member_types<Members...> field_collector::add([[maybe_unused]] std::string_view names,
                                               [[maybe_unused]] bool is_retired,
-                                              const Members&... members) {
-  (add_one(take_item(names), &type_of<Members>, std::addressof(members), sizeof(Members),
-           is_retired),
-   ...);
+                                              [[maybe_unused]] const Members&... members) {
+  // Otherwise TROUPE_CHECK_FIELDS has reported the field.
+  if constexpr (are_supported<Members...>) {
+    (add_one(take_item(names), &type_of<Members>, std::addressof(members), sizeof(Members),
+             is_retired),
+     ...);
+  }
   return {};
 }
 
 template <class Member, class... Rest>
 auto field_collector::add_named(std::string_view name, const Member& member, const Rest&... rest) ->
     typename named_types<void, Member, Rest...>::type {
-  add_one(name, &type_of<Member>, std::addressof(member), sizeof(Member), false);
+  if constexpr (are_supported<Member>) {
+    add_one(name, &type_of<Member>, std::addressof(member), sizeof(Member), false);
+  }
   add_named(rest...);
   return {};
 }

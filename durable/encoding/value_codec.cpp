@@ -58,11 +58,39 @@ void write_elements(value_writer& out, const type_info& type, const void* contai
     const type_info& container;
     int depth;
   } to{out, type, depth};
-  type.visit(container, &to, [](void* state, std::string_view key, const void* element) {
+  type.visit(container, &to, [](void* state, const void* key, const void* element) {
     const auto& d = *static_cast<destination*>(state);
-    if (d.container.kind == type_kind::map) d.out.text(key);
+    if (key != nullptr) d.out.text(*static_cast<const std::string*>(key));
     write_typed(d.out, d.container.element(), element, d.depth);
   });
+}
+
+/// A set, or a map with integer keys.
+void write_sorted(value_writer& out, const type_info& type, const void* container, int depth) {
+  struct destination {
+    const type_info& container;
+    int depth;
+    std::vector<std::string> entries;
+  } to{type, depth, {}};
+  type.visit(container, &to, [](void* state, const void* key, const void* element) {
+    auto& d = *static_cast<destination*>(state);
+    value_writer entry;
+    if (key != nullptr) write_typed(entry, d.container.key(), key, d.depth);
+    write_typed(entry, d.container.element(), element, d.depth);
+    d.entries.push_back(std::move(entry).take());
+  });
+  out.sorted(type.kind, (type.key != nullptr ? type.key() : type.element()).kind, to.entries);
+}
+
+void write_variant(value_writer& out, const type_info& type, const void* variant, int depth) {
+  const void* held = nullptr;
+  type.visit(variant, static_cast<void*>(&held), [](void* state, const void*, const void* value) {
+    *static_cast<const void**>(state) = value;
+  });
+  const auto position = type.size(variant);
+  out.map(1);
+  out.text(type.names.at(static_cast<std::int64_t>(position)));
+  write_typed(out, type.alternatives[position](), held, depth);
 }
 
 void write_struct(value_writer& out, const type_info& type, const void* value, int depth) {
@@ -86,6 +114,7 @@ void write_typed(value_writer& out, const type_info& type, const void* value, in
     case type_kind::unsigned_integer:
       return out.unsigned_integer(load_unsigned(value, type.size_bytes));
     case type_kind::real:
+      if (type.size_bytes != 0) return out.single(*static_cast<const float*>(value));
       return out.real(*static_cast<const double*>(value));
     case type_kind::text:
       return out.text(*static_cast<const std::string*>(value));
@@ -97,14 +126,40 @@ void write_typed(value_writer& out, const type_info& type, const void* value, in
       out.array(type.size(value));
       return write_elements(out, type, value, one_level_deeper(depth));
     case type_kind::map:
+      if (type.key != nullptr) return write_sorted(out, type, value, one_level_deeper(depth));
       out.map(type.size(value));
       return write_elements(out, type, value, one_level_deeper(depth));
     case type_kind::structure:
       return write_struct(out, type, value, one_level_deeper(depth));
+    case type_kind::set:
+      return write_sorted(out, type, value, one_level_deeper(depth));
+    case type_kind::variant:
+      return write_variant(out, type, value, one_level_deeper(depth));
   }
 }
 
 void read_typed(value_reader& in, const type_info& type, void* value, const value_path& at);
+
+/// Adds the key that `read(void* key)` assigns.
+template <class Read>
+void* insert_key(const type_info& type, void* container, Read read) {
+  return type.insert_key(container, &read,
+                         [](void* state, void* key) { (*static_cast<Read*>(state))(key); });
+}
+
+void read_pair(value_reader& in, const type_info& type, void* map, const value_path& at) {
+  if (type.key == nullptr) {
+    const auto text = in.text(at.field("(key)"));
+    auto* value = insert_key(type, map, [&](void* key) { *static_cast<std::string*>(key) = text; });
+    return read_typed(in, type.element(), value, at.field(text));
+  }
+  const auto size_bytes = type.key().size_bytes;
+  const auto number =
+      in.integer(at.field("(key)"), type.key().kind == type_kind::signed_integer, 8U * size_bytes);
+  auto* value =
+      insert_key(type, map, [&](void* to) { store_integer(number.bits, size_bytes, to); });
+  read_typed(in, type.element(), value, at.field(number.text()));
+}
 
 void read_struct(value_reader& in, const type_info& type, void* value, const value_path& at) {
   for (auto left = in.map(at); left > 0; --left) {
@@ -139,7 +194,11 @@ void read_typed(value_reader& in, const type_info& type, void* value, const valu
       return store_integer(read.bits, type.size_bytes, value);
     }
     case type_kind::real:
-      *static_cast<double*>(value) = in.real(at);
+      if (type.size_bytes == 0) {
+        *static_cast<double*>(value) = in.real(at);
+      } else {
+        *static_cast<float*>(value) = at.to_float(in.real(at));
+      }
       return;
     case type_kind::text:
       *static_cast<std::string*>(value) = in.text(at);
@@ -148,19 +207,30 @@ void read_typed(value_reader& in, const type_info& type, void* value, const valu
       *static_cast<raft::bytes*>(value) = raft::bytes(std::string(in.binary(at)));
       return;
     case type_kind::optional:
-      if (!in.take_nil()) read_typed(in, type.element(), type.insert(value, {}), at);
+      if (!in.take_nil()) read_typed(in, type.element(), type.insert(value, 0), at);
       return;
-    case type_kind::list:
-      for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
-        read_typed(in, type.element(), type.insert(value, {}), at.element(i));
+    case type_kind::list: {
+      const auto count = in.array(at);
+      at.check_length(count, type.length);
+      for (std::size_t i = 0; i < count; ++i) {
+        read_typed(in, type.element(), type.insert(value, i), at.element(i));
       }
       return;
+    }
     case type_kind::map:
-      for (auto left = in.map(at); left > 0; --left) {
-        const auto key = in.text(at.field("(key)"));
-        read_typed(in, type.element(), type.insert(value, key), at.field(key));
+      for (auto left = in.map(at); left > 0; --left) read_pair(in, type, value, at);
+      return;
+    case type_kind::set:
+      for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
+        insert_key(type, value,
+                   [&](void* to) { read_typed(in, type.element(), to, at.element(i)); });
       }
       return;
+    case type_kind::variant: {
+      const auto position = in.alternative(at, type.names);
+      return read_typed(in, type.alternatives[position](), type.insert(value, position),
+                        at.field(type.names.at(static_cast<std::int64_t>(position))));
+    }
     case type_kind::structure:
       return read_struct(in, type, value, at);
   }

@@ -16,7 +16,7 @@ namespace troupe::durable {
 
 /// Of an actor's state, a table row, a message, a response or an event.
 inline constexpr std::size_t value_bytes_max = std::size_t{1} << 20U;
-/// Levels of structs, lists and maps in a value.
+/// Levels of structs and of containers other than std::optional in a value.
 inline constexpr int value_depth_max = 32;
 /// The result of a handler that returns void.
 inline constexpr std::string_view encoded_nothing = "\xc0";

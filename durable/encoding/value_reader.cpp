@@ -1,12 +1,25 @@
 #include "durable/encoding/value_reader.hpp"
 
+#include <algorithm>
 #include <bit>
+#include <cmath>
+#include <limits>
 
 #include "codec/utf8.hpp"
 
 namespace troupe::durable {
 
 using codec::head_kind;
+
+namespace {
+
+std::string joined_names(const value_names& names) {
+  std::string text;
+  for (const auto& entry : names) text += (text.empty() ? "" : ", ") + entry.second;
+  return text;
+}
+
+}  // namespace
 
 std::string printable(std::string_view name) {
   constexpr std::size_t bytes_max = 64;
@@ -42,6 +55,39 @@ void value_path::check_depth(int depth_max) const {
   if (depth_ >= depth_max) {
     fail("is nested more than " + std::to_string(depth_max) + " levels deep");
   }
+}
+
+void value_path::fail_name(const value_names& names) const {
+  fail("must be one of: " + joined_names(names));
+}
+
+void value_path::check_length(std::size_t count, std::size_t length) const {
+  if (length == 0 || count == length) return;
+  fail("must have " + std::to_string(length) + " elements, not " + std::to_string(count));
+}
+
+float value_path::to_float(double value) const {
+  if (!std::isfinite(value)) return static_cast<float>(value);
+  // The shortest text of the largest float is slightly above it.
+  constexpr double rounds_to_infinity = 0x1.ffffffp127;
+  if (std::abs(value) >= rounds_to_infinity) {
+    fail("must be a number from -3.4028235e38 to 3.4028235e38");
+  }
+  constexpr double largest = std::numeric_limits<float>::max();
+  return static_cast<float>(std::clamp(value, -largest, largest));
+}
+
+std::size_t value_path::find_alternative(const value_names& names, std::size_t members,
+                                         std::string_view name) const {
+  if (members != 1) fail("must have exactly one of the members: " + joined_names(names));
+  for (const auto& [position, known] : names) {
+    if (known == name) return static_cast<std::size_t>(position);
+  }
+  field(name).fail("is unknown; the alternatives are: " + joined_names(names));
+}
+
+std::string wide_integer::text() const {
+  return is_negative ? std::to_string(static_cast<std::int64_t>(bits)) : std::to_string(bits);
 }
 
 bool wide_integer::fits(bool is_signed, unsigned width_bits) const {
@@ -125,6 +171,11 @@ std::size_t value_reader::map(const value_path& at) {
   const auto count = expect(at, head_kind::map, "must be a map").number;
   if (count > rest_.size() / 2) at.fail("is truncated");
   return count;
+}
+
+std::size_t value_reader::alternative(const value_path& at, const value_names& names) {
+  const auto members = map(at);
+  return at.find_alternative(names, members, members == 1 ? text(at.field("(name)")) : "");
 }
 
 std::string_view value_reader::skip(const value_path& at) {

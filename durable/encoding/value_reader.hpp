@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "codec/msgpack_head.hpp"
+#include "durable/encoding/type_info.hpp"
 
 namespace troupe::durable {
 
@@ -30,7 +31,15 @@ class value_path {
   /// These throw bad_value.
   [[noreturn]] void fail(std::string_view problem) const;
   [[noreturn]] void fail_range(bool is_signed, unsigned bits) const;
+  [[noreturn]] void fail_name(const value_names& names) const;
   void check_depth(int depth_max) const;
+  /// Any count is valid if `length` is 0.
+  void check_length(std::size_t count, std::size_t length) const;
+  /// Rounds the value, and fails if that would make it infinite.
+  [[nodiscard]] float to_float(double value) const;
+  /// The position of the alternative that a variant's one member names.
+  [[nodiscard]] std::size_t find_alternative(const value_names& names, std::size_t members,
+                                             std::string_view name) const;
 
  private:
   static constexpr std::size_t no_index = SIZE_MAX;
@@ -51,6 +60,7 @@ struct wide_integer {
   bool is_negative = false;
 
   [[nodiscard]] bool fits(bool is_signed, unsigned width_bits) const;
+  [[nodiscard]] std::string text() const;
 };
 
 /// Every function throws bad_value. Views point into the input.
@@ -69,6 +79,8 @@ class value_reader {
   /// These return the number of elements or pairs that follow.
   std::size_t array(const value_path& at);
   std::size_t map(const value_path& at);
+  /// Reads the start of a variant, and returns the position of the alternative that follows.
+  std::size_t alternative(const value_path& at, const value_names& names);
 
   /// Returns the bytes of the next value, of any type.
   std::string_view skip(const value_path& at);

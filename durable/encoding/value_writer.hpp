@@ -7,6 +7,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
+
+#include "durable/encoding/type_info.hpp"
 
 namespace troupe::durable {
 
@@ -17,10 +20,14 @@ class value_writer {
   void signed_integer(std::int64_t value);
   void unsigned_integer(std::uint64_t value);
   void real(double value);
+  void single(float value);
   void text(std::string_view value);
   void binary(std::string_view value);
   void array(std::size_t elements);
   void map(std::size_t pairs);
+  /// Writes a set or a map whose keys have the kind `key`. An entry is an encoded key, followed in
+  /// a map by its value. Returns false if it left out a repeated key.
+  bool sorted(type_kind container, type_kind key, const std::vector<std::string>& entries);
 
   /// A struct is a map whose size is known only at the end.
   struct open_struct {

@@ -18,6 +18,7 @@ PRELUDE = """
 #define MESSAGE struct m { TROUPE_FIELDS(m) };
 #define HANDLER void on(troupe::context&, m) {}
 """
+MANY = ", ".join(f"n{i}" for i in range(100))
 # The start of the expected error, and the mistake.
 MISTAKES = {
     "add a public handler on(":
@@ -27,11 +28,20 @@ MISTAKES = {
     "add TROUPE_FIELDS(type, fields...) to this actor":
         "ACTOR()",
     "add TROUPE_FIELDS(type, fields...) to this struct, or change the type":
-        "ACTOR(float f; TROUPE_FIELDS(a, f))",
+        "ACTOR(int n; std::vector<long double> f; TROUPE_FIELDS(a, n, f))",
+    "wrap the inner std::optional":
+        "ACTOR(std::optional<std::optional<int>> f; TROUPE_FIELDS(a) TROUPE_RETIRED_FIELDS(f))",
+    "wrap the variant's alternatives":
+        'ACTOR(std::variant<std::vector<int>, std::array<int, 2>> f;'
+        'TROUPE_NAMED_FIELDS(a, "a", "g", f))',
+    "list each value of e only once":
+        "enum e { x, y = x }; TROUPE_ENUM(e, x, y)",
+    "move TROUPE_ENUM into the namespace of n::e":
+        "namespace n { enum class e { x }; } TROUPE_ENUM(n::e, x)",
     "replace the unordered container":
         "ACTOR(std::unordered_map<std::string, int> f; TROUPE_FIELDS(a, f))",
     "replace std::vector<bool>":
-        "ACTOR(std::vector<bool> f; TROUPE_FIELDS(a, f))",
+        f"ACTOR(int {MANY}; std::vector<bool> f; TROUPE_FIELDS(a, {MANY}, f))",
     "list each field and each field name only once":
         'struct a { int f, g; TROUPE_NAMED_FIELDS(a, "a", "f", f, "f", g) };',
     "replace m with the name of the enclosing struct":
@@ -51,6 +61,7 @@ MISTAKES = {
 }
 # Each of the two structs with the same name is reported.
 REPORTED_TWICE = {"two structs of this app have the same name"}
+FIELD_MISTAKES = 5
 
 
 def run(compiler, source, *flags):
@@ -72,6 +83,8 @@ def main() -> int:
         count = sum(f"troupe: {start}" in error for error in errors)
         if count != (2 if start in REPORTED_TWICE else 1):
             problems.append(f"{count} errors start with: {start}")
+    if sum("(field 'f')" in error for error in errors) != FIELD_MISTAKES:
+        problems.append("an error about the type of a field does not name the field")
 
     headers = run(compiler, PRELUDE, "-M").stdout.split()
     if not any(header.endswith("troupe/actor.hpp") for header in headers):
