@@ -2,6 +2,8 @@
 #include "persistence/memory_state.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <utility>
 
 #include "persistence/status.hpp"
@@ -13,6 +15,63 @@ namespace {
 /// nothing.
 std::string_view start_of(std::string_view prefix, std::string_view from) {
   return std::max(prefix, from);
+}
+
+using key_pairs = std::vector<std::pair<std::string, std::string>>;
+
+/// Where a reverse scan begins.
+template <class Map>
+auto last_before(const Map& keys, std::string_view prefix, std::string_view before) {
+  std::string end(prefix);
+  while (!end.empty() && end.back() == '\xff') end.pop_back();
+  if (!end.empty()) end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  if (end.empty() || (!before.empty() && before < end)) end = before;
+  return std::make_reverse_iterator(end.empty() ? keys.end() : keys.lower_bound(end));
+}
+
+/// The first keys of two ranges that are sorted by `comes_before`. The changes cover the keys.
+template <class Keys, class Changes, class Order>
+key_pairs merge_changes(Keys below, Keys below_end, Changes above, Changes above_end,
+                        Order comes_before, std::string_view prefix, std::size_t count_max) {
+  key_pairs found;
+  while (found.size() < count_max) {
+    const bool is_below = below != below_end && below->first.starts_with(prefix);
+    const bool is_above = above != above_end && above->first.starts_with(prefix);
+    if (!is_below && !is_above) {
+      break;
+    }
+    if (!is_above || (is_below && comes_before(below->first, above->first))) {
+      found.emplace_back(*below++);
+      continue;
+    }
+    if (is_below && below->first == above->first) {
+      ++below;
+    }
+    if (above->second) {
+      found.emplace_back(above->first, *above->second);
+    }
+    ++above;
+  }
+  return found;
+}
+
+/// Visits copies, in the same growing portions as stored_write does, so that the visitor sees as
+/// much of its own writes. `next` gets the last key visited, or null, and the portion's size.
+template <class Next>
+void visit_portions(const Next& next, const key_visitor& visit) {
+  constexpr std::size_t pairs_max = 256;
+  key_pairs found;
+  for (std::size_t portion = 8;; portion = std::min(portion * 4, pairs_max)) {
+    found = next(found.empty() ? nullptr : &found.back().first, portion);
+    for (const auto& [key, value] : found) {
+      if (!visit(key, value)) {
+        return;
+      }
+    }
+    if (found.size() < portion) {
+      return;
+    }
+  }
 }
 
 }  // namespace
@@ -43,6 +102,14 @@ class memory_view final : public state_view {
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override {
     scan_keys(seen_->keys, prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override {
+    auto at = last_before(seen_->keys, prefix, before);
+    while (at != seen_->keys.rend() && at->first.starts_with(prefix) &&
+           visit(at->first, at->second)) {
+      ++at;
+    }
   }
 
  private:
@@ -84,49 +151,26 @@ std::optional<std::string> memory_batch::get(std::string_view key) const {
 
 void memory_batch::scan(std::string_view prefix, std::string_view from,
                         const key_visitor& visit) const {
-  // Copied out in the same growing portions as by stored_write: the visitor sees as much or as
-  // little of what it writes meanwhile, and who wants the first key pays for eight.
-  constexpr std::size_t portion_max = 256;
-  std::string start(start_of(prefix, from));
-  for (std::size_t portion = 8;; portion = std::min(portion * 4, portion_max)) {
-    const auto found = next_pairs(prefix, start, portion);
-    for (const auto& [key, value] : found) {
-      if (!visit(key, value)) {
-        return;
-      }
-    }
-    if (found.size() < portion) {
-      return;
-    }
-    start = found.back().first + '\0';
-  }
+  const auto& keys = committed_->keys();
+  const auto next = [&](const std::string* last, std::size_t count_max) {
+    const auto start = last != nullptr ? *last + '\0' : std::string(start_of(prefix, from));
+    return merge_changes(keys.lower_bound(start), keys.end(), changes_.lower_bound(start),
+                         changes_.end(), std::less<>(), prefix, count_max);
+  };
+  visit_portions(next, visit);
 }
 
-memory_batch::pairs memory_batch::next_pairs(std::string_view prefix, std::string_view start,
-                                             std::size_t count_max) const {
+void memory_batch::scan_reverse(std::string_view prefix, std::string_view before,
+                                const key_visitor& visit) const {
   const auto& keys = committed_->keys();
-  auto below = keys.lower_bound(start);
-  auto above = changes_.lower_bound(start);
-  pairs found;
-  while (found.size() < count_max) {
-    const bool is_below = below != keys.end() && below->first.starts_with(prefix);
-    const bool is_above = above != changes_.end() && above->first.starts_with(prefix);
-    if (!is_below && !is_above) {
-      break;
-    }
-    if (!is_above || (is_below && below->first < above->first)) {
-      found.emplace_back(*below++);
-      continue;
-    }
-    if (is_below && below->first == above->first) {
-      ++below;
-    }
-    if (above->second) {
-      found.emplace_back(above->first, *above->second);
-    }
-    ++above;
-  }
-  return found;
+  const auto next = [&](const std::string* last, std::size_t count_max) {
+    if (last != nullptr && last->empty()) return key_pairs();
+    const std::string_view end = last != nullptr ? *last : before;
+    return merge_changes(last_before(keys, prefix, end), keys.rend(),
+                         last_before(changes_, prefix, end), changes_.rend(), std::greater<>(),
+                         prefix, count_max);
+  };
+  visit_portions(next, visit);
 }
 
 void memory_batch::remember(std::string_view key, memory_changes::const_iterator at) {
@@ -205,6 +249,10 @@ class memory_write final : public state_write {
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override {
     data_.scan(prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override {
+    data_.scan_reverse(prefix, before, visit);
   }
   void put(std::string_view key, std::string_view value) override { data_.put(key, value); }
   void erase(std::string_view key) override { data_.erase(key); }

@@ -55,6 +55,8 @@ class memory_batch final : public state_batch {
   /// In portions, as the durable form: the visitor may write to this batch.
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override;
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override;
   void put(std::string_view key, std::string_view value) override;
   void erase(std::string_view key) override;
 
@@ -64,14 +66,11 @@ class memory_batch final : public state_batch {
   [[nodiscard]] memory_changes take_changes();
 
  private:
-  using pairs = std::vector<std::pair<std::string, std::string>>;
   /// A key of the batch before it was written; nullopt: the batch did not change it.
   struct undo {
     std::string key;
     std::optional<memory_changes::mapped_type> before;
   };
-  [[nodiscard]] pairs next_pairs(std::string_view prefix, std::string_view start,
-                                 std::size_t count_max) const;
   void remember(std::string_view key, memory_changes::const_iterator at);
 
   const memory_space* committed_;

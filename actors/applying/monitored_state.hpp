@@ -85,6 +85,10 @@ class monitored_write final : public persistence::state_write {
             const persistence::key_visitor& visit) const override {
     stored_->scan(prefix, from, visit);
   }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const persistence::key_visitor& visit) const override {
+    stored_->scan_reverse(prefix, before, visit);
+  }
   [[nodiscard]] persistence::status read_status() const override { return stored_->read_status(); }
   void put(std::string_view key, std::string_view value) override;
   void erase(std::string_view key) override;

@@ -77,15 +77,23 @@ class view_of_host final : public persistence::state_view {
   }
   void scan(std::string_view prefix, std::string_view from,
             const persistence::key_visitor& visit) const override {
-    whole_.scan(prefix, from, [&](auto key, auto value) {
-      monitor_.note_step();
-      return is_wanted() && visit(key, value);
-    });
+    whole_.scan(prefix, from, while_wanted(visit));
+    if (!is_wanted()) throw load_abandoned{};
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const persistence::key_visitor& visit) const override {
+    whole_.scan_reverse(prefix, before, while_wanted(visit));
     if (!is_wanted()) throw load_abandoned{};
   }
   [[nodiscard]] persistence::status read_status() const override { return whole_.read_status(); }
 
  private:
+  [[nodiscard]] persistence::key_visitor while_wanted(const persistence::key_visitor& visit) const {
+    return [this, &visit](auto key, auto value) {
+      monitor_.note_step();
+      return is_wanted() && visit(key, value);
+    };
+  }
   [[nodiscard]] bool is_wanted() const {
     return !served_.loads_aside || served_.newest_host == host_;
   }

@@ -227,6 +227,23 @@ std::vector<change> change_log::range(std::string_view start, std::string_view e
   return found;
 }
 
+std::vector<change> change_log::reverse_range(std::string_view start, std::string_view end,
+                                              std::size_t seen, std::size_t count_max) const {
+  const std::lock_guard guard(mutex_);
+  build_index();
+  std::vector<change> found;
+  auto at = index_.lower_bound(probe{end, 0});
+  while (at != index_.begin() && found.size() < count_max) {
+    --at;
+    const auto& c = changes_[*at];
+    if (c.key() < start) break;
+    if (*at >= seen) continue;
+    found.push_back(c);
+    at = index_.lower_bound(probe{c.key(), 0});  // past the key's older changes
+  }
+  return found;
+}
+
 std::vector<change> change_log::newest() const {
   key_table known(changes_);
   std::vector<change> last;

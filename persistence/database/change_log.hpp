@@ -56,6 +56,9 @@ class change_log {
   /// first `count_max` of them.
   [[nodiscard]] std::vector<change> range(std::string_view start, std::string_view end,
                                           std::size_t seen, std::size_t count_max) const;
+  /// The same in reverse order, so the last `count_max` of them.
+  [[nodiscard]] std::vector<change> reverse_range(std::string_view start, std::string_view end,
+                                                  std::size_t seen, std::size_t count_max) const;
   /// The newest change of each key, in order of the keys. Builds no index. Only when nobody writes
   /// any more: it takes long, and so takes no lock that readers would wait for.
   [[nodiscard]] std::vector<change> newest() const;

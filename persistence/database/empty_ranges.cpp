@@ -47,6 +47,19 @@ std::optional<key_range> empty_ranges::first_in(std::string_view start, std::str
   return std::nullopt;
 }
 
+std::optional<key_range> empty_ranges::last_in(std::string_view start, std::string_view end,
+                                               std::uint64_t version) const {
+  if (start >= end) return std::nullopt;
+  auto at = by_end_.lower_bound(end);
+  if (at != by_end_.end() && at->second.start < end) ++at;
+  while (at != by_end_.begin()) {
+    --at;
+    if (at->first <= start) break;
+    if (at->second.since <= version) return key_range{at->second.start, at->first};
+  }
+  return std::nullopt;
+}
+
 void empty_ranges::clear() {
   by_end_.clear();
   bytes_ = 0;

@@ -20,6 +20,8 @@ struct key_range {
   std::string end;
 };
 
+enum class scan_order : unsigned char { ascending, descending };
+
 class empty_ranges {
  public:
   static constexpr std::size_t bytes_max = 512U << 10U;
@@ -33,6 +35,9 @@ class empty_ranges {
   /// The first range that overlaps [start, end) and was already empty at `version`.
   [[nodiscard]] std::optional<key_range> first_in(std::string_view start, std::string_view end,
                                                   std::uint64_t version = 0) const;
+  /// The last such range.
+  [[nodiscard]] std::optional<key_range> last_in(std::string_view start, std::string_view end,
+                                                 std::uint64_t version = 0) const;
   [[nodiscard]] bool empty() const { return by_end_.empty(); }
   void clear();
 

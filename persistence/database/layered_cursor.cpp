@@ -23,45 +23,72 @@ std::uint64_t tombstones_skipped() {
 
 layered_cursor::layered_cursor(rocksdb::DB& db, const rocksdb::Snapshot* snapshot,
                                const std::vector<change_layer>& newest_first, state_gaps& gaps,
-                               std::uint64_t version, const key_range& range)
+                               std::uint64_t version, const key_range& range, scan_order order)
     : db_(db),
       snapshot_(snapshot),
       range_(range),
+      is_descending_(order == scan_order::descending),
       gaps_(gaps, version, range),
-      run_start_(range.start) {
+      run_start_(is_descending_ ? range.end : range.start) {
   for (const auto& layer : newest_first) {
     auto& added = layers_.emplace_back(portion{layer, {}});
-    if (!layer.is_committed) fill(added, range.start);
+    if (!layer.is_committed) fill(added, run_start_);
   }
-  open_segment(range.start);
+  open_segment(run_start_);
   settle();
 }
 
-void layered_cursor::fill(portion& p, std::string_view start) const {
-  const auto& end = p.layer.is_committed ? segment_end_ : range_.end;
-  p.changes = p.layer.log->range(start, end, p.layer.seen, portion_max);
+std::string layered_cursor::edge_after(std::string_view key) const {
+  return is_descending_ ? std::string(key) : std::string(key) + '\0';
+}
+
+bool layered_cursor::comes_before(std::string_view key, std::string_view other) const {
+  return is_descending_ ? key > other : key < other;
+}
+
+void layered_cursor::fill(portion& p, std::string_view edge) const {
+  const auto& [log, seen, is_committed] = p.layer;
+  const auto& within = is_committed ? segment_ : range_;
+  p.changes = is_descending_ ? log->reverse_range(within.start, edge, seen, portion_max)
+                             : log->range(edge, within.end, seen, portion_max);
   p.at = 0;
 }
 
-void layered_cursor::open_segment(std::string start) {
-  auto gap = gaps_.first_from(start);
-  while (gap && gap->start <= start) {
-    start = std::min(gap->end, range_.end);
-    gap = gaps_.first_from(start);
+void layered_cursor::find_segment_after(std::string edge) {
+  auto gap = gaps_.first_from(edge);
+  while (gap && gap->start <= edge) {
+    edge = std::min(gap->end, range_.end);
+    gap = gaps_.first_from(edge);
   }
-  below_.reset();
   is_last_segment_ = !gap || gap->end >= range_.end;
-  segment_end_ = gap ? gap->start : range_.end;
-  bound_ = segment_end_;
+  segment_ = {std::move(edge), gap ? gap->start : range_.end};
+}
+
+void layered_cursor::find_segment_before(std::string edge) {
+  auto gap = gaps_.last_before(edge);
+  while (gap && gap->end >= edge) {
+    edge = std::max(gap->start, range_.start);
+    gap = gaps_.last_before(edge);
+  }
+  is_last_segment_ = !gap || gap->start <= range_.start;
+  segment_ = {gap ? gap->end : range_.start, std::move(edge)};
+}
+
+void layered_cursor::open_segment(const std::string& edge) {
+  below_.reset();
+  is_descending_ ? find_segment_before(edge) : find_segment_after(edge);
+  lower_bound_ = segment_.start;
+  upper_bound_ = segment_.end;
   for (auto& l : layers_) {
-    if (l.layer.is_committed) fill(l, start);
+    if (l.layer.is_committed) fill(l, is_descending_ ? segment_.end : segment_.start);
   }
   rocksdb::ReadOptions reads;
   reads.snapshot = snapshot_;
-  reads.iterate_upper_bound = &bound_;
+  reads.iterate_lower_bound = is_descending_ ? &lower_bound_ : nullptr;
+  reads.iterate_upper_bound = &upper_bound_;
   below_.reset(db_.NewIterator(reads));
   const auto before = tombstones_skipped();
-  below_->Seek(start);
+  is_descending_ ? below_->SeekToLast() : below_->Seek(lower_bound_);
   run_erasures_ += tombstones_skipped() - before;
 }
 
@@ -72,7 +99,7 @@ bool layered_cursor::is_segment_done() const {
 
 void layered_cursor::step_below() {
   const auto before = tombstones_skipped();
-  below_->Next();
+  is_descending_ ? below_->Prev() : below_->Next();
   run_erasures_ += tombstones_skipped() - before;
 }
 
@@ -93,19 +120,19 @@ void layered_cursor::next() {
   settle();
 }
 
-/// The smallest key of all; among equals the newest layer's.
+/// The first key of all; among equals the newest layer's.
 void layered_cursor::choose() {
   while (!is_last_segment_ && is_segment_done()) {
     run_erasures_ += erasures_per_segment;
-    open_segment(segment_end_);
+    open_segment(is_descending_ ? segment_.start : segment_.end);
   }
   at_ = below_->Valid() ? place::below : place::end;
   for (const auto& l : layers_) {
     const auto* c = l.now();
     if (c == nullptr) continue;
-    const bool is_first =
-        at_ == place::end ||
-        (is_at_layer() ? c->key() < chosen_.key() : below_->key().ToStringView() >= c->key());
+    const bool is_first = at_ == place::end ||
+                          (is_at_layer() ? comes_before(c->key(), chosen_.key())
+                                         : !comes_before(below_->key().ToStringView(), c->key()));
     if (is_first) {
       at_ = l.layer.is_committed ? place::committed_layer : place::uncommitted_layer;
       chosen_ = *c;
@@ -117,7 +144,7 @@ void layered_cursor::pass(std::string_view key) {
   for (auto& l : layers_) {
     const auto* c = l.now();
     if (c == nullptr || c->key() != key) continue;
-    if (++l.at == l.changes.size() && l.at == portion_max) fill(l, std::string(key) + '\0');
+    if (++l.at == l.changes.size() && l.at == portion_max) fill(l, edge_after(key));
   }
   if (below_->Valid() && below_->key().ToStringView() == key) step_below();
 }
@@ -134,14 +161,20 @@ void layered_cursor::settle() {
   }
   // What could not be read may hold keys that come before those of the layers.
   if (!status().ok()) at_ = place::end;
-  end_run(is_valid() ? key() : std::string_view(range_.end));
+  end_run(is_valid() ? std::optional(key()) : std::nullopt);
 }
 
-void layered_cursor::end_run(std::string_view next_key) {
+void layered_cursor::end_run(std::optional<std::string_view> next_key) {
   if (std::exchange(run_erasures_, 0) >= empty_ranges::erasures_min && status().ok()) {
-    gaps_.found(run_start_, next_key);
+    if (is_descending_) {
+      gaps_.found(next_key ? std::string(*next_key) + '\0' : range_.start, run_start_);
+    } else {
+      gaps_.found(run_start_, next_key.value_or(range_.end));
+    }
   }
-  run_start_.assign(next_key).push_back('\0');
+  if (!next_key) return;
+  run_start_.assign(*next_key);
+  if (!is_descending_) run_start_.push_back('\0');
 }
 
 }  // namespace troupe::persistence

@@ -22,6 +22,11 @@ std::optional<key_range> state_gaps::scan::first_from(std::string_view start) co
   return of_.ranges_.first_in(start, range_.end, version_);
 }
 
+std::optional<key_range> state_gaps::scan::last_before(std::string_view end) const {
+  const std::lock_guard lock(of_.mutex_);
+  return of_.ranges_.last_in(range_.start, end, version_);
+}
+
 void state_gaps::scan::found(std::string_view start, std::string_view end) {
   const std::lock_guard lock(of_.mutex_);
   if (first_put_) end = std::min<std::string_view>(end, *first_put_);

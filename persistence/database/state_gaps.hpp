@@ -29,6 +29,8 @@ class state_gaps {
 
     /// The first gap in the range that ends after `start`.
     [[nodiscard]] std::optional<key_range> first_from(std::string_view start) const;
+    /// The last gap in the range that starts before `end`.
+    [[nodiscard]] std::optional<key_range> last_before(std::string_view end) const;
     /// The scan has found no key in [start, end).
     void found(std::string_view start, std::string_view end);
 

@@ -3,6 +3,7 @@
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -25,11 +26,23 @@ class stored_view final : public state_view {
 
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override {
-    const auto range = range_of(prefix_, prefix, from);
+    scan_in(scan_order::ascending, prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override {
+    scan_in(scan_order::descending, prefix, before, visit);
+  }
+
+  [[nodiscard]] status read_status() const override { return moment_->failure(); }
+
+ private:
+  void scan_in(scan_order order, std::string_view prefix, std::string_view edge,
+               const key_visitor& visit) const {
+    const auto range = range_of(prefix_, prefix, edge, order);
     if (!range) {
       return;
     }
-    for (auto at = moment_->cursor(*range, nullptr);; at.next()) {
+    for (auto at = moment_->cursor(*range, order, nullptr);; at.next()) {
       if (!at.is_valid()) {
         return moment_->note(at.status());
       }
@@ -39,9 +52,6 @@ class stored_view final : public state_view {
     }
   }
 
-  [[nodiscard]] status read_status() const override { return moment_->failure(); }
-
- private:
   std::unique_ptr<stored_moment> moment_;
   std::string prefix_;
 };
@@ -85,7 +95,8 @@ std::optional<std::string> stored_moment::get(const std::string& key) const {
   return std::nullopt;
 }
 
-layered_cursor stored_moment::cursor(const key_range& range, const change_log* above) const {
+layered_cursor stored_moment::cursor(const key_range& range, scan_order order,
+                                     const change_log* above) const {
   std::vector<change_layer> layers;
   if (above != nullptr) {
     layers.push_back({.log = above, .seen = above->size(), .is_committed = false});
@@ -93,7 +104,7 @@ layered_cursor stored_moment::cursor(const key_range& range, const change_log* a
   for (const auto& held : held_) {
     if (!held.is_written) layers.push_back({held.log.get(), held.count});
   }
-  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range};
+  return {*db_, snapshot_, layers, *gaps_, gaps_version_, range, order};
 }
 
 void stored_moment::note(const rocksdb::Status& failure) const {
@@ -119,10 +130,11 @@ std::unique_ptr<state_view> make_stored_view(std::unique_ptr<stored_moment> mome
 }
 
 std::optional<key_range> range_of(std::string_view space_prefix, std::string_view prefix,
-                                  std::string_view from) {
-  const auto first = from < prefix ? prefix : from;
-  std::string start = std::string(space_prefix).append(first);
-  std::string end = end_of_prefix(std::string(space_prefix).append(prefix));
+                                  std::string_view edge, scan_order order) {
+  const bool is_ascending = order == scan_order::ascending;
+  auto start = std::string(space_prefix).append(is_ascending ? std::max(prefix, edge) : prefix);
+  auto end = end_of_prefix(std::string(space_prefix).append(prefix));
+  if (!is_ascending && !edge.empty()) end = std::min(end, std::string(space_prefix).append(edge));
   if (start >= end) {
     return std::nullopt;
   }

@@ -25,8 +25,9 @@ struct ReadOptions;
 namespace troupe::persistence {
 
 /// Where a scan runs among the keys that begin with `space_prefix`; nothing when no key can match.
+/// `edge` is the `from` of state_view::scan(), or the `before` of scan_reverse().
 std::optional<key_range> range_of(std::string_view space_prefix, std::string_view prefix,
-                                  std::string_view from);
+                                  std::string_view edge, scan_order order);
 
 /// A moment of the database and of what one group holds over it; keeps the database open while it
 /// lives. Keys are whole keys. Thread-safe.
@@ -42,7 +43,8 @@ class stored_moment {
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
   /// Over the range with `above`, if there is something, on top; ends with the next change of it.
   /// Whoever is done with it notes its status.
-  [[nodiscard]] layered_cursor cursor(const key_range& range, const change_log* above) const;
+  [[nodiscard]] layered_cursor cursor(const key_range& range, scan_order order,
+                                      const change_log* above) const;
   void note(const rocksdb::Status& failure) const;
   /// Before the moment is shared: all reads count as failed.
   void fail(status why) { failed_ = std::move(why); }

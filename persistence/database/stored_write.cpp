@@ -69,7 +69,8 @@ class batch_keys {
       : batch_(batch), prefix_(state_key(batch.generation(), space)) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
-  void scan(std::string_view prefix, std::string_view from, const key_visitor& visit) const;
+  void scan(scan_order order, std::string_view prefix, std::string_view edge,
+            const key_visitor& visit) const;
   void put(std::string_view key, std::string_view value) {
     if (!batch_.emptied().empty()) batch_.emptied().exclude(full(key));
     batch_.pending().put(prefix_, key, value);
@@ -78,7 +79,10 @@ class batch_keys {
 
  private:
   using pairs = std::vector<std::pair<std::string, std::string>>;
-  [[nodiscard]] pairs next_pairs(const key_range& range, std::size_t count_max) const;
+  [[nodiscard]] pairs next_pairs(const key_range& range, scan_order order,
+                                 std::size_t count_max) const;
+  /// Without the emptied range at which a scan would begin.
+  [[nodiscard]] key_range unemptied(key_range range, scan_order order) const;
   [[nodiscard]] std::string full(std::string_view key) const {
     std::string whole;
     whole.reserve(prefix_.size() + key.size());
@@ -98,9 +102,9 @@ std::optional<std::string> batch_keys::get(std::string_view key) const {
   return batch_.below().get(whole);
 }
 
-void batch_keys::scan(std::string_view prefix, std::string_view from,
+void batch_keys::scan(scan_order order, std::string_view prefix, std::string_view edge,
                       const key_visitor& visit) const {
-  auto range = range_of(prefix_, prefix, from);
+  auto range = range_of(prefix_, prefix, edge, order);
   if (!range) {
     return;
   }
@@ -108,7 +112,7 @@ void batch_keys::scan(std::string_view prefix, std::string_view from,
   // batch would not survive. So pairs are copied out in growing portions, each by a fresh cursor.
   constexpr std::size_t pairs_max = 256;
   for (std::size_t portion = 8;; portion = std::min(portion * 4, pairs_max)) {
-    const auto found = next_pairs(*range, portion);
+    const auto found = next_pairs(*range, order, portion);
     for (const auto& [key, value] : found) {
       if (!visit(std::string_view(key).substr(state_prefix_bytes), value)) {
         return;
@@ -117,19 +121,36 @@ void batch_keys::scan(std::string_view prefix, std::string_view from,
     if (found.size() < portion) {
       return;
     }
-    range->start = found.back().first + '\0';
+    if (order == scan_order::ascending) {
+      range->start = found.back().first + '\0';
+    } else {
+      range->end = found.back().first;
+    }
   }
 }
 
-batch_keys::pairs batch_keys::next_pairs(const key_range& range, std::size_t count_max) const {
-  auto rest = range;
-  if (const auto gap = batch_.emptied().first_in(range.start, range.end);
-      gap && gap->start <= range.start) {
-    rest.start = std::min(gap->end, range.end);
+key_range batch_keys::unemptied(key_range range, scan_order order) const {
+  if (order == scan_order::ascending) {
+    const auto gap = batch_.emptied().first_in(range.start, range.end);
+    if (gap && gap->start <= range.start) range.start = std::min(gap->end, range.end);
+  } else {
+    const auto gap = batch_.emptied().last_in(range.start, range.end);
+    if (gap && gap->end >= range.end) range.end = std::max(gap->start, range.start);
   }
-  auto at = batch_.below().cursor(rest, &batch_.pending());
+  return range;
+}
+
+batch_keys::pairs batch_keys::next_pairs(const key_range& range, scan_order order,
+                                         std::size_t count_max) const {
+  const auto rest = unemptied(range, order);
+  auto at = batch_.below().cursor(rest, order, &batch_.pending());
   if (at.uncommitted_erasures() >= empty_ranges::erasures_min && at.status().ok()) {
-    batch_.emptied().add({range.start, at.is_valid() ? std::string(at.key()) : range.end});
+    auto passed = range;
+    if (at.is_valid() && order == scan_order::ascending) passed.end = at.key();
+    if (at.is_valid() && order == scan_order::descending) {
+      passed.start = std::string(at.key()) + '\0';
+    }
+    batch_.emptied().add(std::move(passed));
   }
   pairs found;
   for (; at.is_valid() && found.size() < count_max; at.next()) {
@@ -148,7 +169,11 @@ class own_records final : public state_batch {
   }
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override {
-    keys_.scan(prefix, from, visit);
+    keys_.scan(scan_order::ascending, prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override {
+    keys_.scan(scan_order::descending, prefix, before, visit);
   }
   void put(std::string_view key, std::string_view value) override { keys_.put(key, value); }
   void erase(std::string_view key) override { keys_.erase(key); }
@@ -172,7 +197,11 @@ class stored_write final : public state_write {
   }
   void scan(std::string_view prefix, std::string_view from,
             const key_visitor& visit) const override {
-    data_.scan(prefix, from, visit);
+    data_.scan(scan_order::ascending, prefix, from, visit);
+  }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const key_visitor& visit) const override {
+    data_.scan(scan_order::descending, prefix, before, visit);
   }
   void put(std::string_view key, std::string_view value) override { data_.put(key, value); }
   void erase(std::string_view key) override { data_.erase(key); }

@@ -6,8 +6,10 @@
 #include <map>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "persistence/database/empty_ranges.hpp"
+#include "persistence/memory_state.hpp"
 #include "persistence/state_store.hpp"
 #include "tests/persistence/log_fixture.hpp"
 #include "tests/persistence/scratch_directory.hpp"
@@ -58,6 +60,17 @@ model first_jobs(const state_view& view, const std::string& from, std::size_t co
   return found;
 }
 
+using job_list = std::vector<std::pair<std::string, std::string>>;
+
+job_list last_jobs(const state_view& view, const std::string& before, std::size_t count) {
+  job_list found;
+  view.scan_reverse("jobs/", before, [&](std::string_view key, std::string_view value) {
+    found.emplace_back(key, value);
+    return found.size() < count;
+  });
+  return found;
+}
+
 /// The tombstones that RocksDB steps over in a scan, which must find `count` jobs.
 std::uint64_t cost_of_scan(const state_view& view, const std::string& from, std::size_t count_max,
                            std::size_t count) {
@@ -84,6 +97,66 @@ TEST_CASE("erased ranges: draining from either end steps over each tombstone abo
   }
   CHECK(cost >= jobs - step);
   CHECK(cost <= 2 * jobs);
+}
+
+TEST_CASE("erased ranges: draining by reverse scans steps over each tombstone about once") {
+  constexpr std::uint64_t jobs = 4'000;
+  constexpr std::uint64_t step = 100;
+  const bool is_in_batch = GENERATE(true, false);
+  const job_store s;
+  s.put(0, jobs);
+  const auto& skipped = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  std::uint64_t cost = 0;
+  for (auto left = jobs; left > 0; left -= step) {
+    const std::unique_ptr<state_view> view = is_in_batch ? s.state->begin() : s.state->view();
+    const auto before = skipped;
+    REQUIRE(last_jobs(*view, "", 1) == job_list{{job(left - 1), ""}});
+    cost += skipped - before;
+    s.erase(left - step, left);
+    s.write_back();
+  }
+  CHECK(cost >= jobs - step);
+  CHECK(cost <= 2 * jobs);
+}
+
+TEST_CASE("state: a reverse scan stays in its prefix, and its visitor may erase") {
+  using keys = std::vector<std::string>;
+  const job_store s;
+  memory_state in_memory;
+  group_state& state = GENERATE(true, false) ? *s.state : in_memory;
+  const auto reversed = [](const state_view& view, std::string_view prefix,
+                           std::string_view before) {
+    keys found;
+    view.scan_reverse(prefix, before, [&](std::string_view key, std::string_view) {
+      found.emplace_back(key);
+      return true;
+    });
+    return found;
+  };
+  const auto check = [&](const state_view& view) {
+    CHECK(reversed(view, "", "") == keys{"\xff\xff", "\xff", "b", "a\xff", "ab", "a", ""});
+    CHECK(reversed(view, "a", "") == keys{"a\xff", "ab", "a"});
+    CHECK(reversed(view, "a", "c") == keys{"a\xff", "ab", "a"});
+    CHECK(reversed(view, "a", "ab") == keys{"a"});
+    CHECK(reversed(view, "a\xff", "") == keys{"a\xff"});
+    CHECK(reversed(view, "\xff", "") == keys{"\xff\xff", "\xff"});
+    CHECK(reversed(view, "b", "ab").empty());
+  };
+  auto batch = state.begin();
+  for (const auto* key : {"", "a", "ab", "a\xff", "b", "\xff", "\xff\xff"}) batch->put(key, "");
+  check(*batch);
+  REQUIRE(batch->commit({raft::log_index{1}, raft::term{1}, {}}).ok());
+  check(*state.view());
+
+  batch = state.begin();
+  for (std::uint64_t n = 0; n < 1'000; ++n) batch->put(job(n), "");
+  std::uint64_t left = 1'000;
+  batch->scan_reverse("jobs/", "", [&](std::string_view key, std::string_view) {
+    batch->erase(key);
+    return key == job(--left);
+  });
+  CHECK(left == 0);
+  check(*batch);
 }
 
 TEST_CASE("erased ranges: puts into a range, also during its first scan, keep the rest of it") {
@@ -113,6 +186,12 @@ TEST_CASE("erased ranges: scans of batches and of old and new views agree with a
       expected.insert(*at);
     }
     REQUIRE(first_jobs(view, from, count) == expected);
+    const auto before = random() % 2 == 0 ? std::string() : job(random() % keys);
+    job_list reversed(
+        std::make_reverse_iterator(before.empty() ? all.end() : all.lower_bound(before)),
+        all.rend());
+    reversed.resize(std::min<std::size_t>(reversed.size(), count));
+    REQUIRE(last_jobs(view, before, count) == reversed);
   };
   model committed;
   std::deque<std::pair<std::unique_ptr<state_view>, model>> views;
