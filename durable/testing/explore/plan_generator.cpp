@@ -42,7 +42,11 @@ class plan_generator {
     const bool upgrades = declared_.programs.size() > 1 && random_.below(4) != 0;
     const auto upgrade_at = upgrades ? random_.below(count) : count;
     for (std::uint32_t i = 0; i < count; ++i) {
-      all[i] = make(i == upgrade_at ? action_kind::upgrade : any_of(kinds_));
+      // A wait ends just before a timer, so a call at that moment races with it.
+      const bool races = i > 0 && all[i - 1].kind == action_kind::wait && !sources_.empty();
+      const auto kind = races ? action_kind::call : any_of(kinds_);
+      all[i] = make(i == upgrade_at ? action_kind::upgrade : kind);
+      if (races) all[i].delay_ms = 0;
     }
     return all;
   }
