@@ -2,6 +2,7 @@
 // Give way to the standard's as soon as every supported compiler has it.
 #pragma once
 
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -18,10 +19,28 @@ class unexpected {
   E error_;
 };
 
+template <class From, class To>
+concept has_conversion_function = requires(From&& from) {
+  std::forward<From>(from).operator To();
+};
+
+/// Whether a `From` needs a constructor or conversion function to become a `T`. C++ applies only
+/// one of those implicitly, so it could not also become an `Expected`, unless it has its own way.
+template <class From, class T, class E, class Expected, class Plain = std::remove_cvref_t<From>>
+concept user_convertible =
+    std::disjunction_v<std::is_class<T>, std::is_class<Plain>> &&
+    !std::is_base_of_v<Expected, Plain> &&
+    !std::is_same_v<Plain, unexpected<E>> && !std::is_base_of_v<T, Plain> &&
+    !has_conversion_function<From, Expected> && std::is_convertible_v<From, T>;
+
 template <class T, class E>
 class [[nodiscard]] expected {
  public:
   expected(T value) : held_(std::in_place_index<0>, std::move(value)) {}
+  /// Such as "ok" for a std::string, or std::nullopt for a std::optional.
+  template <user_convertible<T, E, expected> From>
+  expected(From&& value)  // NOLINT(bugprone-forwarding-reference-overload)
+      : held_(std::in_place_index<0>, converted(std::forward<From>(value))) {}
   expected(unexpected<E> failed) : held_(std::in_place_index<1>, std::move(failed).error()) {}
 
   [[nodiscard]] bool has_value() const { return held_.index() == 0; }
@@ -40,6 +59,12 @@ class [[nodiscard]] expected {
   [[nodiscard]] E&& error() && { return std::get<1>(std::move(held_)); }
 
  private:
+  /// Unlike a cast, considers no explicit constructor.
+  template <class From>
+  static T converted(From&& value) {
+    return std::forward<From>(value);
+  }
+
   std::variant<T, E> held_;
 };
 
