@@ -449,18 +449,19 @@ export const apps = {
       shards: undefined,
     })),
   /**
-   * The actor types that clients can call or watch, from the app's OpenAPI document.
+   * The actor types, and how clients can call or watch them, from the app's OpenAPI document.
    * @param {string} app
    */
   async describe(app) {
     const { paths, components } = await exactJson("GET", actorsPath(app, "openapi.json"));
-    /** @type {Map<string, {handlers: Handler[], hasEvents: boolean}>} */
+    /** @type {Map<string, {handlers: Handler[], hasEvents: boolean, isWorkflow: boolean}>} */
     const types = new Map();
     for (const [path, { get, post }] of Object.entries(paths)) {
-      const [type, , name] = path.split("/").slice(-3);
-      const described = types.get(type) ?? { handlers: [], hasEvents: false };
+      const [type, , name] = path.split("/").slice(4); // after /actors/v1/{app}
+      const isWorkflow = "x-troupe-workflow" in (get ?? post);
+      const described = types.get(type) ?? { handlers: [], hasEvents: false, isWorkflow };
       types.set(type, described);
-      if (get) described.hasEvents = true;
+      if (get && name) described.hasEvents = true;
       if (!post) continue;
       described.handlers.push({
         name,

@@ -1,6 +1,7 @@
 #include "durable/encoding/openapi.hpp"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -308,6 +309,53 @@ document events_operation(const std::string& actor, const document& event) {
           {"responses", responses_with("The events, and the cursor for the next poll.", page)}};
 }
 
+/// A field that is named like another parameter of the list needs a prefix.
+std::string condition_name(const std::string& field) {
+  constexpr std::array<std::string_view, 12> taken{
+      "prefix",      "from",       "limit",    "states",   "unset",       "int64",
+      "consistency", "timeout_ms", "username", "password", "accessToken", "Authorization"};
+  return std::ranges::find(taken, field) == taken.end() ? field : "where." + field;
+}
+
+void add_conditions(document& parameters, const schema& active, const schema_actor& actor,
+                    openapi_types& types) {
+  auto optional_fields = document::array();
+  for (const auto& name : actor.indexes) {
+    const auto& type = active.structs.at(actor.state.name).at(name).type;
+    const bool is_optional = type.kind == type_kind::optional;
+    if (is_optional) optional_fields.push_back(name);
+    parameters.push_back(parameter(
+        condition_name(name), "query", "Only actors whose field " + name + " has this value.",
+        types.describe(is_optional ? type.element.front() : type, json_direction::request)));
+  }
+  if (optional_fields.empty()) return;
+  parameters.push_back(parameter("unset", "query", "Only actors in which this field is null.",
+                                 {{"type", "string"}, {"enum", optional_fields}}));
+}
+
+document list_operation(const schema& active, const std::string& type, openapi_types& types) {
+  const document text = {{"type", "string"}};
+  auto parameters = document::array(
+      {parameter("prefix", "query", "Only keys that begin with it.", text),
+       parameter("from", "query", "The first key to consider: the previous page's next.", text),
+       parameter("limit", "query", "The most keys to return.", range_schema(1, 1000)),
+       parameter("states", "query", "Whether to return the states too.", {{"type", "boolean"}}),
+       timeout_parameter(), consistency_parameter()});
+  add_conditions(parameters, active, active.actors.at(type), types);
+  auto page = object_with({{"keys", {{"type", "array"}, {"items", text}}},
+                           {"next", {{"type", "string"}, {"nullable", true}}}});
+  // The document names no struct that only states use.
+  page["properties"]["states"] = {
+      {"type", "array"},
+      {"description", "The state of each key; null if it is too large."},
+      {"items", {{"type", "object"}, {"nullable", true}, {"additionalProperties", true}}}};
+  return {{"operationId", type + "_list_actors"},
+          {"tags", document::array({type})},
+          {"summary", "List the actors in the order of their keys"},
+          {"parameters", parameters},
+          {"responses", responses_with("One page. Its next is null if it is the last.", page)}};
+}
+
 void require_int64_strings(document& paths) {
   auto form = parameter("int64", "query", "Makes the response's 64-bit integers strings.",
                         {{"type", "string"}, {"enum", document::array({"string"})}});
@@ -336,17 +384,19 @@ std::string openapi_document(const schema& active, const openapi_options& option
   auto paths = document::object();
   openapi_types types(active, options.wide);
   for (const auto& [type, actor] : active.actors) {
-    const auto prefix = "/actors/v1/" + active.app + "/" + type + "/{key}/";
-    const auto add = [&, is_workflow = actor.is_workflow](const std::string& name,
+    const auto prefix = "/actors/v1/" + active.app + "/" + type;
+    const auto add = [&, is_workflow = actor.is_workflow](const std::string& suffix,
                                                           const char* method, document operation) {
       if (is_workflow) operation["x-troupe-workflow"] = true;
-      paths[prefix + name][method] = std::move(operation);
+      paths[prefix + suffix][method] = std::move(operation);
     };
+    add("", "get", list_operation(active, type, types));
     for (const auto& [name, handler] : actor.handlers) {
-      if (handler.is_public) add(name, "post", call_operation(type, name, handler, types));
+      if (!handler.is_public) continue;
+      add("/{key}/" + name, "post", call_operation(type, name, handler, types));
     }
     if (actor.event.kind == type_kind::nothing) continue;
-    add("events", "get",
+    add("/{key}/events", "get",
         events_operation(type, types.describe(actor.event, json_direction::response)));
   }
   make_operation_ids_unique(paths);

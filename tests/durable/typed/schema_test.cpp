@@ -107,13 +107,33 @@ TEST_CASE("the OpenAPI document has the public handlers and events, and nothing 
   for (const auto& path : document["paths"]) {
     for (const auto& operation : path) operations.push_back(operation["operationId"]);
   }
-  CHECK(operations == std::vector<std::string>{"order_poll_events", "order_pay", "order_place",
-                                               "order_show", "stock_restock", "stock_show"});
+  CHECK(operations == std::vector<std::string>{"order_list_actors", "order_poll_events",
+                                               "order_pay", "order_place", "order_show",
+                                               "stock_list_actors", "stock_restock", "stock_show"});
   CHECK(document["paths"]["/actors/v1/shop/order/{key}/place"]["post"]["requestBody"]["content"]
                 ["application/json"]["schema"]["$ref"] == "#/components/schemas/place");
   CHECK(document["components"]["schemas"].contains("status"));
   CHECK_FALSE(document["components"]["schemas"].contains("held"));
   CHECK_FALSE(document["components"]["schemas"].contains("order"));
+}
+
+TEST_CASE("the OpenAPI document's list operation has a parameter for each indexed field") {
+  auto described = shop_schema();
+  described.structs["order"]["limit"] = {schema_type_of(type_of<std::optional<bool>>()), {}};
+  described.actors["order"].indexes = {"phase", "limit"};
+  auto document = nlohmann::json::parse(openapi_document(described));
+  std::map<std::string, std::string> schemas;
+  for (const auto& parameter : document["paths"]["/actors/v1/shop/order"]["get"]["parameters"]) {
+    CHECK(schemas.emplace(parameter["name"].get<std::string>(), parameter["schema"].dump()).second);
+  }
+  for (const auto* name : {"prefix", "from", "phase"}) {
+    CHECK(schemas[name] == R"({"type":"string"})");
+  }
+  CHECK(schemas["limit"] == R"({"format":"int32","maximum":1000,"minimum":1,"type":"integer"})");
+  CHECK(schemas["states"] == R"({"type":"boolean"})");
+  CHECK(schemas["where.limit"] == R"({"type":"boolean"})");
+  CHECK(schemas["unset"] == R"({"enum":["limit"],"type":"string"})");
+  CHECK_FALSE(schemas.contains("item"));
 }
 
 TEST_CASE("the OpenAPI document describes each field type, and its references resolve") {
