@@ -25,6 +25,11 @@ error check_key(std::string_view what, std::string_view key) {
   return {error_code::invalid_argument, std::string(what) + " is not valid UTF-8", {}};
 }
 
+std::string level_3_message(std::string_view what) {
+  return std::string(what) +
+         " needs feature level 3. Upgrade every node, then run troupectl finish-upgrade";
+}
+
 const handler_definition* actor_definition::find_handler(std::string_view handler) const {
   return find_definition(handlers, handler);
 }

@@ -30,6 +30,11 @@ namespace troupe::durable {
 inline constexpr std::size_t key_bytes_max = 256;
 inline constexpr std::size_t row_key_bytes_max = 1024;
 
+struct actor_address;
+
+/// The message of the error for using `what` below feature level 3.
+std::string level_3_message(std::string_view what);
+
 /// Accepts 1 to key_bytes_max bytes of UTF-8. Error: invalid_argument, starting with `what`.
 [[nodiscard]] error check_key(std::string_view what, std::string_view key);
 
@@ -147,13 +152,28 @@ class context_backend {
   [[nodiscard]] virtual const std::string& caller() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;
   [[nodiscard]] virtual bool has_level_3() const = 0;
+  /// The stored schema, which is the same on all replicas, unlike the program's.
+  [[nodiscard]] virtual const schema& active_schema() const = 0;
+  /// Of the message, request or response that is being handled; otherwise null.
+  [[nodiscard]] virtual const actor_address* sender() const = 0;
   virtual std::uint64_t random() = 0;
+  /// Any bytes. Never throws handler_failure.
+  virtual void log(std::string_view text) = 0;
 
   virtual void send(const actor_definition& to, std::string_view key,
                     const handler_definition& handler, std::string message) = 0;
   /// Returns the request's ID. The response goes to the sender's `handler.response_name`.
   virtual std::uint64_t request(const actor_definition& to, std::string_view key,
                                 const handler_definition& handler, std::string message) = 0;
+  /// Like send(), but at that time, even if this actor is destroyed meanwhile. Needs level 3.
+  virtual void send_at(std::int64_t due_ms, const actor_definition& to, std::string_view key,
+                       const handler_definition& handler, std::string message) = 0;
+  /// For a request of this handler: at that time it gets outcome_unknown, unless it has a response.
+  /// Needs level 3.
+  virtual void set_deadline(std::uint64_t request_id, std::int64_t due_ms) = 0;
+  /// Like set_timer(). `schedule` is "every N ms", or "cron " and an expression. Needs level 3.
+  virtual void set_repeating_timer(std::string_view name, std::string schedule,
+                                   const handler_definition& handler, std::string message) = 0;
   /// Replaces the actor's timer of that name. `due_ms` is not negative, but may be in the past.
   virtual void set_timer(std::string_view name, std::int64_t due_ms,
                          const handler_definition& handler, std::string message) = 0;
@@ -172,6 +192,12 @@ class context_backend {
   /// Visits the rows whose key is not less than `from`, in byte order. The visitor may write.
   virtual void scan_rows(std::string_view table, std::string_view from,
                          const row_visitor& visit) const = 0;
+  /// Likewise those whose key is less than `before`, or all if it is empty, from the last one down.
+  virtual void scan_rows_reverse(std::string_view table, std::string_view before,
+                                 const row_visitor& visit) const = 0;
+  /// These two need level 3.
+  [[nodiscard]] virtual std::uint64_t count_rows(std::string_view table) const = 0;
+  virtual void clear_rows(std::string_view table) = 0;
   virtual void put_row(std::string_view table, std::string_view key, std::string value) = 0;
   virtual void erase_row(std::string_view table, std::string_view key) = 0;
 };

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 
 #include "codec/big_endian.hpp"
+#include "durable/app_definition.hpp"
 #include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
@@ -123,10 +125,24 @@ void fields(auto& f, codec::is<poll_query> auto& m) {
   f("wait_ms", m.wait_ms);
 }
 
+void fields(auto& f, codec::is<field_condition> auto& m) {
+  f("field", m.field);
+  f("value", m.value, codec::as::binary{});
+}
+
 void fields(auto& f, codec::is<actors_query> auto& m) {
   f("actor type", m.type);
   f("from", m.from);
   f("limit", m.limit, codec::as::limit{page_items_max});
+  const auto has_filter = [&] {
+    return !m.prefix.empty() || !m.conditions.empty() || m.wants_states;
+  };
+  if (!final_part(f, has_filter())) return;
+  f("prefix", m.prefix);
+  f("conditions", m.conditions,
+    codec::as::list{actor_indexes_max, "condition", codec::as::tuple{2}});
+  f("wants_states", m.wants_states);
+  f.require(has_filter(), "prefix: must be left out if there is no filter");
 }
 
 void fields(auto& f, codec::is<inspect_query> auto& m) {
@@ -166,6 +182,9 @@ void fields(auto& f, codec::is<poll_reply> auto& m) {
 void fields(auto& f, codec::is<actors_reply> auto& m) {
   f("keys", m.keys, codec::as::list{page_items_max, "key"});
   f("next", m.next);
+  if (!final_part(f, !m.states.empty())) return;
+  f("states", m.states, codec::as::list{page_items_max, "state", codec::as::binary{}});
+  f.require(!m.states.empty() && m.states.size() == m.keys.size(), "states: must match the keys");
 }
 
 constexpr codec::as::list work_item_list{page_items_max, "item", as_listed_item{}};
@@ -291,7 +310,8 @@ std::optional<operation> operation_of(std::string_view request) {
 
 codec::group_level level_of(const shard_command& command) {
   const auto is_new_kind = [](const channel_message& message) {
-    return message.item && message.item->kind > work_kind::effect;
+    return message.item && (message.item->kind > work_kind::effect ||
+                            message.item->has_deadline() || !message.item->schedule.empty());
   };
   const auto* const done = std::get_if<effect_done_command>(&command);
   const auto* const batch = std::get_if<receive_command>(&command);
@@ -375,6 +395,37 @@ raft::expected<event_cursor, error> parse_cursor(std::string_view text) {
   }
   if (to_string(cursor) != text) return malformed("cursor: is not a cursor from a response");
   return cursor;
+}
+
+workflow_runs& runs_of_version(std::vector<workflow_runs>& all, std::uint32_t version) {
+  const auto at = std::ranges::lower_bound(all, version, {}, &workflow_runs::version);
+  return at != all.end() && at->version == version ? *at : *all.insert(at, {version});
+}
+
+void merge_pages(actors_reply& total, actors_reply more, std::uint32_t limit) {
+  auto known = std::exchange(total, {});
+  const bool ends_first = !more.next.empty() && (known.next.empty() || more.next < known.next);
+  total.next = ends_first ? more.next : known.next;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0, j = 0; i < known.keys.size() || j < more.keys.size();) {
+    const bool is_known =
+        j == more.keys.size() || (i < known.keys.size() && known.keys[i] < more.keys[j]);
+    auto& page = is_known ? known : more;
+    const auto at = is_known ? i++ : j++;
+    if (!total.next.empty() && page.keys[at] >= total.next) return;
+    if (total.keys.size() == limit || bytes >= page_states_bytes) {
+      total.next = page.keys[at];
+      return;
+    }
+    total.keys.push_back(std::move(page.keys[at]));
+    if (page.states.empty()) continue;
+    bytes += total.states.emplace_back(std::move(page.states[at])).size();
+  }
+}
+
+error explain_list_error(error failure) {
+  if (failure.message != "payload: has more fields than it should") return failure;
+  return {error_code::refused, level_3_message("a list with a prefix, a condition or states"), {}};
 }
 
 bool has_update(const poll_query& query, const poll_reply& reply) {

@@ -165,8 +165,15 @@ struct work_item {
   error reason{};
   bool can_retry = false;  ///< false if the sender has already received the error
 
-  std::string trace{};  ///< see trace_link.hpp
+  std::string trace{};     ///< see trace_link.hpp
+  std::string schedule{};  ///< of a repeating timer; see shard/schedule.hpp
+
+  /// A request with a deadline, and each response to it, has deadline_mark as its timer_name.
+  [[nodiscard]] bool has_deadline() const {
+    return kind != work_kind::timer && !timer_name.empty();
+  }
 };
+inline constexpr std::string_view deadline_mark = "deadline";
 
 // Commands.
 
@@ -357,11 +364,21 @@ struct poll_query {
 struct schema_query {};
 /// Reply: shard_status.
 struct status_query {};
-/// The keys of one type in byte order, starting at `from`. Reply: actors_reply.
+struct field_condition {
+  std::string field{};  ///< an indexed one
+  std::string value{};  ///< encoded
+};
+/// The matching keys of one type in byte order, starting at `from`. The work is bounded, so a page
+/// that is not the last may be short or empty. Reply: actors_reply. Errors: invalid_argument;
+/// overloaded while an index is being filled; refused for a condition below level 3.
 struct actors_query {
   std::string type{};
   std::string from{};
   std::uint32_t limit = 100;
+  // Older releases reject a query that has any of these.
+  std::string prefix{};
+  std::vector<field_condition> conditions{};
+  bool wants_states = false;
 };
 /// Reply: inspect_reply.
 struct inspect_query {
@@ -486,6 +503,15 @@ struct backlog_totals {
   }
 };
 
+/// The unfinished runs of workflows that have one version.
+struct workflow_runs {
+  std::uint32_t version = 0;
+  std::uint64_t running = 0;
+  std::uint64_t stuck = 0;
+};
+/// Adds that version if it is missing, and keeps `all` sorted.
+workflow_runs& runs_of_version(std::vector<workflow_runs>& all, std::uint32_t version);
+
 struct shard_status {
   std::uint64_t position = 1;  ///< rises with every entry that writes
   std::uint64_t now_ms = 0;    ///< the highest stamp
@@ -521,6 +547,8 @@ struct shard_status {
   // The rest keeps its defaults until an entry is applied at level 3.
   codec::group_level level = codec::group_level::level_2;  ///< of the last entry
   backlog_totals backlogs{};
+  std::uint32_t options_version = 0;  ///< of the schema whose options the shard applies
+  std::vector<workflow_runs> runs{};  ///< by version
 
   restore_mark restore{};  ///< from a row of its own
 
@@ -540,8 +568,16 @@ struct shard_status {
 
 struct actors_reply {
   std::vector<std::string> keys{};
-  std::string next{};  ///< `from` for the next page; empty after the last
+  std::string next{};                 ///< `from` for the next page; empty after the last
+  std::vector<std::string> states{};  ///< one for each key, if the query wants them
 };
+/// A page ends with the state that reaches this.
+inline constexpr std::size_t page_states_bytes = std::size_t{1} << 20U;
+/// Adds another shard's page. The result ends where the first of the two does, because that shard
+/// may have more below the rest.
+void merge_pages(actors_reply& total, actors_reply more, std::uint32_t limit);
+/// Replaces an older release's error for a query that it cannot read with one that says so.
+error explain_list_error(error failure);
 
 struct inspect_reply {
   bool exists = false;

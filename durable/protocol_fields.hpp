@@ -159,9 +159,17 @@ void fields(auto& f, codec::is<restore_mark> auto& m) {
   f.require(m.number != 0, "restore: must not be 0");
 }
 
+void fields(auto& f, codec::is<workflow_runs> auto& m) {
+  f("version", m.version);
+  f("running", m.running);
+  f("stuck", m.stuck);
+}
+
 void fields_of_level_3(auto& f, codec::is<shard_status> auto& m, bool is_followed) {
   f("level", m.level, codec::as::at_most{static_cast<std::uint64_t>(codec::newest_group_level)});
   f("backlogs", m.backlogs);
+  f("options_version", m.options_version);
+  f("runs", m.runs, codec::as::list{UINT32_MAX, "run counts", codec::as::tuple{3}});
   f.require(m.has_level_3() || final_part(f, is_followed),
             "level: must be left out if it is below 3");
 }
@@ -207,21 +215,30 @@ void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
 
 void fields(auto& f, codec::is<work_item> auto& m) {
   fields_before_trace(f, m);
-  f("trace", m.trace, as_final_trace{});
+  if (!final_part(f, !m.trace.empty() || !m.schedule.empty())) return;
+  f("trace", m.trace, codec::as::binary{trace_link_bytes});
+  if (final_part(f, !m.schedule.empty())) {
+    f("schedule", m.schedule);
+    f.require(!m.schedule.empty(), "schedule: must be left out if it is empty");
+  }
+  f.require(m.trace.size() == trace_link_bytes || (m.trace.empty() && !m.schedule.empty()),
+            "trace: must have 56 bytes");
 }
 
-/// In a list, the length of an item's array says whether it has a trace.
+/// In a list, the length of an item's array says whether it has a trace and a schedule.
 struct as_listed_item {
   static constexpr std::size_t untraced_fields = 18;
 
   static void write(codec::field_writer& w, const work_item& item) {
-    w.array(untraced_fields + (item.trace.empty() ? 0 : 1));
+    const std::size_t trace_fields = item.trace.empty() ? 0 : 1;
+    w.array(untraced_fields + (item.schedule.empty() ? trace_fields : 2));
     fields(w, item);
   }
   static void read(codec::field_reader& r, std::string_view field, work_item& item) {
-    const auto count = r.array(field, untraced_fields + 1);
+    const auto count = r.array(field, untraced_fields + 2);
     r.require(count >= untraced_fields, "item: has too few fields");
-    count == untraced_fields ? fields_before_trace(r, item) : fields(r, item);
+    count == untraced_fields + 2 ? fields(r, item) : fields_before_trace(r, item);
+    if (count == untraced_fields + 1) as_final_trace::read(r, "trace", item.trace);
   }
 };
 

@@ -15,7 +15,7 @@ struct as_nested_status {
     w.binary(encode_reply(value));
   }
   static void read(codec::field_reader& r, std::string_view field, shard_status& value) {
-    constexpr std::size_t status_bytes_max = 4096;
+    constexpr std::size_t status_bytes_max = 65'536;
     const auto decoded = decode_reply<shard_status>(r.binary(field, status_bytes_max));
     r.require(decoded.has_value(), "status: is malformed");
     if (decoded) value = *decoded;
@@ -47,6 +47,10 @@ void add_status(shard_status& total, const shard_status& one) {
     auto& paused = total.backlogs.paused(reason);
     paused.count += one.backlogs.paused(reason).count;
     paused.since_ms = earlier_of(paused.since_ms, one.backlogs.paused(reason).since_ms);
+  }
+  for (const auto& runs : one.runs) {
+    auto& sum = runs_of_version(total.runs, runs.version);
+    sum = {runs.version, sum.running + runs.running, sum.stuck + runs.stuck};
   }
   total.restore.is_unfinished = total.restore.is_unfinished || one.restore.is_unfinished;
   total.now_ms = std::max(total.now_ms, one.now_ms);

@@ -24,6 +24,10 @@
 //   event      the type that context::publish() takes
 //   void migrate(troupe::context&, int from)
 //              runs before the next handler of an actor that an older version stored
+//   TROUPE_INDEXED_FIELDS(fields...)
+//              up to four fields by which troupe::actors_of and HTTP lists find actors
+//   TROUPE_EXPIRE_AFTER(duration)
+//              deletes an actor that has been idle for so long
 //
 // A handler returns void, a T or an outcome<T>, where T is any type that a field may have. A const
 // handler with a const context is a query; any other is a command. A rejection or an exception
@@ -35,6 +39,7 @@
 // handler to the next; they may have 1 MiB together, and so may a message.
 #pragma once
 
+#include "troupe/actors_of.hpp"
 #include "troupe/app.hpp"
 #include "troupe/context.hpp"
 #include "troupe/fields.hpp"

@@ -17,6 +17,7 @@
 #include "durable/api/handler_traits.hpp"
 #include "durable/api/table_rows.hpp"
 #include "durable/app_definition.hpp"
+#include "durable/protocol.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe {
@@ -37,9 +38,18 @@ class table_view {
   void scan(std::string_view from,
             const std::function<bool(std::string_view key, const V& value)>& visit) const {
     V value = V();
-    rows_.scan(from, std::addressof(value),
+    rows_.scan(from, false, std::addressof(value),
                [&](std::string_view key) { return visit(key, value); });
   }
+  /// Visits the rows before the key `before`, or all rows if it is empty, from the last one down.
+  void scan_reverse(std::string_view before,
+                    const std::function<bool(std::string_view key, const V& value)>& visit) const {
+    V value = V();
+    rows_.scan(before, true, std::addressof(value),
+               [&](std::string_view key) { return visit(key, value); });
+  }
+  /// The number of rows, without reading them.
+  [[nodiscard]] std::uint64_t count() const { return rows_.count(); }
 
  protected:
   durable::table_rows rows_;
@@ -53,6 +63,8 @@ class table : public table_view<V> {
 
   void put(std::string_view key, const V& value) { this->rows_.put(key, std::addressof(value)); }
   void erase(std::string_view key) { this->rows_.erase(key); }
+  /// Erases all rows in constant time. The table keeps its row type.
+  void clear() { this->rows_.clear(); }
 };
 
 /// Valid only during the handler. A query gets it as const, and so cannot change anything.
@@ -72,10 +84,16 @@ class context {
   }
   /// The account that called, or empty.
   [[nodiscard]] const std::string& caller() const { return backend_.caller(); }
+  /// The `type` and `key` of the actor that sent this message, request or response. Nullopt for a
+  /// client's call, a timer, an effect's result and a start message.
+  [[nodiscard]] std::optional<durable::actor_address> sender() const;
   /// The app's active version. Use a new field, message or rule only from its version on.
   [[nodiscard]] std::uint32_t version() const { return backend_.version(); }
   /// The same sequence on all replicas. It is predictable: do not use it for secrets.
   std::uint64_t random() { return backend_.random(); }
+  /// Prints a line in the leader's log, even if the handler then fails. It is never printed twice,
+  /// but a failover may lose it. At most 100 lines of 1,024 bytes.
+  void log(std::string_view text) { backend_.log(text); }
 
   /// Sends a message to an actor of this app. It is handled exactly once, and in order for each
   /// sender and receiver. If the receiver rejects it, it becomes a dead letter.
@@ -84,12 +102,27 @@ class context {
     check_receiver<Actor, Message>();
     post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, false);
   }
+  /// Like send(), after this delay. It cannot be cancelled, and arrives even if this actor is
+  /// destroyed meanwhile.
+  template <class Actor, class Message>
+  void send_after(std::string_view key, durable::any_duration delay, const Message& message) {
+    check_receiver<Actor, Message>();
+    post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, false, &delay);
+  }
   /// Like send(), but this actor receives exactly one response_of<T> with the returned ID, where T
   /// is the receiver's result type. It must list that response in `internal`.
   template <class Actor, class Message>
   request_id request(std::string_view key, const Message& message) {
     check_receiver<Actor, Message>();
     return post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, true);
+  }
+  /// The same with a deadline. If no response has come after `timeout`, the one response is the
+  /// error outcome_unknown. The receiver may still handle the request.
+  template <class Actor, class Message>
+  request_id request(std::string_view key, const Message& message, durable::any_duration timeout) {
+    check_receiver<Actor, Message>();
+    return post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, true,
+                &timeout);
   }
 
   /// Sends a message to this actor at that time, exactly once. Replaces its timer of the same name.
@@ -107,6 +140,19 @@ class context {
   template <class Message>
   void set_timer(std::string_view name, durable::any_duration delay, const Message& message) {
     set_timer(name, after(delay), message);
+  }
+  /// Like set_timer(), but again after each interval until it is cancelled or replaced, also if a
+  /// run fails. It does not drift. The runs that were missed in an outage become one.
+  template <class Message>
+  void set_repeating_timer(std::string_view name, durable::any_duration interval,
+                           const Message& message) {
+    repeat(name, "every " + std::to_string(interval.clamped.count()) + " ms",
+           durable::type_of<Message>(), &message);
+  }
+  /// The same at the times of a cron expression with five fields, in UTC, such as "0 3 * * mon".
+  template <class Message>
+  void set_repeating_timer(std::string_view name, std::string_view cron, const Message& message) {
+    repeat(name, "cron " + std::string(cron), durable::type_of<Message>(), &message);
   }
   /// Does nothing if there is no such timer.
   void cancel_timer(std::string_view name);
@@ -145,6 +191,10 @@ class context {
 
   /// Internal: a field that got a value other than its default after destroy(); otherwise empty.
   [[nodiscard]] std::string field_set_after_destroy() const;
+  /// Internal: for what is built on actors, such as workflows.
+  [[nodiscard]] durable::context_backend& backend() const { return backend_; }
+  [[nodiscard]] const durable::app_definition& app_definition() const { return app_; }
+  [[nodiscard]] const durable::actor_definition& actor_definition() const { return actor_; }
 
  private:
   template <class Actor, class Message>
@@ -157,7 +207,10 @@ class context {
   [[nodiscard]] std::chrono::milliseconds in_milliseconds(durable::any_duration given) const;
   [[nodiscard]] time_point after(durable::any_duration delay) const;
   request_id post(const durable::type_info& actor, std::string_view key,
-                  const durable::type_info& type, const void* message, bool wants_response);
+                  const durable::type_info& type, const void* message, bool wants_response,
+                  const durable::any_duration* delay_or_timeout = nullptr);
+  void repeat(std::string_view name, std::string schedule, const durable::type_info& type,
+              const void* message);
   void start_timer(std::string_view name, time_point due, const durable::type_info& type,
                    const void* message);
   request_id start_effect(const durable::type_info& type, const void* request);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "raft/seed.hpp"
+#include "troupe/actors_of.hpp"
 #include "troupe/group.hpp"
 #include "troupe/ref.hpp"
 
@@ -54,6 +55,10 @@ class test_cluster {
   template <class Actor>
   [[nodiscard]] troupe::ref<Actor> ref(std::string key) {
     return troupe::ref<Actor>(app_client(), std::move(key));
+  }
+  template <class Actor>
+  [[nodiscard]] troupe::actors_of<Actor> actors_of() {
+    return troupe::actors_of<Actor>(app_client());
   }
   /// Runs the cluster until the future is ready, for at most `timeout`.
   template <class T>

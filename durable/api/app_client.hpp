@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "durable/api/actor_filter.hpp"
 #include "durable/api/scheduler.hpp"
 #include "durable/encoding/type_info.hpp"
 #include "durable/protocol.hpp"
@@ -51,6 +52,9 @@ class app_client {
   void wait_until(const actor_address& to, encoded_message query,
                   std::function<bool(std::string_view result)> is_done,
                   std::chrono::milliseconds timeout, reading_callback done) const;
+  /// See troupe::actors_of.
+  void list(const type_info& actor, const actor_filter& wanted,
+            std::function<void(outcome<actors_reply>)> done) const;
   /// `each` returns false to end the watch.
   [[nodiscard]] subscription watch(
       const actor_address& to, const cursor& from,

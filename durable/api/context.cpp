@@ -67,7 +67,8 @@ time_point context::after(durable::any_duration delay) const {
 }
 
 request_id context::post(const durable::type_info& actor, std::string_view key,
-                         const durable::type_info& type, const void* message, bool wants_response) {
+                         const durable::type_info& type, const void* message, bool wants_response,
+                         const durable::any_duration* delay_or_timeout) {
   const auto* receiver = app_.find_actor(actor.name);
   if (receiver == nullptr || &receiver->state() != &actor) {
     fail_handler("app " + app_.name + " has no actor type " + type_name(actor) +
@@ -76,15 +77,35 @@ request_id context::post(const durable::type_info& actor, std::string_view key,
   durable::require_key("the receiver's key", key);
   const auto& handler = handler_for(*receiver, type);
   auto bytes = durable::encode_or_fail("the message", type, message);
+  std::optional<std::int64_t> due_ms;
+  if (delay_or_timeout != nullptr) {
+    due_ms = std::min(after(*delay_or_timeout).time_since_epoch(), timer_due_max).count();
+  }
   if (!wants_response) {
-    backend_.send(*receiver, key, handler, std::move(bytes));
+    due_ms ? backend_.send_at(*due_ms, *receiver, key, handler, std::move(bytes))
+           : backend_.send(*receiver, key, handler, std::move(bytes));
     return 0;
   }
   if (actor_.find_handler(handler.response_name) == nullptr) {
     fail_handler(actor_.name + " requests " + handler.name + " but does not handle " +
                  handler.response_name + "; add it to the `internal` list, or use send()");
   }
-  return backend_.request(*receiver, key, handler, std::move(bytes));
+  const auto id = backend_.request(*receiver, key, handler, std::move(bytes));
+  if (due_ms) backend_.set_deadline(id, *due_ms);
+  return id;
+}
+
+std::optional<durable::actor_address> context::sender() const {
+  const auto* const from = backend_.sender();
+  return from == nullptr ? std::nullopt : std::optional(*from);
+}
+
+void context::repeat(std::string_view name, std::string schedule, const durable::type_info& type,
+                     const void* message) {
+  durable::require_key("the timer's name", name);
+  const auto& handler = handler_for(actor_, type);
+  backend_.set_repeating_timer(name, std::move(schedule), handler,
+                               durable::encode_or_fail("the timer's message", type, message));
 }
 
 void context::start_timer(std::string_view name, time_point due, const durable::type_info& type,

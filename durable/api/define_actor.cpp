@@ -1,5 +1,7 @@
 #include "durable/api/define_actor.hpp"
 
+#include <algorithm>
+
 #include "durable/encoding/schema_builder.hpp"
 
 namespace troupe::durable {
@@ -31,6 +33,19 @@ void decode_or_fail(std::string_view what, const type_info& type, std::string_vi
 
 std::string response_name_of(const type_info& result) {
   return "response_of<" + name_of(schema_type_of(result)) + ">";
+}
+
+std::vector<std::string> stored_names(const type_info& type, const void* actor,
+                                      indexed_members members) {
+  std::vector<std::string> names;
+  for (const auto* const member : members.addresses) {
+    const auto written = take_item(members.names);
+    const auto field = std::ranges::find_if(type.fields, [&](const field_info& one) {
+      return static_cast<const char*>(actor) + one.offset == member;
+    });
+    names.emplace_back(field == type.fields.end() ? written : field->name);
+  }
+  return names;
 }
 
 void add_handler(actor_definition& actor, handler_definition handler) {

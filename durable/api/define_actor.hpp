@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "durable/api/actor_options.hpp"
 #include "durable/api/actor_warnings.hpp"
 #include "durable/api/handler_traits.hpp"
 #include "durable/app_definition.hpp"
@@ -140,6 +141,7 @@ actor_definition define_actor() {
           "troupe: declare migrate as void migrate(troupe::context&, int from)");
     }
     actor.warnings = &warnings_of_actor<Actor>;
+    define_options<Actor>(actor);
     define_handlers<Actor, true>(actor, typename api_of<Actor>::type{});
     define_handlers<Actor, false>(actor, typename internal_of<Actor>::type{});
   }

@@ -24,13 +24,15 @@ bool table_rows::get(std::string_view key, void* value) const {
   return bytes.has_value();
 }
 
-void table_rows::scan(std::string_view from, void* value,
+void table_rows::scan(std::string_view bound, bool is_reverse, void* value,
                       const std::function<bool(std::string_view key)>& visit) const {
   backend_->check_table(name_, *type_, false);
-  backend_->scan_rows(name_, from, [&](std::string_view key, std::string_view bytes) {
+  const row_visitor decode = [&](std::string_view key, std::string_view bytes) {
     decode_or_fail("the stored row", type_->info, bytes, value);
     return visit(key);
-  });
+  };
+  is_reverse ? backend_->scan_rows_reverse(name_, bound, decode)
+             : backend_->scan_rows(name_, bound, decode);
 }
 
 void table_rows::put(std::string_view key, const void* value) {

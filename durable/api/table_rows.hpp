@@ -2,6 +2,7 @@
 // Independent of how rows are stored.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -18,8 +19,10 @@ class table_rows {
   /// False if the row does not exist.
   [[nodiscard]] bool get(std::string_view key, void* value) const;
   /// Decodes each row into `value` before it calls `visit`.
-  void scan(std::string_view from, void* value,
+  void scan(std::string_view bound, bool is_reverse, void* value,
             const std::function<bool(std::string_view key)>& visit) const;
+  [[nodiscard]] std::uint64_t count() const { return backend_->count_rows(name_); }
+  void clear() { backend_->clear_rows(name_); }
   void put(std::string_view key, const void* value);
   void erase(std::string_view key);
 

@@ -1,14 +1,37 @@
 #include "durable/host/app_replica.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "actors/logging.hpp"
 #include "codec/group_name.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
 #include "durable/shard/restore_mark.hpp"
+#include "durable/shard/type_options.hpp"
+#include "durable/trace_link.hpp"
 
 namespace troupe::durable {
+namespace {
+
+constexpr std::uint64_t slow_handler_ms = 100;
+constexpr std::uint64_t slow_warning_interval_ms = 10'000;
+
+/// Exact to a few milliseconds, and several times cheaper than std::chrono::steady_clock.
+std::uint64_t coarse_clock_ms() {
+  std::timespec now{};
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return static_cast<std::uint64_t>(now.tv_sec * 1000 + now.tv_nsec / 1'000'000);
+}
+
+std::string describe_handler(const handler_report& handled) {
+  const auto parent = parent_in(handled.trace);
+  return handled.actor.type + '/' + printable(handled.actor.key) + ' ' + handled.name +
+         (parent ? " trace " + parent->trace_id : "");
+}
+
+}  // namespace
 
 app_replica::reporting_shard::reporting_shard(app_replica& host)
     : shard(
@@ -16,6 +39,7 @@ app_replica::reporting_shard::reporting_shard(app_replica& host)
           host.index_),
       host_(host) {
   set_query_clock([&host] { return host.cluster_time_ms(); });
+  set_handler_clock(&coarse_clock_ms);
 }
 
 app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
@@ -49,8 +73,28 @@ void app_replica::committed(const commit_summary& summary) {
   polls().committed(summary);
   log_failures(summary);
   log_warnings(summary);
+  log_handlers(summary);
+  const auto& status = summary.status;
+  if (!summary.is_reloaded && is_declared_ && !status.has_level_3() &&
+      !std::exchange(has_warned_of_level_, true) && has_options(app()->schema)) {
+    actors::log_warning("app {}: {}", group_name(),
+                        level_3_message("an index, an expiry, a workflow or a start message"));
+  }
+}
+
+/// A replica starts to lead only after it has replayed its log, so no line is printed twice.
+void app_replica::log_handlers(const commit_summary& summary) {
   for (const auto& handled : summary.handlers) {
-    if (!handled.trace.empty() && view().is_leading) log_traced_handler(app()->name, handled);
+    if (handled.elapsed_ms >= slow_handler_ms && coarse_clock_ms() >= next_slow_warning_ms_) {
+      next_slow_warning_ms_ = coarse_clock_ms() + slow_warning_interval_ms;
+      actors::log_warning("app {}: slow handler: {} took {} ms, and the shard waited for it",
+                          group_name(), describe_handler(handled), handled.elapsed_ms);
+    }
+    if ((handled.trace.empty() && handled.log.empty()) || !view().is_leading) continue;
+    for (const auto& line : handled.log) {
+      actors::log_info("app {}: {}: {}", app()->name, describe_handler(handled), line);
+    }
+    if (!handled.trace.empty()) log_traced_handler(app()->name, handled);
   }
 }
 
@@ -116,7 +160,9 @@ std::string app_replica::not_ready() const {
   if (level.code == error_code::refused) return {};
   if (level.code != error_code::ok) return std::move(level.message);
   const bool is_declared = replica.status && replica.status->schema_version != 0;
-  return is_declared ? "" : "waits for its leader to store the schema";
+  const bool is_blocked = !is_declared && replica.agreement.level < codec::group_level::level_3 &&
+                          level_3_type_of(app()->schema);  // likewise
+  return is_declared || is_blocked ? "" : "waits for its leader to store the schema";
 }
 
 void app_replica::add_counters_to(app_counters& total) const {
@@ -145,6 +191,10 @@ shard_report app_replica::report() {
   r.problem = check_level(replica.agreement).message;
   if (r.status.restore.is_unfinished) r.problem = unfinished_restore(app()->name).message;
   if (r.problem.empty()) r.problem = not_ready();
+  if (r.problem.empty() && r.status.schema_version == 0 &&
+      replica.agreement.level < codec::group_level::level_3) {
+    if (const auto type = level_3_type_of(app()->schema)) r.problem = level_3_message(*type);
+  }
   if (r.problem.empty() && r.clock.time_ms == 0) {
     r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";
   }

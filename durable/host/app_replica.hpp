@@ -52,6 +52,7 @@ class app_replica final : public shard_gate {
   void committed(const commit_summary& summary);
   void log_failures(const commit_summary& summary) const;
   void log_warnings(const commit_summary& summary);
+  void log_handlers(const commit_summary& summary);
   void attempted(const effect_attempt& effect, const attempt_result& outcome) override;
 
   const std::uint32_t index_;
@@ -59,6 +60,8 @@ class app_replica final : public shard_gate {
   reporting_shard shard_{*this};
   std::atomic<bool> is_declared_{false};
   std::chrono::steady_clock::time_point next_warning_;
+  std::uint64_t next_slow_warning_ms_ = 0;
+  bool has_warned_of_level_ = false;
   mutable std::mutex mutex_;
   app_counters counters_;
 };

@@ -82,6 +82,7 @@ void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
   if (!w.has_level_3() || item.kind == work_kind::timer) return;
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
+  if (payer.type.empty()) return;  // a start message
   add_charge(w, payer, item.kind, sign * static_cast<std::int64_t>(size_of(item)));
 }
 

@@ -11,6 +11,7 @@ bool is_cached(std::string_view key) {
   return key.starts_with(static_cast<char>(row_kind::actor)) ||
          key.starts_with(static_cast<char>(row_kind::lane)) ||
          key.starts_with(static_cast<char>(row_kind::table_type)) ||
+         key.starts_with(static_cast<char>(row_kind::type_options)) ||
          key.starts_with(static_cast<char>(row_kind::backlog)) ||
          key.starts_with(static_cast<char>(row_kind::channel));
 }

@@ -46,6 +46,10 @@ class cached_batch final : public state_batch {
             const persistence::key_visitor& visit) const override {
     stored_.scan(prefix, from, visit);
   }
+  void scan_reverse(std::string_view prefix, std::string_view before,
+                    const persistence::key_visitor& visit) const override {
+    stored_.scan_reverse(prefix, before, visit);
+  }
   void put(std::string_view key, std::string_view value) override;
   void erase(std::string_view key) override;
   [[nodiscard]] persistence::status read_status() const override { return stored_.read_status(); }

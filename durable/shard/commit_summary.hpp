@@ -24,6 +24,9 @@ struct handler_report {
   std::string trace{};         ///< the link of what it handled; see trace_link.hpp
   std::uint64_t span = 0;      ///< its own, if it has a link
   std::string warning{};       ///< a likely mistake in a handler that returned
+  /// From context::log(), also if the handler failed. Bounded, and without control characters.
+  std::vector<std::string> log{};
+  std::uint64_t elapsed_ms = 0;  ///< on this machine; 0 without shard::set_handler_clock()
 };
 
 struct commit_summary {

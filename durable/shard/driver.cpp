@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "durable/shard/limits.hpp"
+#include "durable/shard/type_options.hpp"
 
 namespace troupe::durable {
 namespace {
 
 /// One at a time would fall behind callers that add messages during each round trip.
 constexpr std::uint64_t delivers_in_flight_max = 4;
+/// A shard learns of level 3 only from an entry, so one whose options wait for it gets ticks.
+constexpr std::uint64_t level_recheck_ms = 5000;
 
 }  // namespace
 
@@ -107,10 +110,14 @@ void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   }
 
   if (count(purpose::tick) > 0) return;
-  if (status_->next_tick_ms <= std::max(now_ms, status_->now_ms)) {
+  auto tick_ms = status_->next_tick_ms;
+  if (status_->options_version < status_->schema_version && has_options(app_->schema)) {
+    tick_ms = std::min(tick_ms, status_->now_ms + level_recheck_ms);
+  }
+  if (tick_ms <= std::max(now_ms, status_->now_ms)) {
     send(out, purpose::tick, encode(tick_command{}));
   } else {
-    out.wake_ms = status_->next_tick_ms;
+    out.wake_ms = tick_ms;
   }
 }
 

@@ -9,8 +9,10 @@
 #include "durable/shard/call_record.hpp"
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
+#include "durable/shard/garbage.hpp"
 #include "durable/shard/restore_mark.hpp"
 #include "durable/shard/timer_table.hpp"
+#include "durable/shard/type_options.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -35,7 +37,7 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       entry_(entry),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app, w.batch, w.record, w.limits, entry_id_, w.unrecorded},
+      scope_{app, active, w.batch, w.record, w.limits, entry_id_, w.unrecorded},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
@@ -51,6 +53,13 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
 void entry_run::begin_writing() {
   has_written_ = true;
   if (is_new_epoch_) begin_epoch(w_, codec::checksum64(entry_id_));
+  adopt(active_);  // a schema from level 2
+}
+
+void entry_run::adopt(const schema& stored) {
+  const auto& status = w_.record.status;
+  if (!w_.has_level_3() || status.options_version == status.schema_version) return;
+  for (auto& message : adopt_options(w_, stored)) work_.send(std::move(message));
 }
 
 void entry_run::finish_writing() {
@@ -97,6 +106,8 @@ reply entry_run::operator()(const tick_command& /*tick*/) {
   begin_writing();
   work_.fire_timers();
   work_.deliver_own_messages();
+  fill_options(w_, active_);
+  work_.expire_actors();
   const auto rows_max = w_.limits.tick_rows_max;
   delete_garbage(w_, rows_max - expire_call_records(w_, rows_max));
   return finish_with_status();
@@ -133,6 +144,7 @@ reply entry_run::operator()(const declare_command& declare) {
     w_.record.status.schema_version = entry_.version;
     // The new version may have repaired the handler before which an actor is paused.
     if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
+    adopt(decode_schema(declare.schema).value());
   }
   return finish_with_status();
 }

@@ -45,6 +45,7 @@ class entry_run {
 
  private:
   void begin_writing();
+  void adopt(const schema& stored);
   void finish_writing();
   reply finish_with_status();
   reply finish_with(const control_reply& done);

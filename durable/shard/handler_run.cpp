@@ -3,10 +3,14 @@
 #include <algorithm>
 
 #include "codec/checksum.hpp"
+#include "codec/utf8.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/event_log.hpp"
+#include "durable/shard/garbage.hpp"
+#include "durable/shard/schedule.hpp"
 #include "durable/shard/timer_table.hpp"
+#include "durable/shard/type_options.hpp"
 #include "persistence/shortage.hpp"
 
 namespace troupe::durable {
@@ -16,12 +20,30 @@ run_result failed_run(error_code code, std::string message) {
   return {handler_report::result::failed, as_final({code, std::move(message), {}})};
 }
 
-/// A table row's key without the part that identifies the actor.
-std::string row_suffix(std::string_view table, std::string_view key) {
-  std::string suffix;
-  append_sized(suffix, table);
-  suffix.append(key);
-  return suffix;
+constexpr std::size_t log_lines_max = 100;
+constexpr std::size_t log_line_bytes_max = 1024;
+
+/// Escapes whatever could start another line, drive a terminal or reorder the text.
+std::string escaped_for_log(std::string_view text) {
+  std::string out;
+  while (!text.empty() && out.size() < log_line_bytes_max) {
+    const auto [code, size] = codec::first_character(text);
+    const bool is_control = code < 0x20 || (code >= 0x7f && code < 0xa0) ||
+                            (code >= 0x2028 && code <= 0x202e) ||
+                            (code >= 0x2066 && code <= 0x2069);
+    const auto part = text.substr(0, std::max<std::size_t>(size, 1));
+    text.remove_prefix(part.size());
+    if (part == "\n" || part == "\\") {
+      out += part == "\n" ? "\\n" : "\\\\";
+    } else if (size != 0 && !is_control) {
+      out += part;
+    } else {
+      for (const char byte : part) {
+        out += "\\x" + hex_of_number(static_cast<unsigned char>(byte)).substr(14);
+      }
+    }
+  }
+  return text.empty() ? out : out + "...";
 }
 
 }  // namespace
@@ -71,8 +93,14 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   if (results_ > 0) note_issued_ids(w, actor_, stays_destroyed_);
   for (auto& message : messages_) {
     if (message.kind == work_kind::request) expect_result(w, actor_);
-    messages.push(std::move(message));
+    if (message.time_ms <= w.now_ms()) {
+      messages.push(std::move(message));
+      continue;
+    }
+    durable::charge(w, message);
+    add_delayed(w, message);
   }
+  for (const auto& deadline : deadlines_) add_delayed(w, deadline);
   for (const auto& pending : effects_) add_effect(w, pending);
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
 
@@ -84,9 +112,14 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   }
   commit_rows_and_timers(w);
   const bool has_changed = state_ != (exists ? record_.state : encoded_defaults) ||
-                           !rows_.empty() || !events_.empty() || (!exists && timer_count_ > 0);
+                           rows_.has_changes() || !events_.empty() || (!exists && timer_count_ > 0);
   const bool is_migrated = exists && record_.version < version();
-  if (!has_changed && !is_migrated && timer_count_ == record_.timers) return false;
+  if (!has_changed && !exists) return false;
+  const auto options = load_options(w.batch, w.record, actor_.type);
+  const bool was_idle = options.expiry_ms != 0 && record_.active_ms != w.now_ms();
+  if (!has_changed && !is_migrated && !was_idle && timer_count_ == record_.timers) return false;
+  record_.active_ms = was_idle ? w.now_ms() : record_.active_ms;
+  update_derived(w, scope_.active, options, actor_, record_, record_.state, state_);
   if (!exists) ++w.record.status.actors;
   if (has_changed) record_.revision = ++w.record.last_revision;
   record_.version = std::max(record_.version, version());
@@ -100,28 +133,18 @@ void handler_run::commit_destruction(shard_write& w) {
   w.record.last_orphan_event = std::max(w.record.last_orphan_event, record_.last_event);
   if (record_.revision == 0) return;
   if (record_.timers > 0) remove_timers_of(w, actor_);
-  if (record_.tables_id != 0) {
-    // Ticks delete the rows, of which there may be millions. A new actor gets another ID.
-    w.batch.put(row_key(row_kind::garbage, w.take_id()),
-                row_key(row_kind::table, record_.tables_id));
-    ++w.record.garbage;
-  }
+  if (record_.tables_id != 0) discard_tables(w, record_.tables_id);  // a new actor gets another ID
+  update_derived(w, scope_.active, load_options(w.batch, w.record, actor_.type), actor_, record_,
+                 record_.state, {});
   w.batch.erase(actor_key(actor_.type, actor_.key));
   --w.record.status.actors;
   record_.revision = 0;
 }
 
 void handler_run::commit_rows_and_timers(shard_write& w) {
-  if (!rows_.empty() && record_.tables_id == 0) record_.tables_id = w.take_id();
+  if (rows_.has_changes() && record_.tables_id == 0) record_.tables_id = w.take_id();
   tables_.commit(w, record_.tables_id);
-  for (const auto& [suffix, value] : rows_) {
-    const auto row = row_key(row_kind::table, record_.tables_id) + suffix;
-    if (value) {
-      w.batch.put(row, *value);
-    } else {
-      w.batch.erase(row);
-    }
-  }
+  rows_.commit(w, record_.tables_id);
   for (const auto& [name, change] : timers_) {
     if (change.stored) remove_timer(w, *change.stored);
     if (change.next) add_timer(w, *change.next);
@@ -160,8 +183,18 @@ void handler_run::warn_if_destroyed(std::string_view what, std::string_view name
              "' after destroy(), which discards it; to start afresh, send the actor a message";
 }
 
+void handler_run::require_level_3(std::string_view what) const {
+  if (!has_level_3()) throw handler_failure(error_code::refused, level_3_message(what));
+}
+
+void handler_run::log(std::string_view text) {
+  if (log_.size() > log_lines_max) return;
+  log_.push_back(log_.size() < log_lines_max ? escaped_for_log(text)
+                                             : "(further lines of this handler are dropped)");
+}
+
 void handler_run::post(work_item message) {
-  message.time_ms = scope_.shard.status.now_ms;
+  message.time_ms = std::max(message.time_ms, scope_.shard.status.now_ms);
   message.sender = actor_;
   message.trace = trace_;
   charge(size_of(message));
@@ -184,6 +217,44 @@ std::uint64_t handler_run::request(const actor_definition& to, std::string_view 
   return new_id();
 }
 
+void handler_run::send_at(std::int64_t due_ms, const actor_definition& to, std::string_view key,
+                          const handler_definition& handler, std::string message) {
+  require_level_3("a delayed send");
+  post({.id = new_id(),
+        .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
+        .actor = {to.name, std::string(key)},
+        .name = handler.name,
+        .payload = std::move(message)});
+}
+
+void handler_run::set_deadline(std::uint64_t request_id, std::int64_t due_ms) {
+  require_level_3("a request with a deadline");
+  const auto request = std::find_if(messages_.rbegin(), messages_.rend(), [&](const auto& one) {
+    return one.kind == work_kind::request && one.id == request_id;
+  });
+  const bool is_open = request != messages_.rend() && !request->has_deadline();
+  const auto* const type = is_open ? scope_.app.find_actor(request->actor.type) : nullptr;
+  const auto* const handler = type == nullptr ? nullptr : type->find_handler(request->name);
+  if (handler == nullptr) {
+    throw handler_failure(error_code::invalid_argument, "a deadline needs a new request");
+  }
+  work_item timeout{
+      .kind = work_kind::response,
+      .id = request_id,
+      .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
+      .actor = actor_,
+      .sender = request->actor,
+      .name = handler->response_name,
+      .failure = {error_code::outcome_unknown,
+                  "no response came before the deadline; the request may still be handled",
+                  {}},
+      .timer_name = std::string(deadline_mark),
+      .trace = trace_};
+  charge(size_of(timeout));
+  request->timer_name = deadline_mark;
+  deadlines_.push_back(std::move(timeout));
+}
+
 void handler_run::change_timer(std::string_view name, std::optional<work_item> next) {
   auto at = timers_.find(name);
   timer_change first;
@@ -204,17 +275,36 @@ void handler_run::change_timer(std::string_view name, std::optional<work_item> n
   at->second.next = std::move(next);
 }
 
-void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
-                            const handler_definition& handler, std::string message) {
+void handler_run::start_timer(std::string_view name, std::uint64_t due_ms, std::string schedule,
+                              const handler_definition& handler, std::string message) {
   warn_if_destroyed("timer", name);
   change_timer(name, work_item{.kind = work_kind::timer,
                                .id = new_id(),
-                               .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
+                               .time_ms = due_ms,
                                .actor = actor_,
                                .name = handler.name,
                                .payload = std::move(message),
                                .timer_name = std::string(name),
-                               .trace = trace_});
+                               .trace = trace_,
+                               .schedule = std::move(schedule)});
+}
+
+void handler_run::set_timer(std::string_view name, std::int64_t due_ms,
+                            const handler_definition& handler, std::string message) {
+  const auto time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms()));
+  start_timer(name, time_ms, {}, handler, std::move(message));
+}
+
+void handler_run::set_repeating_timer(std::string_view name, std::string schedule,
+                                      const handler_definition& handler, std::string message) {
+  require_level_3("a repeating timer");
+  const auto now = scope_.shard.status.now_ms;
+  const auto due_ms = next_due_ms(schedule, now, now);
+  if (!due_ms) {
+    throw handler_failure(due_ms.error().code,
+                          "timer '" + printable(name) + "': " + due_ms.error().message);
+  }
+  start_timer(name, *due_ms, std::move(schedule), handler, std::move(message));
 }
 
 void handler_run::cancel_timer(std::string_view name) {
@@ -238,11 +328,7 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
 }
 
 void handler_run::cancel_effect(std::uint64_t id) {
-  if (!scope_.shard.status.has_level_3()) {
-    throw handler_failure(error_code::refused,
-                          "cancel_effect needs feature level 3. Upgrade every node, then run "
-                          "troupectl finish-upgrade");
-  }
+  require_level_3("cancel_effect");
   charge(row_overhead_bytes);
   cancelled_.push_back(id);
 }
@@ -258,52 +344,36 @@ void handler_run::publish(std::string event) {
 
 std::optional<std::string> handler_run::get_row(std::string_view table,
                                                 std::string_view key) const {
-  const auto suffix = row_suffix(table, key);
-  if (const auto own = rows_.find(suffix); own != rows_.end()) return own->second;
-  if (record_.tables_id == 0) return std::nullopt;
-  return scope_.view.get(row_key(row_kind::table, record_.tables_id) + suffix);
+  return rows_.get(table, key);
 }
 
 void handler_run::scan_rows(std::string_view table, std::string_view from,
                             const row_visitor& visit) const {
-  const auto prefix = row_suffix(table, {});
-  auto next = row_suffix(table, from);  // the rows before it have been visited
-  bool is_wanted = true;
-  const auto pass = [&](std::string_view suffix, std::optional<std::string_view> value) {
-    next.assign(suffix).push_back('\0');
-    if (value) is_wanted = visit(suffix.substr(prefix.size()), *value);
-  };
-  // Looks each row up again, and copies its value, because the visitor may write.
-  const auto pass_own_rows = [&](std::optional<std::string_view> last) {
-    while (is_wanted) {
-      const auto own = rows_.lower_bound(next);
-      if (own == rows_.end() || !own->first.starts_with(prefix)) return;
-      if (last && own->first > *last) return;
-      const auto value = own->second;  // NOLINT(performance-unnecessary-copy-initialization)
-      pass(own->first, value);
-    }
-  };
-  if (record_.tables_id != 0) {
-    const auto owner = row_key(row_kind::table, record_.tables_id);
-    scope_.view.scan(owner + prefix, owner + next, [&](std::string_view key, auto value) {
-      const auto suffix = key.substr(owner.size());
-      pass_own_rows(suffix);
-      if (is_wanted && suffix >= next) pass(suffix, value);
-      return is_wanted;
-    });
-  }
-  pass_own_rows(std::nullopt);
+  rows_.scan(table, from, false, visit);
+}
+
+void handler_run::scan_rows_reverse(std::string_view table, std::string_view before,
+                                    const row_visitor& visit) const {
+  rows_.scan(table, before, true, visit);
+}
+
+std::uint64_t handler_run::count_rows(std::string_view table) const {
+  require_level_3("counting a table");
+  return rows_.count(table);
+}
+
+void handler_run::clear_rows(std::string_view table) {
+  require_level_3("clearing a table");
+  charge(row_overhead_bytes + table.size());
+  rows_.clear(table);
 }
 
 void handler_run::change_row(std::string_view table, std::string_view key,
                              std::optional<std::string> value) {
-  auto suffix = row_suffix(table, key);
-  const auto size = [&](const std::optional<std::string>& of) {
-    return row_overhead_bytes + suffix.size() + (of ? of->size() : 0);
-  };
-  const auto before = rows_.find(suffix);
-  charge(size(value), before == rows_.end() ? 0 : size(before->second));
-  rows_.insert_or_assign(std::move(suffix), std::move(value));
+  const auto key_bytes = row_overhead_bytes + sizeof(std::uint16_t) + table.size() + key.size();
+  const auto before = rows_.written_size(table, key);
+  charge(key_bytes + (value ? value->size() : 0), before ? key_bytes + *before : 0);
+  rows_.change(table, key, std::move(value));
 }
 
 void handler_run::put_row(std::string_view table, std::string_view key, std::string value) {
@@ -312,43 +382,8 @@ void handler_run::put_row(std::string_view table, std::string_view key, std::str
 }
 
 void handler_run::erase_row(std::string_view table, std::string_view key) {
-  if (record_.tables_id == 0 && !rows_.contains(row_suffix(table, key))) return;
+  if (record_.tables_id == 0 && !rows_.written_size(table, key)) return;
   change_row(table, key, std::nullopt);
-}
-
-void delete_garbage(shard_write& w, std::uint64_t rows_max) {
-  if (w.record.garbage == 0 || rows_max == 0) return;
-  // A garbage row's value is the key at which the deletion continues.
-  const auto start = row_key(row_kind::garbage, w.record.first_garbage);
-  w.batch.scan(row_key(row_kind::garbage), start, [&](auto garbage_key, auto from) {
-    w.record.first_garbage = number_in(garbage_key);
-    std::string resume;
-    std::uint64_t bytes = 0;
-    const auto erase = [&](std::string_view key, std::string_view value) {
-      if (rows_max == 0) {
-        resume = key;
-        return false;
-      }
-      w.batch.erase(key);
-      // A scan reads the values too.
-      bytes += value.size();
-      rows_max = bytes < w.limits.entry_written_bytes_max ? rows_max - 1 : 0;
-      return true;
-    };
-    // The rows, and then the types of the tables.
-    const auto types = row_key(row_kind::table_type, number_in(from));
-    const bool is_at_types = from.starts_with(types);
-    if (!is_at_types) w.batch.scan(row_key(row_kind::table, number_in(from)), from, erase);
-    if (resume.empty()) w.batch.scan(types, is_at_types ? from : std::string_view(types), erase);
-    if (!resume.empty()) {
-      w.batch.put(garbage_key, resume);
-      return false;
-    }
-    w.batch.erase(garbage_key);
-    --w.record.garbage;
-    if (rows_max > 0) --rows_max;
-    return rows_max > 0;
-  });
 }
 
 error check_address(const schema& active, const actor_address& actor) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "durable/app_definition.hpp"
+#include "durable/shard/actor_tables.hpp"
 #include "durable/shard/shard_write.hpp"
 #include "durable/shard/table_types.hpp"
 #include "durable/shard/work_queues.hpp"
@@ -19,6 +20,7 @@ namespace troupe::durable {
 /// What the handlers of one entry or query share.
 struct run_scope {
   const app_definition& app;
+  const schema& active;
   const state_view& view;
   const shard_record& shard;
   const shard_limits& limits;
@@ -41,6 +43,8 @@ class handler_run final : public context_backend {
 
   /// Before invoke(): the trace link for its messages, timers and effects.
   void set_trace(std::string link) { trace_ = std::move(link); }
+  /// Before invoke(); it must outlive this object. An empty address is no sender.
+  void set_sender(const actor_address& from) { sender_ = from.type.empty() ? nullptr : &from; }
   /// Call it once. Throws only if this machine is out of memory or file descriptors, or
   /// schema_conflict if this replica's program misreads a table.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
@@ -64,6 +68,7 @@ class handler_run final : public context_backend {
   [[nodiscard]] const std::vector<std::uint64_t>& cancelled() const { return cancelled_; }
   /// For the log; empty if there is none.
   [[nodiscard]] const std::string& warning() const { return warning_; }
+  [[nodiscard]] std::vector<std::string> take_log() { return std::move(log_); }
   [[nodiscard]] const actor_address& actor() const { return actor_; }
 
   [[nodiscard]] const std::string& key() const override { return actor_.key; }
@@ -71,11 +76,19 @@ class handler_run final : public context_backend {
   [[nodiscard]] const std::string& caller() const override { return caller_; }
   [[nodiscard]] std::uint32_t version() const override { return scope_.shard.status.version; }
   [[nodiscard]] bool has_level_3() const override { return scope_.shard.status.has_level_3(); }
+  [[nodiscard]] const schema& active_schema() const override { return scope_.active; }
+  [[nodiscard]] const actor_address* sender() const override { return sender_; }
   std::uint64_t random() override;
+  void log(std::string_view text) override;
   void send(const actor_definition& to, std::string_view key, const handler_definition& handler,
             std::string message) override;
   std::uint64_t request(const actor_definition& to, std::string_view key,
                         const handler_definition& handler, std::string message) override;
+  void send_at(std::int64_t due_ms, const actor_definition& to, std::string_view key,
+               const handler_definition& handler, std::string message) override;
+  void set_deadline(std::uint64_t request_id, std::int64_t due_ms) override;
+  void set_repeating_timer(std::string_view name, std::string schedule,
+                           const handler_definition& handler, std::string message) override;
   void set_timer(std::string_view name, std::int64_t due_ms, const handler_definition& handler,
                  std::string message) override;
   void cancel_timer(std::string_view name) override;
@@ -90,6 +103,10 @@ class handler_run final : public context_backend {
                                                    std::string_view key) const override;
   void scan_rows(std::string_view table, std::string_view from,
                  const row_visitor& visit) const override;
+  void scan_rows_reverse(std::string_view table, std::string_view before,
+                         const row_visitor& visit) const override;
+  [[nodiscard]] std::uint64_t count_rows(std::string_view table) const override;
+  void clear_rows(std::string_view table) override;
   void put_row(std::string_view table, std::string_view key, std::string value) override;
   void erase_row(std::string_view table, std::string_view key) override;
 
@@ -106,7 +123,10 @@ class handler_run final : public context_backend {
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;
   std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
   void warn_if_destroyed(std::string_view what, std::string_view name);
+  void require_level_3(std::string_view what) const;
   void post(work_item message);
+  void start_timer(std::string_view name, std::uint64_t due_ms, std::string schedule,
+                   const handler_definition& handler, std::string message);
   void change_timer(std::string_view name, std::optional<work_item> next);
   void change_row(std::string_view table, std::string_view key, std::optional<std::string> value);
   void commit_rows_and_timers(shard_write& w);
@@ -117,6 +137,8 @@ class handler_run final : public context_backend {
   const std::uint64_t ordinal_;
   actor_record record_;
   table_checks tables_{scope_, actor_.type};
+  mutable actor_tables rows_{scope_.view, record_.tables_id, scope_.shard.status.has_level_3()};
+  const actor_address* sender_ = nullptr;
   std::string trace_;
   std::uint64_t next_id_;
   std::uint64_t timer_count_;
@@ -128,18 +150,15 @@ class handler_run final : public context_backend {
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
   bool is_destroyed_ = false;
   bool stays_destroyed_ = false;
-  std::vector<work_item> messages_;
+  std::vector<work_item> messages_;  ///< a delayed one has its due time
+  std::vector<work_item> deadlines_;
   std::vector<work_item> effects_;
   std::vector<std::uint64_t> cancelled_;
   std::string warning_;
+  std::vector<std::string> log_;
   std::vector<std::string> events_;
   std::map<std::string, timer_change, std::less<>> timers_;
-  /// By table and row key, in the order of the stored rows. Nullopt: erased.
-  std::map<std::string, std::optional<std::string>, std::less<>> rows_;
 };
-
-/// Deletes table rows of destroyed actors.
-void delete_garbage(shard_write& w, std::uint64_t rows_max);
 
 /// A public handler of both the active schema and this program.
 struct public_handler {

@@ -7,6 +7,8 @@
 namespace troupe::durable {
 
 inline constexpr std::uint64_t row_overhead_bytes = 64;
+/// From 1970 to the end of the year 9999. Adding it to a time cannot overflow.
+inline constexpr std::uint64_t calendar_ms_max = 253'402'300'799'999;
 
 struct shard_limits {
   static constexpr std::uint64_t mib = std::uint64_t{1} << 20U;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "durable/shard/actor_list.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/channels.hpp"
@@ -53,16 +54,8 @@ class query_run {
   }
 
   reply operator()(const actors_query& query) const {
-    auto type = find_actor(active_, query.type);
-    if (!type) return failed_reply(std::move(type).error());
-    actors_reply page;
-    const auto prefix = actor_key(query.type, {});
-    scope_.view.scan(prefix, prefix + query.from, [&](std::string_view key, auto /*value*/) {
-      const bool has_space = page.keys.size() < query.limit;
-      (has_space ? page.keys.emplace_back() : page.next) = key.substr(prefix.size());
-      return has_space;
-    });
-    return reply::ok(encode_reply(page));
+    auto page = read_actors(scope_.view, scope_.shard, active_, query);
+    return page ? reply::ok(encode_reply(*page)) : failed_reply(std::move(page).error());
   }
 
   reply operator()(const inspect_query& query) const {
@@ -90,6 +83,7 @@ class query_run {
       });
     };
     collect(row_key(row_kind::timer, query.actor), {});
+    collect(row_key(row_kind::delayed, query.actor), {});
     collect(row_key(row_kind::message), row_key(row_kind::message, scope_.shard.first_message));
     out.backlog = find_backlog(scope_.view, query.actor);
     if (out.backlog) {

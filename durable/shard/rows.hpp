@@ -17,7 +17,12 @@ namespace troupe::durable {
 
 /// The first byte of a key.
 enum class row_kind : char {
+  delayed = 'D',
+  index = 'I',
+  type_options = 'O',
+  start = 'S',
   table_type = 'T',
+  idle_index = 'X',
   actor = 'a',
   backlog = 'b',
   lane = 'c',
@@ -77,7 +82,11 @@ struct shard_record {
   std::uint64_t next_timer_ms = never_ms;
   std::uint64_t next_expiry_ms = never_ms;
   std::uint64_t first_garbage = 0;
-  std::uint64_t garbage = 0;  ///< destroyed actors whose tables are not deleted yet
+  std::uint64_t garbage = 0;  ///< ranges of rows that are not deleted yet; see garbage.hpp
+  // See type_options.hpp.
+  bool has_options = false;  ///< in any schema so far
+  bool is_filling = false;
+  std::uint64_t next_idle_ms = never_ms;
 };
 
 void fields(auto& f, codec::is<shard_record> auto& m) {
@@ -98,7 +107,14 @@ void fields(auto& f, codec::is<shard_record> auto& m) {
   f("first_garbage", m.first_garbage);
   f("garbage", m.garbage);
   fields_from_place(f, m.status);
+  if (!final_part(f, m.has_options)) return;
+  f("has_options", m.has_options);
+  f("is_filling", m.is_filling);
+  f("next_idle_ms", m.next_idle_ms);
 }
+
+/// The values are stored: never renumber them.
+enum class counted_run : std::uint8_t { none = 0, running = 1, stuck = 2 };
 
 struct actor_record {
   std::uint32_t version = 0;
@@ -107,6 +123,11 @@ struct actor_record {
   std::uint64_t tables_id = 0;   ///< 0: it has no table rows
   std::uint64_t timers = 0;
   std::string state{};
+  // See type_options.hpp.
+  std::uint64_t active_ms = 0;          ///< of its last handler; 0 if it does not expire
+  std::uint64_t idle_check_ms = 0;      ///< of its row in the idle index; 0 if it has none
+  counted_run run = counted_run::none;  ///< where shard_status::runs counts it
+  std::uint32_t run_version = 0;
 };
 
 void fields(auto& f, codec::is<actor_record> auto& m) {
@@ -116,6 +137,11 @@ void fields(auto& f, codec::is<actor_record> auto& m) {
   f("tables_id", m.tables_id);
   f("timers", m.timers);
   f("state", m.state, codec::as::binary{});
+  if (!final_part(f, m.active_ms != 0 || m.run != counted_run::none)) return;
+  f("active_ms", m.active_ms);
+  f("idle_check_ms", m.idle_check_ms);
+  f("run", m.run, codec::as::at_most{static_cast<std::uint64_t>(counted_run::stuck)});
+  f("run_version", m.run_version);
 }
 
 /// Throws std::runtime_error, which undoes the entry, if the value is corrupt.

@@ -10,6 +10,7 @@
 #include "durable/shard/query_run.hpp"
 #include "durable/shard/restore_mark.hpp"
 #include "durable/shard/schema_conflict.hpp"
+#include "durable/shard/type_options.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -70,6 +71,11 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
               "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
               {}});
   }
+  if (entry.level < codec::group_level::level_3) {
+    if (const auto type = level_3_type_of(*declared)) {
+      return raft::unexpected(error{error_code::refused, level_3_message(*type), {}});
+    }
+  }
   auto conflict = stored == nullptr ? error{} : check_compatible(*stored, *declared);
   if (conflict.code != error_code::ok) return raft::unexpected(std::move(conflict));
   return declared;
@@ -106,6 +112,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   cached_batch batch(rows, *cache_, entry.index);
   shard_write w{batch, limits_, batch.shard()};
   w.unrecorded = unrecorded_.get();
+  w.handler_clock = handler_clock_;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
@@ -169,7 +176,7 @@ reply shard::query(std::string_view request, const state_view& view) const {
   if (current->conflict.code != error_code::ok && !std::holds_alternative<status_query>(*sent)) {
     return reply::refused(current->conflict.message);
   }
-  return run_query({*app_, view, record, limits_}, *current->active, *sent);
+  return run_query({*app_, *current->active, view, record, limits_}, *current->active, *sent);
 }
 
 bool shard::query_may_scan(std::string_view request) const {

@@ -45,6 +45,9 @@ class shard : public processor {
   /// Gives queries this node's cluster time, or 0 if it is unknown. Without it they see the time of
   /// the last entry. Call it before the first query; `now_ms` is called from any thread.
   void set_query_clock(std::function<std::uint64_t()> now_ms) { query_clock_ = std::move(now_ms); }
+  /// A monotonic clock for handler_report::elapsed_ms. It is read for each entry and each handler,
+  /// so it must be cheap. Nothing that the shard writes depends on it.
+  void set_handler_clock(std::uint64_t (*now_ms)()) { handler_clock_ = now_ms; }
 
   // These may be called from any thread.
 
@@ -77,6 +80,7 @@ class shard : public processor {
   const shard_place place_;
   const std::string group_;
   std::function<std::uint64_t()> query_clock_;
+  std::uint64_t (*handler_clock_)() = nullptr;
   const std::unique_ptr<shard_cache> cache_;
   const std::unique_ptr<unrecorded_row_types> unrecorded_;
   commit_summary uncommitted_;

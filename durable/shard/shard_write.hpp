@@ -36,6 +36,7 @@ struct shard_write {
   /// The bytes that other shards' actors have added to this shard's inboxes, less those that left.
   std::map<actor_address, std::int64_t> remote_charges{};
   unrecorded_row_types* unrecorded = nullptr;  ///< this replica's; not part of the state
+  std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
 
   [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "durable/shard/schedule.hpp"
+
 namespace troupe::durable {
 
 void fields(auto& f, codec::is<timer_ref> auto& m) {
@@ -24,6 +26,32 @@ std::string timer_index_key(const work_item& timer) {
   return key;
 }
 
+const actor_address& owner_of_delayed(const work_item& item) {
+  return item.kind == work_kind::response ? item.actor : item.sender;
+}
+
+std::string delayed_key(const actor_address& owner, std::uint64_t id) {
+  auto key = row_key(row_kind::delayed, owner);
+  append_number(key, id);
+  return key;
+}
+
+void add_to_timer_index(shard_write& w, const work_item& item, const timer_ref& found_by) {
+  w.batch.put(timer_index_key(item), encode_fields(found_by));
+  ++w.record.status.timers;
+  w.record.next_timer_ms = std::min(w.record.next_timer_ms, item.time_ms);
+}
+
+void remove_from_timer_index(shard_write& w, const work_item& item) {
+  w.batch.erase(timer_index_key(item));
+  if (--w.record.status.timers == 0) w.record.next_timer_ms = never_ms;
+}
+
+/// The first multiple of `interval_ms` that is not before `time_ms`.
+std::uint64_t batch_time_ms(std::uint64_t time_ms, std::uint64_t interval_ms) {
+  return time_ms == never_ms ? never_ms : (time_ms + interval_ms - 1) / interval_ms * interval_ms;
+}
+
 }  // namespace
 
 std::optional<work_item> find_timer(const state_view& view, const actor_address& actor,
@@ -33,16 +61,38 @@ std::optional<work_item> find_timer(const state_view& view, const actor_address&
 
 void add_timer(shard_write& w, const work_item& timer) {
   w.batch.put(timer_key(timer.actor, timer.timer_name), encode_fields(timer));
-  w.batch.put(timer_index_key(timer),
-              encode_fields(timer_ref{timer.actor, timer.timer_name, timer.id}));
-  ++w.record.status.timers;
-  w.record.next_timer_ms = std::min(w.record.next_timer_ms, timer.time_ms);
+  add_to_timer_index(w, timer, {timer.actor, timer.timer_name, timer.id});
 }
 
 void remove_timer(shard_write& w, const work_item& timer) {
   w.batch.erase(timer_key(timer.actor, timer.timer_name));
-  w.batch.erase(timer_index_key(timer));
-  if (--w.record.status.timers == 0) w.record.next_timer_ms = never_ms;
+  remove_from_timer_index(w, timer);
+}
+
+work_item repeat_timer(shard_write& w, const work_item& timer) {
+  const auto due_ms = next_due_ms(timer.schedule, timer.time_ms, w.now_ms());
+  if (!due_ms) throw std::runtime_error("a shard row is corrupt: " + due_ms.error().message);
+  auto next = timer;
+  next.time_ms = *due_ms;
+  next.trace.clear();  // or the trace would never end
+  remove_timer(w, timer);
+  add_timer(w, next);
+  return next;
+}
+
+std::optional<work_item> find_delayed(const state_view& view, const actor_address& owner,
+                                      std::uint64_t id) {
+  return find_row<work_item>(view, delayed_key(owner, id));
+}
+
+void add_delayed(shard_write& w, const work_item& item) {
+  w.batch.put(delayed_key(owner_of_delayed(item), item.id), encode_fields(item));
+  add_to_timer_index(w, item, {owner_of_delayed(item), {}, item.id});
+}
+
+void remove_delayed(shard_write& w, const work_item& item) {
+  w.batch.erase(delayed_key(owner_of_delayed(item), item.id));
+  remove_from_timer_index(w, item);
 }
 
 void unindex_timer(shard_write& w, const work_item& timer) {
@@ -82,11 +132,9 @@ void update_next_timer(shard_write& w) {
 
 std::uint64_t next_tick_ms(const shard_record& shard) {
   // Rows expire in batches, so that a steady flow of calls does not cause a steady flow of ticks.
-  constexpr std::uint64_t interval_ms = 10'000;
-  if (shard.garbage > 0) return shard.status.now_ms;
-  if (shard.next_expiry_ms == never_ms) return shard.next_timer_ms;
-  const auto batches = (shard.next_expiry_ms + interval_ms - 1) / interval_ms;
-  return std::min(shard.next_timer_ms, batches * interval_ms);
+  if (shard.garbage > 0 || shard.is_filling) return shard.status.now_ms;
+  return std::min({shard.next_timer_ms, batch_time_ms(shard.next_expiry_ms, 10'000),
+                   batch_time_ms(shard.next_idle_ms, 1000)});
 }
 
 }  // namespace troupe::durable

@@ -14,7 +14,7 @@ namespace troupe::durable {
 /// Identifies a timer without its message.
 struct timer_ref {
   actor_address actor{};
-  std::string name{};
+  std::string name{};  ///< empty for a delayed item
   std::uint64_t id = 0;
 };
 
@@ -27,6 +27,19 @@ void remove_timer(shard_write& w, const work_item& timer);
 /// still be cancelled or replaced.
 void unindex_timer(shard_write& w, const work_item& timer);
 void remove_timers_of(shard_write& w, const actor_address& actor);
+
+/// Replaces a repeating timer that is due with its next run, and returns that.
+work_item repeat_timer(shard_write& w, const work_item& timer);
+
+// A delayed item is a message that waits for its time, or the error response that waits for a
+// request's deadline. It belongs to the actor that sent the message or the request, and outlives
+// that actor. It is in the timer index and in shard_status::timers, but not in
+// actor_record::timers.
+
+std::optional<work_item> find_delayed(const state_view& view, const actor_address& owner,
+                                      std::uint64_t id);
+void add_delayed(shard_write& w, const work_item& item);
+void remove_delayed(shard_write& w, const work_item& item);
 
 /// Updates actor_record::timers outside a handler. Returns the size of the actor's state.
 std::uint64_t count_timer(shard_write& w, const actor_address& actor, bool is_added);

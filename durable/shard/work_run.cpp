@@ -7,6 +7,7 @@
 #include "durable/shard/admission.hpp"
 #include "durable/shard/backlogs.hpp"
 #include "durable/shard/timer_table.hpp"
+#include "durable/shard/type_options.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -41,6 +42,7 @@ work_item response_to_request(const work_item& request, const handler_definition
           .name = handler.response_name,
           .payload = std::move(result.response),
           .failure = std::move(result.failure),
+          .timer_name = request.timer_name,
           .trace = std::move(trace)};
 }
 
@@ -51,7 +53,12 @@ run_result failed_with(error why) {
 }  // namespace
 
 work_run::work_run(const run_scope& scope, const schema& active, shard_write& w, bool is_skipped)
-    : scope_(scope), active_(active), w_(w), is_skipped_(is_skipped), messages_(w) {}
+    : scope_(scope),
+      active_(active),
+      w_(w),
+      is_skipped_(is_skipped),
+      messages_(w),
+      clock_ms_(w.handler_clock == nullptr ? 0 : w.handler_clock()) {}
 
 bool work_run::has_budget() const {
   return handlers_ < w_.limits.entry_handlers_max &&
@@ -76,8 +83,13 @@ std::uint64_t work_run::span_of_next_handler(const std::string& link) const {
 }
 
 run_result work_run::invoke(handler_run& run, const actor_definition& type,
-                            const handler_definition& handler, handler_input input) const {
-  if (!is_skipped_) return run.invoke(type, handler, std::move(input));
+                            const handler_definition& handler, handler_input input) {
+  if (!is_skipped_) {
+    auto result = run.invoke(type, handler, std::move(input));
+    if (w_.handler_clock != nullptr) elapsed_ms_ = w_.handler_clock() - clock_ms_;
+    clock_ms_ += elapsed_ms_;
+    return result;
+  }
   return failed_with({error_code::refused,
                       "an operator skipped entry " + std::to_string(w_.record.last_index) +
                           ", because one of its handlers crashed the process",
@@ -86,6 +98,8 @@ run_result work_run::invoke(handler_run& run, const actor_definition& type,
 
 void work_run::conclude(handler_run& run, const run_result& result, handler_report report) {
   report.how = result.how;
+  report.log = run.take_log();
+  report.elapsed_ms = elapsed_ms_;
   if (result.how == handler_report::result::returned) {
     report.has_changed = run.commit(w_, messages_);
     report.warning = run.warning();
@@ -138,6 +152,7 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   const std::string no_caller;
   handler_run run(scope_, item.actor, no_caller, ordinal);
   run.set_trace(next_trace_link(item.trace, span, w_.has_level_3()));
+  run.set_sender(item.sender);
   auto result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
                        {.message = item.payload, .request_id = item.id, .failure = item.failure});
   if (result.how == handler_report::result::returned && !w_.has_level_3()) {
@@ -165,6 +180,9 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
 }
 
 pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
+  if (item.kind == work_kind::response && item.has_deadline()) {
+    return try_response_with_deadline(item, is_in_inbox);
+  }
   const auto span = span_of_next_handler(item.trace);
   auto result = run_item(item, span, is_in_inbox);
   if (!result) return result.error();
@@ -181,6 +199,17 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
     add_dead_letter(w_, item, failure, answering == nullptr);
   }
   return pause_reason::none;
+}
+
+pause_reason work_run::try_response_with_deadline(const work_item& response, bool is_in_inbox) {
+  ++rows_;
+  const auto deadline = find_delayed(w_.batch, response.actor, response.id);
+  if (!deadline) return pause_reason::none;
+  auto first = response;
+  first.timer_name.clear();  // so that its dead letter can be retried
+  const auto reason = try_item(first, is_in_inbox);
+  if (reason == pause_reason::none) remove_delayed(w_, *deadline);
+  return reason;
 }
 
 // ---- messages ----------------------------------------------------------------------------------
@@ -259,6 +288,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   written_bytes_ += size_of(item);
   if (is_place_of_timer(item)) {
     if (const auto timer = current_timer(w_.batch, {item.actor, item.timer_name, item.id})) {
+      if (!timer->schedule.empty()) return static_cast<void>(repeat_timer(w_, *timer));
       remove_timer(w_, *timer);
       written_bytes_ += count_timer(w_, item.actor, false);
     }
@@ -267,6 +297,11 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   const bool is_response = item.kind == work_kind::response;
   if (!is_response && item.kind != work_kind::request) return;
   if (is_deleted && (is_response || item.sender == item.actor)) {
+    if (item.has_deadline()) {
+      const auto deadline = find_delayed(w_.batch, item.actor, item.id);
+      if (!deadline) return;
+      remove_delayed(w_, *deadline);
+    }
     return settle_result(w_, item.actor);
   }
   if (is_response) {
@@ -284,36 +319,65 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   }
 }
 
-void work_run::delete_actor(const actor_address& actor) {
+void work_run::delete_actor(const actor_address& actor, const char* why) {
   const std::string no_caller;
   handler_run run(scope_, actor, no_caller, 0);
   const bool exists = run.revision() != 0;
   run.commit_destruction(w_);
   mark_destroyed(w_, actor);
   if (exists) {
-    w_.summary.handlers.push_back({.actor = actor, .name = "(delete)", .has_changed = true});
+    w_.summary.handlers.push_back({.actor = actor, .name = why, .has_changed = true});
   }
+}
+
+void work_run::expire_actors() {
+  for (const auto& actor : take_idle_actors(w_)) delete_actor(actor, "(expire)");
 }
 
 // ---- timers ------------------------------------------------------------------------------------
 
 /// A timer that must wait is no longer found by ticks.
 pause_reason work_run::try_timer(const work_item& timer) {
-  // First, because the handler may set it again.
-  remove_timer(w_, timer);
-  written_bytes_ += count_timer(w_, timer.actor, false);
+  // First, because the handler may set it again or cancel it, and so that a failure changes
+  // nothing.
+  std::optional<work_item> next;
+  if (timer.schedule.empty()) {
+    remove_timer(w_, timer);
+    written_bytes_ += count_timer(w_, timer.actor, false);
+  } else {
+    next = repeat_timer(w_, timer);
+    written_bytes_ += size_of(timer);
+  }
   const auto reason = try_item(timer, false);
   if (reason == pause_reason::none) return reason;
+  next ? remove_timer(w_, *next) : static_cast<void>(count_timer(w_, timer.actor, true));
   add_timer(w_, timer);
   unindex_timer(w_, timer);
-  count_timer(w_, timer.actor, true);
   return reason;
+}
+
+void work_run::fire_delayed(const timer_ref& due) {
+  auto item = find_delayed(w_.batch, due.actor, due.id);
+  if (!item) return;
+  ++rows_;
+  written_bytes_ += size_of(*item);
+  if (item->kind == work_kind::response) {
+    unindex_timer(w_, *item);  // the row stays until one response has been handled
+  } else {
+    remove_delayed(w_, *item);
+    refund(w_, *item);
+  }
+  messages_.push(*std::move(item));
 }
 
 void work_run::fire_timers() {
   if (w_.record.next_timer_ms > w_.now_ms()) return;
   for (const auto& due : due_timers(w_, w_.limits.entry_handlers_max)) {
     if (!has_budget()) break;
+    if (due.name.empty()) {
+      fire_delayed(due);
+      continue;
+    }
     // An earlier handler of this entry may have cancelled or replaced it.
     const auto timer = current_timer(w_.batch, due);
     if (!timer) continue;

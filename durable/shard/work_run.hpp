@@ -6,6 +6,7 @@
 #include <string>
 
 #include "durable/shard/handler_run.hpp"
+#include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
 
@@ -28,10 +29,12 @@ class work_run {
   /// Handles work that earlier entries have left.
   void deliver_waiting_work();
   void fire_timers();
+  void expire_actors();
   /// The caller has removed the effect.
   void end_effect(effect_result result);
   void cancel_effect(work_item effect);
-  void delete_actor(const actor_address& actor);
+  /// `why` takes the place of a handler's name in the report.
+  void delete_actor(const actor_address& actor, const char* why = "(delete)");
 
   /// Writes the work that is left. Call it once, at the end of the entry.
   void store();
@@ -39,13 +42,16 @@ class work_run {
  private:
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   run_result invoke(handler_run& run, const actor_definition& type,
-                    const handler_definition& handler, handler_input input) const;
+                    const handler_definition& handler, handler_input input);
   void conclude(handler_run& run, const run_result& result, handler_report report);
   [[nodiscard]] const handler_definition* handler_of(const work_item& item) const;
   raft::expected<run_result, pause_reason> run_item(const work_item& item, std::uint64_t span,
                                                     bool is_in_inbox);
   /// Changes nothing if it returns a reason.
   pause_reason try_item(const work_item& item, bool is_in_inbox);
+  /// Of the responses to a request with a deadline, only the first is handled.
+  pause_reason try_response_with_deadline(const work_item& response, bool is_in_inbox);
+  void fire_delayed(const timer_ref& due);
   pause_reason try_timer(const work_item& timer);
   pause_reason try_first_in_inbox(const work_item& first);
   void run_turn(const actor_address& actor);
@@ -58,6 +64,8 @@ class work_run {
   shard_write& w_;
   const bool is_skipped_;
   outbox messages_;
+  std::uint64_t clock_ms_;        ///< the last reading of shard_write::handler_clock
+  std::uint64_t elapsed_ms_ = 0;  ///< in the last handler
 
   // Used of the entry's budget.
   std::uint64_t handlers_ = 0;

@@ -55,25 +55,11 @@ void append_items(std::vector<Item>& to, std::vector<Item> more) {
   std::ranges::move(more, std::back_inserter(to));
 }
 
-/// A page ends where the first of the shards' pages does: that shard may have more below the rest.
-void merge_keys(durable::actors_reply& total, durable::actors_reply more, std::uint32_t limit) {
-  auto& keys = total.keys;
-  auto& next = total.next;
-  if (next.empty() || (!more.next.empty() && more.next < next)) next = std::move(more.next);
-  const auto known = std::ssize(keys);
-  append_items(keys, std::move(more.keys));
-  std::ranges::inplace_merge(keys, keys.begin() + known);
-  if (!next.empty()) keys.erase(std::ranges::lower_bound(keys, next), keys.end());
-  if (keys.size() <= limit) return;
-  next = keys[limit];
-  keys.resize(limit);
-}
-
 std::uint64_t listed_id(const durable::work_item& item) {
   return item.dead_letter_id != 0 ? item.dead_letter_id : item.id;
 }
 
-/// Like merge_keys().
+/// Like merge_pages().
 void merge_work(durable::work_reply& total, durable::work_reply more, std::uint32_t limit) {
   constexpr std::size_t payload_bytes_max = 4U << 20U;
   if (!total.has_more || (more.has_more && more.next < total.next)) {
@@ -121,7 +107,7 @@ bool has_paused_actors(const troupe::response& received) {
 void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
                       const query_options& options, completion done) {
   const auto merge = [limit = query.limit](auto& total, auto more) {
-    merge_keys(total, std::move(more), limit);
+    durable::merge_pages(total, std::move(more), limit);
   };
   gather_queries<durable::actors_reply>(app, query, options, merge, std::move(done));
 }

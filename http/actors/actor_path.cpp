@@ -15,6 +15,16 @@ std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/
            .is_actor = true}};
 }
 
+/// Only a permission that ends in a wildcard matches the final '*', and it then covers every key
+/// with the prefix. So neither a page nor its `next` needs to be filtered.
+std::vector<resource> listed_actors(const request& r, const form_ptr& form) {
+  parameters given;
+  const auto prefix = given.add_form(r.query) ? given.find("prefix") : std::nullopt;
+  auto all = addressed_actor(r, form);
+  all.front().name.append(prefix.value_or("")).append("*");
+  return all;
+}
+
 std::optional<actor_path> split_actor_path(std::string_view path) {
   if (!path.starts_with(actors_prefix)) return std::nullopt;
   path.remove_prefix(actors_prefix.size());
@@ -60,7 +70,8 @@ access_need actor_need_of(const request& r, const actor_path& path,
                           const durable::app_definition* app) {
   auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
-  // Lists and inspections show state that no handler has chosen to return.
+  if (path.segments == 2) return {access_class::permitted, how, listed_actors};
+  // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};
   if (app != nullptr && names_query(*app, path)) how = access_mode::read;
   return {access_class::permitted, how, addressed_actor};

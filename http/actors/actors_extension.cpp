@@ -3,6 +3,7 @@
 #include "durable/encoding/openapi.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/actor_events.hpp"
+#include "http/actors/actor_listing.hpp"
 #include "http/actors/app_administration.hpp"
 #include "http/actors/app_metrics.hpp"
 

@@ -62,7 +62,12 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
            {"time_ms", item.time_ms}};
   if (item.kind == durable::work_kind::effect) out["id"] = item.id;
   if (progress != nullptr) out.update(describe_progress(*progress, item.id));
-  if (!item.timer_name.empty()) out["timer"] = item.timer_name;
+  if (item.has_deadline()) {
+    out["has_deadline"] = true;
+  } else if (!item.timer_name.empty()) {
+    out["timer"] = item.timer_name;
+  }
+  if (!item.schedule.empty()) out["schedule"] = item.schedule;
   if (!item.effect_key.empty()) out["effect_key"] = item.effect_key;
   if (const auto parent = durable::parent_in(item.trace)) out["trace_id"] = parent->trace_id;
   if (item.failure.code != error_code::ok) out["error"] = describe_failure(item.failure);
@@ -194,19 +199,6 @@ void list_paused(const exchange_ptr& call, const app_ptr& app) {
 }
 
 }  // namespace
-
-void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
-  const auto given = parameters_of_read(call->request());
-  if (!given) return call->respond(given.error());
-  const auto limit = read_page_limit(given->query);
-  if (!limit) return call->respond(limit.error());
-  const std::string from(given->query.values.find("from").value_or(""));
-  query_all_shards(*app, durable::actors_query{path.actor.type, from, *limit}, given->options,
-                   respond_to_read<durable::actors_reply>(call, [](const auto& page) {
-                     return json_answer({{"keys", page.keys},
-                                         {"next", page.next.empty() ? json() : json(page.next)}});
-                   }));
-}
 
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
   const auto given = parameters_of_read(call->request());

@@ -8,8 +8,6 @@
 
 namespace troupe::http {
 
-/// GET /actors/v1/{app}/{type}
-void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path);
 /// GET /actors/v1/{app}/{type}/{key}
 void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path);
 

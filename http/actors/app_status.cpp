@@ -48,6 +48,11 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
                                       {"count", overdue.count},
                                       {"longest_ms", overdue.longest_ms}});
   }
+  out["workflow_runs"] = nlohmann::ordered_json::array();
+  for (const auto& runs : status.runs) {
+    out["workflow_runs"].push_back(
+        {{"version", runs.version}, {"running", runs.running}, {"stuck", runs.stuck}});
+  }
   out["outgoing"] = status.outgoing.count;
   out["oldest_outgoing_ms"] = time_or_null(status.oldest_outgoing_ms);
   out["channel_gaps"] = status.gaps;

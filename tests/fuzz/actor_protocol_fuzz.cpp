@@ -1,5 +1,6 @@
 // Commands, queries, replies and cursors of durable actors. Each decoder gets every input.
 #include "durable/protocol.hpp"
+#include "durable/shard/schedule.hpp"
 #include "durable/shard_report.hpp"
 #include "tests/fuzz/demands.hpp"
 
@@ -49,6 +50,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(bytes, durable::decode_reports, durable::encode_reports);
   check(bytes, durable::decode_effect_ids, durable::encode_effect_ids);
   check(bytes, durable::decode_effect_report, durable::encode_effect_report);
+  for (const std::string kind : {"", "cron "}) {
+    const auto due_ms = durable::next_due_ms(kind + std::string(bytes), 1, 2);
+    fuzz::demand(!due_ms || *due_ms > 2, "a schedule's next time is in the future");
+  }
   check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
                 durable::actors_reply, durable::inspect_reply, durable::work_reply,
                 durable::receive_reply, durable::acknowledge_reply, durable::channels_reply,

@@ -30,6 +30,8 @@ inline std::vector<protocol_sample> protocol_samples() {
                        refused,          true};
   const std::string item_hex =
       "dc0012 03 01 02 a174a16b a173a172 a16e c40170 00a0 a177 a166 03 04 45a165 c3";
+  auto repeating = item;
+  repeating.schedule = "s";
   auto declare_shard =
       command("declare_shard", declare_command{"\x80", {1, 4}}, "02", "c40180 0104");
   declare_shard.optional_bytes = 2;
@@ -86,6 +88,8 @@ inline std::vector<protocol_sample> protocol_samples() {
       {"get_schema", encode(schema_query{}), "0142"},
       {"get_status", encode(status_query{}), "0143"},
       {"list_actors", encode(actors_query{"t", "k", 5}), "0144 a174 a16b 05"},
+      {"find_actors", encode(actors_query{"t", "k", 5, "p", {{"f", "v"}}, true}),
+       "0144 a174 a16b 05 a170 91 92a166c40176 c3", 10},
       {"inspect", encode(inspect_query{actor}), "0145 a174a16b"},
       {"list_effects", encode(effects_query{1, 2}), "0146 01 02"},
       {"list_dead_letters", encode(dead_letters_query{1, 2}), "0147 01 02"},
@@ -116,6 +120,9 @@ inline std::vector<protocol_sample> protocol_samples() {
                                  23}),
        "0102030405060708090a0b0c 0d0e 0f10 1112 1314 1516 17"},
       {"actors_reply", encode_reply(actors_reply{{"k"}, "l"}), "91a16b a16c"},
+      {"actors_reply", encode_reply(actors_reply{{"k"}, "l", {"s"}}), "91a16b a16c 91c40173", 4},
+      {"work_reply", encode_reply(work_reply{{repeating}, 5, true}),
+       "91 dc0014" + item_hex.substr(6) + "c400 a173 05 c3"},
       {"inspect_reply", encode_reply(inspect_reply{true, "\x80", 1, {item}, false}),
        "c3 c40180 01 91" + item_hex + "c2"},
       {"work_reply", encode_reply(work_reply{{item}, 5, true}), "91" + item_hex + "05 c3"},

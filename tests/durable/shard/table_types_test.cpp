@@ -146,18 +146,18 @@ TEST_CASE("each actor has its own row type for a name, until it is destroyed") {
   CHECK_THAT(s.add("go"), Catch::Contains("its rows are guest, not member"));
   s.call({{"club", "go"}, "dissolve", std::string(encoded_defaults)});
   s.drain();
-  CHECK(s.rows('T') == 3);
+  CHECK(s.rows('T') == 4);  // two records, and the type and count of the other club's table
   CHECK(s.add("go") == "1");
 }
 
-TEST_CASE("a table costs an actor one small row, and a later write nothing") {
+TEST_CASE("a table costs an actor two small rows, and replacing a row one read") {
   used_club s;
   s.add("go");
   CHECK(s.record() == 0);
   CHECK(s.state.keys().at(std::string("T\0\0\0\0\0\0\0\2members", 16)) == "member");
   s.add("go");
   CHECK(s.writes == 3);  // the shard, the actor and the row
-  CHECK(s.reads == 1);
+  CHECK(s.reads == 2);   // the handler's, and whether the row is new
   CHECK(s.scans == 0);
 }
 

@@ -49,6 +49,14 @@ MISTAKES = {
     "two structs of this app have the same name":
         'struct m { TROUPE_NAMED_FIELDS(m, "a") };'
         "ACTOR(TROUPE_FIELDS(a) using api = troupe::list<m>; HANDLER)",
+    "index at most four fields":
+        "struct a { int f, g, h, i, j; TROUPE_INDEXED_FIELDS(f, g, h, i, j) };",
+    "index only a string":
+        "struct a { std::vector<int> f; TROUPE_INDEXED_FIELDS(f) };",
+    "list each indexed field only once":
+        "struct a { int f; TROUPE_INDEXED_FIELDS(f, f) };",
+    "give TROUPE_EXPIRE_AFTER a positive duration":
+        "struct a { TROUPE_EXPIRE_AFTER(std::chrono::hours(0)) };",
     "declare migrate as":
         "ACTOR(TROUPE_FIELDS(a) void migrate(int) {})",
     "give the effect handler the parameters":

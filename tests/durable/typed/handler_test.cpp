@@ -17,6 +17,18 @@ class recording_backend final : public context_backend {
   std::uint32_t version() const override { return 2; }
   bool has_level_3() const override { return is_at_level_3; }
   std::uint64_t random() override { return 4; }
+  // tests/durable/shard/ covers these with a real shard.
+  const schema& active_schema() const override { throw std::logic_error("not recorded"); }
+  const actor_address* sender() const override { return nullptr; }
+  void log(std::string_view) override {}
+  void send_at(std::int64_t, const actor_definition&, std::string_view, const handler_definition&,
+               std::string) override {}
+  void set_deadline(std::uint64_t, std::int64_t) override {}
+  void set_repeating_timer(std::string_view, std::string, const handler_definition&,
+                           std::string) override {}
+  void scan_rows_reverse(std::string_view, std::string_view, const row_visitor&) const override {}
+  std::uint64_t count_rows(std::string_view) const override { return rows.size(); }
+  void clear_rows(std::string_view) override { rows.clear(); }
   void send(const actor_definition& to, std::string_view key, const handler_definition& handler,
             std::string) override {
     actions.push_back("send " + to.name + "/" + std::string(key) + " " + handler.name);

@@ -1,0 +1,12 @@
+// actor_listing: GET /actors/v1/{app}/{type}, which finds actors by key prefix and indexed fields.
+// docs/reference/actors.md. Independent of who may list; see actor_path.hpp.
+#pragma once
+
+#include "http/actors/actor_path.hpp"
+#include "http/actors/app_request.hpp"
+
+namespace troupe::http {
+
+void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path);
+
+}  // namespace troupe::http
