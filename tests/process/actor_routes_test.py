@@ -331,8 +331,9 @@ class ActorRoutesTest(unittest.TestCase):
         self.assertEqual(request(self.node, "GET", "/actors/v1", None, ann).json(),
                          {"apps": ["shop"]})
         self.assertEqual(request(self.node, "GET", "/actors/v1").status, 403)
-        for query, status in [("prefix=a:", 200), ("prefix=a:1&states=true", 200), ("prefix=a", 403),
-                              ("prefix=a:&prefix=", 400), ("from=a:", 403), ("prefix=*", 403)]:
+        for query, status in [("prefix=a:", 200), ("prefix=a:1&states=true", 200),
+                              ("prefix=a", 403), ("from=a:", 403), ("prefix=*", 403),
+                              ("prefix=a:&prefix=", 400)]:
             listed = request(self.node, "GET", f"{SHOP}/order?{query}", None, ann)
             self.assertEqual(listed.status, status, query)
         for target in (f"{SHOP}/order", f"{SHOP}/order/a:1", "/admin/v1/apps"):

@@ -19,7 +19,7 @@ ARROW = ["raft", "codec", "placement", "persistence", "actors", "groups", "clust
 PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "session": "groups",
           "client": "groups", "node": "node", "test_replica": "groups", "caf": "node",
           "testing": "durable", "test_cluster": "durable", "simulation": "durable",
-          "processes": "durable", "explore": "durable",
+          "processes": "durable", "explore": "durable", "actors_of": "durable",
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
           "fields": "durable", "outcome": "durable", "ref": "durable",
           "kv": "processors",
