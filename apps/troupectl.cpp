@@ -95,6 +95,7 @@ void add_commands(CLI::App& app, command& selected) {
   add_node_commands(app, selected);
   add_placement_commands(app, selected);
   add_actor_commands(app, selected);
+  add_workflow_commands(app, selected);
   add_app_commands(app, selected);
   add_kv_commands(app, selected);
   add_watch_commands(app, selected);
@@ -114,10 +115,12 @@ void add_commands(CLI::App& app, command& selected) {
 std::vector<std::string> may_be_empty() {
   return {// Data.
           "kv put value", "actor call message", "group call text", "group query text",
-          "namespace add --name", "namespace add --description",
+          "workflow start message", "workflow signal message", "namespace add --name",
+          "namespace add --description",
           // Reads from the start, or without a filter.
           "kv list --prefix", "kv watch --prefix", "config list --prefix", "service list --name",
-          "app effects --from", "app dead-letters --from",
+          "actor list --prefix", "workflow list --prefix", "app effects --from",
+          "app dead-letters --from",
           // In Nacos, the empty name is the default one.
           "--namespace", "--group-name", "--cluster",
           // No credentials, and therefore no rights.

@@ -33,6 +33,8 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       .undeclared_results = status.backlogs.undeclared_results,
       .last_gap_ms = status.last_gap_ms,
       .last_gap_from = status.last_gap_from};
+  for (const auto& runs : status.runs) out.stuck_runs += runs.stuck;
+  if (!status.runs.empty()) out.oldest_run_version = status.runs.front().version;
   for (const auto reason : durable::pause_reasons) {
     const auto& paused = status.backlogs.paused(reason);
     if (paused.count != 0) {
@@ -91,6 +93,7 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
   const auto total = durable::total_of(here.shards);
   health::app_report out{here.problem.empty() ? total.problem : here.problem,
                          total.has_schema_conflict};
+  out.oldest_version = app->definition().oldest_version;
   for (const auto& one : here.overdue_effects) {
     out.overdue.push_back({one.name, one.node, one.count, one.longest_ms});
   }

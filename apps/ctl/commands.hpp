@@ -38,6 +38,7 @@ void add_node_commands(CLI::App& app, command& selected);
 void add_placement_commands(CLI::App& app, command& selected);
 void add_move_command(CLI::App& group, command& selected);
 void add_actor_commands(CLI::App& app, command& selected);
+void add_workflow_commands(CLI::App& app, command& selected);
 void add_app_commands(CLI::App& app, command& selected);
 void add_kv_commands(CLI::App& app, command& selected);
 void add_config_commands(CLI::App& app, command& selected);

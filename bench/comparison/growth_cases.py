@@ -24,6 +24,7 @@ NOT_TIMED = {
     r"|troupectl (app (retry|drop)|import)": "cannot be repeated on the same data",
     r"troupectl (actor (pause|resume|purge|delete|cancel-timer)|app (paused|resume|cancel-effect))":
         "needs an actor with waiting work",
+    r"troupectl workflow ": "timed as troupectl actor list and actor call",
     r"troupectl node can-stop": "timed as its route",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",

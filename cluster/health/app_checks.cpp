@@ -52,6 +52,7 @@ class app_check {
     if (!app.problem.empty() && !has_faulty_replica) {
       problems_[{app.has_schema_conflict, app.problem}].insert(node.id);
     }
+    oldest_versions_[node.id] = app.oldest_version;
     for (const auto& one : app.overdue) overdue_[{one.effect, one.node}] = &one;
     do_clocks_disagree_ = do_clocks_disagree_ || app.do_clocks_disagree;
   }
@@ -60,12 +61,27 @@ class app_check {
     check_dead_letters();
     check_pauses();
     check_effects();
+    check_workflows();
     check_gaps();
     if (do_clocks_disagree_) {
       note(kind_named("clock"), "the two known clocks of its voters differ by over 2 s",
            remedy("start any node that is down, and on each machine: timedatectl set-ntp true"));
     }
     if (check_state()) check_queues();
+  }
+
+  /// The version of the oldest unfinished workflow run, and the nodes whose programs are too new
+  /// for it.
+  [[nodiscard]] unsupported_runs runs_without_support() const {
+    unsupported_runs found;
+    for (const auto& [group, shard] : shards_) {
+      const auto version = shard->oldest_run_version;
+      if (version != 0 && (found.version == 0 || version < found.version)) found.version = version;
+    }
+    for (const auto& [id, oldest] : oldest_versions_) {
+      if (found.version != 0 && oldest > found.version) found.nodes.insert(id);
+    }
+    return found;
   }
 
  private:
@@ -228,6 +244,23 @@ class app_check {
     }
   }
 
+  void check_workflows() const {
+    if (const auto stuck = total(&shard_report::stuck_runs); stuck != 0) {
+      note(kind_named("workflow_stuck"), "workflow runs are stuck (" + std::to_string(stuck) + ")",
+           remedy("list them: troupectl workflow list " + name_ +
+                  " TYPE --phase stuck; fix the cause, then: troupectl workflow resume " + name_ +
+                  " TYPE KEY"));
+    }
+    if (const auto runs = runs_without_support(); !runs.nodes.empty()) {
+      const auto version = std::to_string(runs.version);
+      note(kind_named("workflow_version"),
+           "the program does not support version " + version + ", which unfinished runs have",
+           remedy("restart there with a program whose oldest_version is at most " + version +
+                  ", until those runs have ended"),
+           runs.nodes);
+    }
+  }
+
   void check_gaps() const {
     std::vector<std::string> gaps;
     for (const auto& [group, shard] : shards_) {
@@ -247,19 +280,33 @@ class app_check {
   std::map<std::string, const shard_report*> shards_;
   std::map<std::pair<bool, std::string>, node_set> problems_;  ///< true: a schema conflict
   std::map<std::pair<std::string, node_id>, const overdue_report*> overdue_;
+  std::map<node_id, std::uint32_t> oldest_versions_;
   bool do_clocks_disagree_ = false;
 };
 
-}  // namespace
-
-void check_apps(const cluster_picture& cluster, findings& out) {
+std::map<std::string, app_check> collect_apps(const cluster_picture& cluster, findings& out) {
   std::map<std::string, app_check> apps;
   for (const auto* node : cluster.nodes()) {
     for (const auto& [name, app] : node->apps) {
       apps.try_emplace(name, name, out).first->second.add(*node, app);
     }
   }
-  for (const auto& [name, app] : apps) app.run();
+  return apps;
+}
+
+}  // namespace
+
+void check_apps(const cluster_picture& cluster, findings& out) {
+  for (const auto& [name, app] : collect_apps(cluster, out)) app.run();
+}
+
+std::map<std::string, unsupported_runs> find_unsupported_runs(const cluster_picture& cluster) {
+  findings unused;
+  std::map<std::string, unsupported_runs> by_app;
+  for (const auto& [name, app] : collect_apps(cluster, unused)) {
+    if (auto runs = app.runs_without_support(); !runs.nodes.empty()) by_app[name] = std::move(runs);
+  }
+  return by_app;
 }
 
 }  // namespace troupe::health

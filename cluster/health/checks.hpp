@@ -1,6 +1,8 @@
 // checks: the parts of diagnose(), and the wording that they share. Only for this folder.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,5 +35,13 @@ bool mentions(const std::vector<std::string>& reasons, std::string_view text);
 /// How a node gets an empty directory without losing the one that it has.
 inline constexpr const char* restart_empty =
     "keep its data directory and restart it with a new --data-dir and --join";
+
+/// Unfinished workflow runs have `version`, and the programs of `nodes` no longer support it.
+struct unsupported_runs {
+  std::uint32_t version = 0;
+  node_set nodes{};
+};
+/// By app; without the apps whose runs every node supports.
+std::map<std::string, unsupported_runs> find_unsupported_runs(const cluster_picture& cluster);
 
 }  // namespace troupe::health

@@ -77,6 +77,8 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"backlog", "queue"},
     {"effect_overdue", "effect"},
     {"effect_failing", "effect", severity::warning, true},
+    {"workflow_stuck", "workflow"},
+    {"workflow_version", "workflow"},
     {"channel_gap", "channel gap"},
 
     {"clock", "clock"},

@@ -85,6 +85,8 @@ struct shard_report {
   std::uint64_t last_gap_ms = 0;
   std::uint32_t last_gap_from = 0;
   std::map<std::string, pause_report> pauses{};  ///< by reason
+  std::uint64_t stuck_runs = 0;                  ///< of workflows
+  std::uint32_t oldest_run_version = 0;          ///< of the unfinished runs; 0 if there is none
 };
 
 /// The attempts of one effect that still run on a node after their deadline.
@@ -101,6 +103,7 @@ struct app_report {
   bool do_clocks_disagree = false;
   std::vector<overdue_report> overdue{};
   std::map<std::string, shard_report> shards{};  ///< by group
+  std::uint32_t oldest_version = 0;              ///< that this node's program supports
 };
 
 /// 0 means unknown.

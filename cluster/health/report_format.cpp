@@ -77,6 +77,8 @@ void fields(auto& f, codec::is<shard_report> auto& m) {
   f("last_gap_ms", m.last_gap_ms);
   f("last_gap_from", m.last_gap_from);
   f("pauses", m.pauses, map_of(as::tuple{3}));
+  f("stuck_runs", m.stuck_runs);
+  f("oldest_run_version", m.oldest_run_version);
 }
 
 void fields(auto& f, codec::is<overdue_report> auto& m) {
@@ -91,7 +93,8 @@ void fields(auto& f, codec::is<app_report> auto& m) {
   f("has_schema_conflict", m.has_schema_conflict);
   f("do_clocks_disagree", m.do_clocks_disagree);
   f("overdue", m.overdue, list_of(as::tuple{4}));
-  f("shards", m.shards, map_of(as::tuple{18}));
+  f("shards", m.shards, map_of(as::tuple{20}));
+  f("oldest_version", m.oldest_version);
 }
 
 void fields(auto& f, codec::is<machine_report> auto& m) {
@@ -123,7 +126,7 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("level", m.level);
   f("settings", m.settings, map_of());
   f("fingerprints", m.fingerprints, map_of());
-  f("apps", m.apps, map_of(as::tuple{5}));
+  f("apps", m.apps, map_of(as::tuple{6}));
   f("machine", m.machine, as::tuple{11});
 }
 

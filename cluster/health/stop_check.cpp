@@ -208,6 +208,17 @@ std::optional<stop_verdict> check_stop(const survey& seen, node_id node,
       break;
     }
   }
+  // Only the nodes that are already too new may restart, so that they can go back.
+  for (const auto& [app, runs] : find_unsupported_runs(cluster)) {
+    for (const auto id : candidates) {
+      if (runs.nodes.contains(id)) continue;
+      result.obstacles.push_back({app, id, "workflow_version",
+                                  "unfinished workflow runs have version " +
+                                      std::to_string(runs.version) + ", which the program of " +
+                                      node_names(runs.nodes) + " does not support"});
+      break;
+    }
+  }
   // A stale directory may not know all groups that depend on a node.
   if (!placement.is_current && result.obstacles.empty()) {
     result.obstacles.push_back(

@@ -44,7 +44,7 @@ verdict diagnose(const survey& seen);
 struct stop_obstacle {
   std::string group;
   node_id node;
-  std::string_view reason;  ///< no_leader, no_quorum or unknown
+  std::string_view reason;  ///< no_leader, no_quorum, workflow_version or unknown
   std::string message;      ///< does not name the group
 };
 

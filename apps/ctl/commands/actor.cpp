@@ -1,11 +1,8 @@
 // troupectl actor: calls, watches, lists, inspects and controls durable actors.
-#include <algorithm>
 #include <iostream>
-#include <limits>
-#include <random>
 
+#include "apps/ctl/actor_requests.hpp"
 #include "apps/ctl/actor_values.hpp"
-#include "apps/ctl/input_file.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "http/wire/text_forms.hpp"
@@ -15,56 +12,10 @@ namespace {
 
 using nlohmann::json;
 
-struct actor_arguments {
-  std::string app;
-  std::string type;
-  std::string key;
-  std::string name;
-  std::string message;
-  std::string idempotency_key;
-  std::string cursor;
-  std::string timer;
-  std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();
-
-  [[nodiscard]] std::string type_target() const {
-    return "/actors/v1/" + http::percent_encode(app) + '/' + http::percent_encode(type);
-  }
-  [[nodiscard]] std::string target() const {
-    return type_target() + '/' + http::percent_encode(key);
-  }
-};
-
-std::string limit_parameter(std::uint64_t left) {
-  return "limit=" + std::to_string(std::min<std::uint64_t>(left, 1'000));
-}
-
-std::string random_idempotency_key() {
-  std::random_device source;
-  std::string key(32, '0');
-  for (auto& digit : key) digit = "0123456789abcdef"[source() % 16];
-  return key;
-}
-
 outcome call_actor(session& s, const actor_arguments& given) {
-  auto message = given.message;
-  if (message == "-") {
-    auto input = read_input("-");
-    if (!input) return raft::unexpected<failure>(input.error());
-    message = std::move(*input);
-  }
-  const auto key = given.idempotency_key.empty() ? random_idempotency_key() : given.idempotency_key;
-  const auto value =
-      send_for_values(s, {"POST",
-                          given.target() + '/' + http::percent_encode(given.name),
-                          std::move(message),
-                          {{"Content-Type", "application/json"}, {"Idempotency-Key", key}},
-                          true});
-  if (value) return report(s, *value, printable(value->dump()));
-  auto failed = value.error();
-  if (failed.exit_code == exit_outcome_unknown) {
-    failed.message += "; to retry safely, add --idempotency-key " + key;
-  }
-  return raft::unexpected<failure>(failed);
+  const auto value = send_to_actor(s, given);
+  if (!value) return raft::unexpected<failure>(value.error());
+  return report(s, *value, printable(value->dump()));
 }
 
 outcome watch_actor(session& s, const actor_arguments& given) {
@@ -76,26 +27,21 @@ outcome watch_actor(session& s, const actor_arguments& given) {
 
 outcome list_actors(session& s, const actor_arguments& given) {
   const bool is_json = s.output == output_format::json;
-  std::string from;
   std::uint64_t count = 0;
-  do {
-    const auto page =
-        send_for_json(s, {"GET",
-                          given.type_target() + '?' + limit_parameter(given.limit - count) +
-                              "&from=" + http::percent_encode(from),
-                          {},
-                          {},
-                          true});
-    if (!page) return raft::unexpected<failure>(page.error());
-    if (is_json && from.empty()) std::cout << R"({"keys":[)";
-    for (const auto& key : page->at("keys")) {
-      if (is_json) std::cout << (count == 0 ? "" : ",") << key;
-      if (!is_json) std::cout << printable(cell(key)) << '\n';
-      ++count;
+  auto states = json::array();
+  const auto print = [&](const json& key, const json& state) {
+    if (is_json) {
+      std::cout << (count++ == 0 ? R"({"keys":[)" : ",") << key;
+      if (given.wants_states) states.push_back(state);
+    } else {
+      std::cout << printable(cell(key))
+                << (given.wants_states ? '\t' + printable(state.dump()) : "") << '\n';
     }
-    from = page->at("next").is_null() ? "" : page->at("next").get<std::string>();
-  } while (!from.empty() && count < given.limit && std::cout.good());
-  if (is_json) std::cout << "]}\n";
+  };
+  auto listed = visit_actors(s, given, print);
+  if (!listed || !is_json) return listed;
+  std::cout << (count == 0 ? R"({"keys":[])" : "]")
+            << (given.wants_states ? R"(,"states":)" + states.dump() : "") << "}\n";
   return {};
 }
 
@@ -178,21 +124,14 @@ void add_actor_commands(CLI::App& app, command& selected) {
                     ->require_subcommand(1);
   const auto add = [&](const char* name, const char* help, decltype(&call_actor) run) {
     const auto [added, given] = add_command(*actor, name, help, selected, run);
-    added->add_option("app", given->app, "name of the app")->required();
-    added->add_option("type", given->type, "the actor type")->required();
-    if (run != list_actors) {
-      added->add_option("key", given->key, "the actor's key")
-          ->required()
-          ->check([](const std::string& key) { return key.empty() ? "must not be empty" : ""; });
-    }
+    add_address_arguments(*added, *given, run != list_actors);
     return std::pair{added, given};
   };
 
   const auto [call, called] = add("call", "run a command or query of an actor", call_actor);
   call->add_option("name", called->name, "the command or query")->required();
   call->add_option("message", called->message, "its fields as JSON; - reads stdin (default {})");
-  call->add_option("--idempotency-key", called->idempotency_key,
-                   "calls with the same key take effect once (default: a random key)");
+  add_idempotency_option(*call, *called);
 
   const auto [watch, watched] = add("watch", "print an actor's events", watch_actor);
   watch->add_option("--cursor", watched->cursor, "start after this cursor (default: now)");
@@ -200,7 +139,14 @@ void add_actor_commands(CLI::App& app, command& selected) {
       ->check(CLI::PositiveNumber);
 
   const auto [list, listed] = add("list", "list the keys of an actor type", list_actors);
-  list->add_option("--limit", listed->limit, "maximum number of keys")->check(CLI::PositiveNumber);
+  add_list_options(*list, *listed);
+  list->add_option("--where", listed->conditions,
+                   "only actors whose indexed FIELD=VALUE; repeatable")
+      ->allow_extra_args(false)
+      ->check([](const std::string& text) {
+        return text.find('=') == std::string::npos ? "must have the form FIELD=VALUE" : "";
+      });
+  list->add_flag("--states", listed->wants_states, "print each actor's state too");
 
   add("show", "show an actor's state, timers and pending work", show_actor);
   add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);

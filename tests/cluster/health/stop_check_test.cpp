@@ -96,6 +96,17 @@ TEST_CASE("a node cannot stop if the others reach each other only through it") {
   CHECK(obstacles(seen, two).empty());
 }
 
+TEST_CASE("a rollout stops at a program that is too new for unfinished runs, and can go back") {
+  auto seen = placed();
+  for (auto& node : seen.nodes) node.apps["shop"].shards["shop:0"].oldest_run_version = 2;
+  seen.nodes[2].apps["shop"].oldest_version = 2;
+  CHECK(obstacles(seen, {}).empty());
+  seen.nodes[2].apps["shop"].oldest_version = 3;
+  CHECK(obstacles(seen, two) == "shop workflow_version");
+  CHECK(obstacles(seen, {}) == "shop workflow_version");
+  CHECK(obstacles(seen, three).empty());
+}
+
 TEST_CASE("a fix can be deployed to replicas that all have a fault") {
   auto seen = healthy();
   for (const int node : {1, 2}) seen.nodes[node].replicas["a"].problems = {{"suspended", "why"}};

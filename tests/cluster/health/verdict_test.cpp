@@ -341,6 +341,13 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
   CHECK_THAT(with_value(&s::oldest_effect_ms, 1'000'000), Contains("troupectl app effects shop"));
   CHECK_THAT(with_value(&s::oldest_effect_attempts, 4), Contains("effect_failing"));
   CHECK_THAT(with_value(&s::undeclared_results, 4), Contains("active version's schema (4)"));
+  CHECK_THAT(with_value(&s::stuck_runs, 2),
+             Contains("stuck (2)") && Contains("workflow list shop"));
+  CHECK_THAT(only_finding(with([](auto& app, s& x) {
+               app.oldest_version = 3;
+               x.oldest_run_version = 2;
+             })),
+             Contains("workflow_version") && Contains("at most 2"));
   CHECK_THAT(with_value(&s::last_gap_ms, 89'000'000), Contains("(to shop:0 from shard 0)"));
   CHECK_THAT(with_pause("operator", {1, 90'000'000}), Contains("actor resume shop"));
   CHECK_THAT(with_pause("own_sends", {2, 89'939'000, "t/k"}), Contains("(2 in all; t/k for 61 s)"));
