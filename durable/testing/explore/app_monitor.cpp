@@ -109,7 +109,7 @@ void app_monitor::check_invariants(const actor_address& actor, const std::string
 void app_monitor::observe_row(const committed_entry& entry, const std::string& key,
                               const std::optional<std::string>& value) {
   const auto kind = static_cast<row_kind>(key.front());
-  if (kind == row_kind::timer) {
+  if (kind == row_kind::timer || kind == row_kind::delayed) {
     const auto old = timers_.extract(key);
     if (old && old.mapped().time_ms <= entry.summary.status.now_ms) {
       ++timer_runs_[old.mapped().actor];

@@ -63,6 +63,7 @@ class handler_text {
       const auto replied = decode_reply<call_reply>(entry_.reply);
       if (replied) add_result(handler->result, replied->value, replied->failure);
     }
+    for (const auto& line : ran_.log) add("logs: " + shortened(line));
     if (!ran_.exception.empty()) add("fails: " + shortened(ran_.exception));
     if (!ran_.warning.empty()) add("warning: " + ran_.warning);
     return std::move(text_);
@@ -144,6 +145,8 @@ class handler_text {
         add_message(decode_row<work_item>(*value));
       } else if (kind == row_kind::timer) {
         add_timer_row(decode_row<work_item>(*value));
+      } else if (kind == row_kind::delayed) {
+        add_delayed_row(decode_row<work_item>(*value));
       } else if (kind == row_kind::effect) {
         add_effect_row(decode_row<work_item>(*value));
       }
@@ -168,6 +171,15 @@ class handler_text {
     const auto now_ms = entry_.summary.status.now_ms;
     add("sets timer " + timer.timer_name + ": " + message_text(timer) + " in " +
         duration_text(timer.time_ms - std::min(timer.time_ms, now_ms)));
+  }
+
+  /// A response here is the error that a request gets at its deadline.
+  void add_delayed_row(const work_item& item) {
+    const auto now_ms = entry_.summary.status.now_ms;
+    add((item.kind == work_kind::response
+             ? std::string("sets a deadline")
+             : "sends " + message_text(item) + " to " + address_text(item.actor)) +
+        " in " + duration_text(item.time_ms - std::min(item.time_ms, now_ms)));
   }
 
   void add_effect_row(const work_item& effect) {
