@@ -34,6 +34,17 @@ const handler_definition* actor_definition::find_handler(std::string_view handle
   return find_definition(handlers, handler);
 }
 
+const handler_definition* actor_definition::find_handler(const type_info& message) const {
+  const auto* named = find_handler(message.name);
+  if (named != nullptr && &named->message() == &message) return named;
+  if (!is_workflow) return nullptr;
+  // Only a run's signals are named after their messages.
+  for (const auto& entry : handlers) {
+    if (entry.second.is_public && &entry.second.message() == &message) return &entry.second;
+  }
+  return nullptr;
+}
+
 const actor_definition* app_definition::find_actor(std::string_view type) const {
   return find_definition(actors, type);
 }

@@ -71,6 +71,10 @@ struct handler_output {
   std::string field_set_after_destroy{};
 };
 
+/// A handler with this name receives the responses for which its actor has no other. An effect that
+/// may or may not have run reaches it as outcome_unknown.
+inline constexpr std::string_view any_response_name = "response_of<*>";
+
 struct handler_definition {
   /// The message's wire name, or for a response handler a name such as "response_of<held>".
   std::string name{};
@@ -102,6 +106,8 @@ struct actor_definition {
 
   /// Null if there is none.
   [[nodiscard]] const handler_definition* find_handler(std::string_view handler) const;
+  /// The handler for messages of this type; null if there is none.
+  [[nodiscard]] const handler_definition* find_handler(const type_info& message) const;
 };
 
 struct effect_definition {
@@ -180,6 +186,9 @@ class context_backend {
   virtual void cancel_timer(std::string_view name) = 0;
   /// Returns an ID from the same sequence as request().
   virtual std::uint64_t effect(const effect_definition& effect, std::string request) = 0;
+  /// Like effect(), with this attempt::key, so that an effect can be started again as a retry.
+  virtual std::uint64_t keyed_effect(const effect_definition& effect, std::string request,
+                                     std::string key) = 0;
   virtual void cancel_effect(std::uint64_t id) = 0;
   virtual void publish(std::string event) = 0;
   virtual void destroy() = 0;

@@ -88,6 +88,8 @@ troupe_precompile(actor_tests HEADERS <catch2/catch.hpp> <caf/all.hpp> ${troupe_
                   OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
 troupe_tests(durable/shard DEPENDS troupe::durable)
 troupe_tests(durable/testing DEPENDS troupe::testing)
+troupe_tests(durable/workflow DEPENDS troupe::testing
+             WITH durable/shard/probe_app.cpp durable/shard/test_shard.cpp)
 troupe_tests(durable/host DEPENDS troupe::processors)
 troupe_tests(durable/typed DEPENDS troupe::durable nlohmann_json::nlohmann_json)
 troupe_use_precompiled(actor_tests actors_tests groups_tests durable_host_tests)
@@ -184,6 +186,10 @@ if(Python3_FOUND)
   add_test(NAME "durable: a mistake in an actor gives a compile error that says what to change"
            COMMAND Python3::Interpreter
                    ${CMAKE_CURRENT_SOURCE_DIR}/durable/typed/compile_errors_test.py
+                   ${CMAKE_CXX_COMPILER})
+  add_test(NAME "durable: a mistake in a workflow gives a compile error that says what to change"
+           COMMAND Python3::Interpreter
+                   ${CMAKE_CURRENT_SOURCE_DIR}/durable/workflow/compile_errors_test.py
                    ${CMAKE_CXX_COMPILER})
   add_test(NAME "durable: a declaration that would lose data gives a compiler warning"
            COMMAND Python3::Interpreter

@@ -17,6 +17,16 @@
 #include "durable/effect_options.hpp"
 #include "troupe/outcome.hpp"
 
+namespace troupe::durable {
+
+// Completed by workflow.hpp.
+template <class Workflow>
+actor_definition define_workflow();
+template <class T>
+inline constexpr bool is_workflow_type = false;
+
+}  // namespace troupe::durable
+
 namespace troupe {
 
 struct app_options {
@@ -26,7 +36,7 @@ struct app_options {
   std::uint32_t oldest_version = 1;
   /// How long the response to a call with an idempotency key is kept.
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
-  /// How long a finished run of a workflow is kept.
+  /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
 };
 
@@ -57,8 +67,20 @@ class app {
   /// Adds actor types; see actor.hpp.
   template <class... Actors>
   app& actors() {
-    static_assert(durable::has_unique_wire_names<Actors...>);
-    (actors_.push_back(durable::define_actor<Actors>()), ...);
+    if constexpr ((durable::is_workflow_type<Actors> || ...)) {
+      static_assert(durable::never<list<Actors...>>,
+                    "troupe: add a workflow with workflows<...>(), not with actors<...>()");
+    } else {
+      static_assert(durable::has_unique_wire_names<Actors...>);
+      (actors_.push_back(durable::define_actor<Actors>()), ...);
+    }
+    return *this;
+  }
+
+  /// Adds workflow types; see workflow.hpp.
+  template <class... Workflows>
+  app& workflows() {
+    (actors_.push_back(durable::define_workflow<Workflows>()), ...);
     return *this;
   }
 
@@ -68,11 +90,11 @@ class app {
   app& start(std::string key, const Message& message) {
     static_assert(durable::accepts<Actor, Message>,
                   "troupe: add this message to the receiver's `api` or `internal` list");
-    starts_.push_back({.type = std::string(Actor::troupe_name()),
-                       .key = std::move(key),
-                       .name = std::string(Message::troupe_name()),
-                       .message = raft::bytes(durable::encode_or_fail(
-                           "the message", durable::type_of<Message>(), std::addressof(message)))});
+    add_start({.type = std::string(Actor::troupe_name()),
+               .key = std::move(key),
+               .name = std::string(durable::handler_name<Actor, Message>),
+               .message = {}},
+              &durable::type_of<Message>, std::addressof(message));
     return *this;
   }
 
@@ -120,6 +142,7 @@ class app {
 
  private:
   void add_effect(durable::effect_definition added);
+  void add_start(durable::schema_start added, durable::type_getter type, const void* message);
 
   std::string name_;
   app_options options_;
@@ -127,6 +150,7 @@ class app {
   std::vector<durable::actor_definition> actors_;
   std::vector<durable::effect_definition> effects_;
   std::vector<durable::schema_start> starts_;
+  std::string start_error_;  ///< why a start's message could not be encoded
 };
 
 }  // namespace troupe

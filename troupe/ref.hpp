@@ -139,7 +139,9 @@ class ref {
     static_assert(
         durable::in_api<Actor, Message>,
         "troupe: add this message to the actor's `api` list, so that clients may call it");
-    return durable::encode_message(durable::type_of<Message>(), std::addressof(message));
+    auto encoded = durable::encode_message(durable::type_of<Message>(), std::addressof(message));
+    encoded.name = durable::handler_name<Actor, Message>;
+    return encoded;
   }
 
   template <class Message>

@@ -5,11 +5,18 @@
 #include "codec/group_name.hpp"
 #include "durable/effects/effect_attempt.hpp"
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/protocol.hpp"
 
 namespace troupe {
 
 namespace {
+
+void check_lifetime(const std::string& option, std::chrono::milliseconds time) {
+  if (time >= std::chrono::seconds{1} && time <= std::chrono::days{3650}) return;
+  throw std::invalid_argument(option + " is " + std::to_string(time.count()) +
+                              " ms; it must be from 1 s to 3650 days");
+}
 
 void check_app_options(const std::string& name, const app_options& options) {
   if (!codec::is_valid_group_name(name)) {
@@ -28,6 +35,7 @@ void check_app_options(const std::string& name, const app_options& options) {
     throw std::invalid_argument("idempotency_key_ttl is " + std::to_string(ttl.count()) +
                                 " ms; it must be from 1 s to 365 days");
   }
+  check_lifetime("workflow_retention", options.workflow_retention);
 }
 
 void check_effect_options(const durable::effect_definition& effect) {
@@ -112,10 +120,26 @@ void app::add_effect(durable::effect_definition added) {
   effects_.push_back(std::move(added));
 }
 
+void app::add_start(durable::schema_start added, durable::type_getter type, const void* message) {
+  try {
+    added.message = raft::bytes(durable::encode_or_fail("the message", type(), message));
+    starts_.push_back(std::move(added));
+  } catch (const std::exception& e) {
+    start_error_ = "the start '" + added.name + "' of " + added.type + "/" +
+                   durable::printable(added.key) + ": " + e.what();
+  }
+}
+
 outcome<std::shared_ptr<const durable::app_definition>> app::definition() const {
   try {
     check_app_options(name_, options_);
-    if (actors_.empty()) throw std::invalid_argument("it has no actor types; call actors<...>()");
+    if (actors_.empty()) {
+      throw std::invalid_argument("it has no actor types; call actors<...>() or workflows<...>()");
+    }
+    if (!start_error_.empty()) throw std::invalid_argument(start_error_);
+    for (const auto& actor : actors_) {
+      if (actor.expiry.count() != 0) check_lifetime("the expiry of " + actor.name, actor.expiry);
+    }
     for (const auto& effect : effects_) check_effect_options(effect);
     auto defined = std::make_shared<durable::app_definition>();
     defined->name = name_;
@@ -132,6 +156,8 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     const auto size =
         durable::check_value_size("the schema", durable::encode_schema(defined->schema).size());
     if (size.code != error_code::ok) throw std::length_error(size.message);
+    const auto problem = durable::check_schema(defined->schema);
+    if (problem.code != error_code::ok) throw std::invalid_argument(problem.message);
     return {std::move(defined)};
   } catch (const std::logic_error& e) {
     return raft::unexpected(

@@ -22,8 +22,8 @@ std::string type_name(const durable::type_info& type) {
 
 const durable::handler_definition& handler_for(const durable::actor_definition& actor,
                                                const durable::type_info& message) {
-  const auto* handler = actor.find_handler(message.name);
-  if (handler == nullptr || &handler->message() != &message) {
+  const auto* handler = actor.find_handler(message);
+  if (handler == nullptr) {
     fail_handler(actor.name + " does not handle " + type_name(message) +
                  "; add it to the `internal` list");
   }
@@ -70,7 +70,7 @@ request_id context::post(const durable::type_info& actor, std::string_view key,
                          const durable::type_info& type, const void* message, bool wants_response,
                          const durable::any_duration* delay_or_timeout) {
   const auto* receiver = app_.find_actor(actor.name);
-  if (receiver == nullptr || &receiver->state() != &actor) {
+  if (receiver == nullptr || (&receiver->state() != &actor && !receiver->is_workflow)) {
     fail_handler("app " + app_.name + " has no actor type " + type_name(actor) +
                  "; add it to actors<...>()");
   }

@@ -2,6 +2,7 @@
 // are queries, and their results. Independent of how handlers are run.
 #pragma once
 
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -49,6 +50,10 @@ template <class Actor, class Message>
 concept in_api = is_listed<Message, typename api_of<Actor>::type>;
 template <class Actor, class Message>
 concept accepts = in_api<Actor, Message> || is_listed<Message, typename internal_of<Actor>::type>;
+
+/// The name under which the actor receives the message.
+template <class Actor, class Message>
+inline constexpr std::string_view handler_name = Message::troupe_name();
 
 template <class Actor, class Message>
 concept handles = requires(Actor& actor, context& c, Message m) {

@@ -312,6 +312,12 @@ void handler_run::cancel_timer(std::string_view name) {
 }
 
 std::uint64_t handler_run::effect(const effect_definition& effect, std::string request) {
+  return keyed_effect(effect, std::move(request),
+                      hex_of_number(hash('k', next_id_)) + hex_of_number(hash('l', next_id_)));
+}
+
+std::uint64_t handler_run::keyed_effect(const effect_definition& effect, std::string request,
+                                        std::string key) {
   work_item item{.kind = work_kind::effect,
                  .id = next_id_,
                  .time_ms = scope_.shard.status.now_ms,
@@ -319,7 +325,7 @@ std::uint64_t handler_run::effect(const effect_definition& effect, std::string r
                  .name = effect.name,
                  .payload = std::move(request),
                  .trace = trace_};
-  item.effect_key = hex_of_number(hash('k', item.id)) + hex_of_number(hash('l', item.id));
+  item.effect_key = std::move(key);
   charge(size_of(item));
   effect_bytes_ += size_of(item);
   effects_.push_back(std::move(item));

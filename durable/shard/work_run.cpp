@@ -138,7 +138,10 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
 
 const handler_definition* work_run::handler_of(const work_item& item) const {
   const auto* type = scope_.app.find_actor(item.actor.type);
-  return type == nullptr ? nullptr : type->find_handler(item.name);
+  if (type == nullptr) return nullptr;
+  const auto* named = type->find_handler(item.name);
+  if (named != nullptr || item.kind != work_kind::response) return named;
+  return type->find_handler(any_response_name);
 }
 
 raft::expected<run_result, pause_reason> work_run::run_item(const work_item& item,
@@ -396,9 +399,13 @@ std::optional<work_item> work_run::response_to(const effect_result& result) cons
   const auto& effect = result.effect;
   const auto* definition = scope_.app.find_effect(effect.name);
   const auto owner = active_.actors.find(effect.actor.type);
-  if (definition == nullptr || owner == active_.actors.end() ||
-      !owner->second.handlers.contains(definition->response_name)) {
-    return std::nullopt;
+  if (definition == nullptr || owner == active_.actors.end()) return std::nullopt;
+  auto failure = result.failure;
+  if (!owner->second.handlers.contains(definition->response_name)) {
+    if (!owner->second.handlers.contains(any_response_name)) return std::nullopt;
+    if (failure.code != error_code::ok && !result.is_rejection) {
+      failure.code = error_code::outcome_unknown;
+    }
   }
   return work_item{.kind = work_kind::response,
                    .id = effect.id,
@@ -406,7 +413,7 @@ std::optional<work_item> work_run::response_to(const effect_result& result) cons
                    .actor = effect.actor,
                    .name = definition->response_name,
                    .payload = result.value,
-                   .failure = result.failure,
+                   .failure = std::move(failure),
                    .trace = effect.trace};
 }
 

@@ -21,7 +21,7 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
           "testing": "durable", "test_cluster": "durable", "simulation": "durable",
           "processes": "durable", "explore": "durable", "actors_of": "durable",
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
-          "fields": "durable", "outcome": "durable", "ref": "durable",
+          "fields": "durable", "outcome": "durable", "ref": "durable", "workflow": "durable",
           "kv": "processors",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]

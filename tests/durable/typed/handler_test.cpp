@@ -49,6 +49,10 @@ class recording_backend final : public context_backend {
     actions.push_back("effect " + effect.response_name);
     return 10;
   }
+  std::uint64_t keyed_effect(const effect_definition& started, std::string request,
+                             std::string /*key*/) override {
+    return effect(started, std::move(request));
+  }
   void cancel_effect(std::uint64_t id) override {
     actions.push_back("cancel effect " + std::to_string(id));
   }

@@ -1,0 +1,113 @@
+// messages: the state, built-in messages and results of a workflow's run. They are part of every
+// schema that has a workflow, so a change here would force a new version on each such app.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/bytes.hpp"
+#include "troupe/fields.hpp"
+
+namespace troupe::durable {
+
+/// The values of a run's `phase`, which is empty before the start.
+namespace run_phase {
+inline constexpr std::string_view running = "running";
+inline constexpr std::string_view stuck = "stuck";
+inline constexpr std::string_view completed = "completed";
+inline constexpr std::string_view failed = "failed";
+
+constexpr bool is_final(std::string_view phase) {
+  return phase == completed || phase == failed;
+}
+}  // namespace run_phase
+
+struct run_state {
+  std::string phase;
+  std::uint32_t version = 0;
+  std::string error;
+  raft::bytes journal;  ///< see journal.hpp
+  TROUPE_NAMED_FIELDS(run_state, "troupe_run", "phase", phase, "version", version, "error", error,
+                      "journal", journal)
+};
+
+struct run_event {
+  std::string phase;
+  std::string error;
+  TROUPE_NAMED_FIELDS(run_event, "troupe_run_event", "phase", phase, "error", error)
+};
+
+struct cancel_run {
+  TROUPE_NAMED_FIELDS(cancel_run, "troupe_run_cancel")
+};
+struct resume_run {
+  TROUPE_NAMED_FIELDS(resume_run, "troupe_run_resume")
+};
+struct get_run_status {
+  TROUPE_NAMED_FIELDS(get_run_status, "troupe_run_status")
+};
+struct get_run_steps {
+  std::uint32_t from = 1;
+  std::uint32_t limit = 100;
+  TROUPE_NAMED_FIELDS(get_run_steps, "troupe_run_steps", "from", from, "limit", limit)
+};
+
+/// What a parent and its child send each other.
+struct child_message {
+  std::uint64_t id = 0;  ///< of the request that started the child
+  std::string parent_type{};
+  std::string parent_key{};
+  bool is_failed = false;
+  raft::bytes payload{};  ///< the child's input, result or error
+  TROUPE_NAMED_FIELDS(child_message, "troupe_run_child", "id", id, "parent_type", parent_type,
+                      "parent_key", parent_key, "is_failed", is_failed, "payload", payload)
+};
+
+struct awaited_step {
+  std::uint32_t number = 0;
+  std::string kind;  ///< call, send, effect, sleep, signal or child
+  std::string name;
+  std::string target;                  ///< "type/key" of a receiver or child
+  std::optional<std::int64_t> due_ms;  ///< of a sleep
+  TROUPE_NAMED_FIELDS(awaited_step, "troupe_run_wait", "number", number, "kind", kind, "name", name,
+                      "target", target, "due_ms", due_ms)
+};
+
+struct described_step : awaited_step {
+  std::string state;  ///< pending, completed, failed, uncertain or abandoned
+  std::int64_t started_ms = 0;
+  std::optional<std::int64_t> ended_ms;
+  std::optional<std::string> arguments;  ///< JSON text
+  std::optional<std::string> result;     ///< JSON text
+  std::string error;
+  bool truncated = false;  ///< the arguments or the result are too long to be shown
+  TROUPE_NAMED_FIELDS(described_step, "troupe_run_step", "number", number, "kind", kind, "name",
+                      name, "target", target, "due_ms", due_ms, "state", state, "started_ms",
+                      started_ms, "ended_ms", ended_ms, "arguments", arguments, "result", result,
+                      "error", error, "truncated", truncated)
+};
+
+struct step_page {
+  std::optional<std::string> input;  ///< JSON text
+  std::vector<described_step> steps;
+  std::optional<std::uint32_t> next;
+  TROUPE_NAMED_FIELDS(step_page, "troupe_run_page", "input", input, "steps", steps, "next", next)
+};
+
+/// A run's status without its typed result.
+struct run_summary {
+  std::string phase;
+  std::uint32_t version = 0;
+  std::string error;
+  bool cancel_requested = false;
+  std::optional<std::int64_t> started_ms;
+  std::optional<std::int64_t> ended_ms;
+  std::uint32_t steps = 0;
+  std::uint32_t queued_signals = 0;
+  std::vector<awaited_step> waiting_for;
+};
+
+}  // namespace troupe::durable

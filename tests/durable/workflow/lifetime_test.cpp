@@ -1,0 +1,305 @@
+// Stuck runs, versions, limits, restarts and retention.
+#include <catch2/catch.hpp>
+#include <vector>
+
+#include "tests/durable/shard/test_shard.hpp"
+#include "tests/durable/workflow/scripted_app.hpp"
+
+namespace troupe::workflow_test {
+
+TEST_CASE("an uncertain effect makes the run stuck, and resume retries it with the same key") {
+  scripted_cluster c([](workflow& w, const job&) -> std::string {
+    const auto first = w.effect(echo{"a"});
+    const auto second = w.effect(echo{"b"});
+    const auto winner = w.race(first, second);
+    w.send<tally>("t", add{winner == first ? 1 : 2});  // the retry must not change the winner
+    try {
+      const auto text = first.get_for(1h).value();
+      return text + second.get();
+    } catch (const step_failed&) {
+      return "undone";
+    }
+  });
+  std::vector<std::string> phases;
+  const auto watching = c.run.watch(
+      c.sim.await(c.run.read(workflow::status{})).value().at,
+      [&](const outcome<workflow::event>& e, const cursor&) { phases.push_back(e.value().phase); });
+  c.down = {"a", "b"};
+  CHECK_THAT(c.start_and_end(), Contains("stuck: step 1 (effect echo) has an unknown outcome") &&
+                                    Contains("the service is down"));
+  REQUIRE(c.sim.drain());
+  CHECK(c.steps().steps.at(1).state == "uncertain");
+
+  c.down = {"a"};
+  c.send(workflow::resume{});
+  c.send(workflow::resume{});  // of a running run
+  c.sim.run_for(1s);
+  c.down.clear();
+  CHECK(c.end() == "completed: ab");
+  CHECK(c.sim.effects<echo>().size() == 2);  // one for each key
+  c.sim.run_for(1s);
+  CHECK(phases == std::vector<std::string>{"running", "stuck", "running", "completed"});
+}
+
+TEST_CASE("resume does not retry an uncertain effect on which the code has acted") {
+  scripted_cluster c([](workflow& w, const job&) {
+    try {
+      return w.effect(echo{"a"}).get();
+    } catch (const step_uncertain&) {
+      w.effect(echo{"undo a"}).get();
+      throw;
+    }
+  });
+  c.down = {"a"};
+  CHECK_THAT(c.start_and_end(), Contains("stuck"));
+  c.down.clear();
+  c.send(workflow::resume{});
+  CHECK(c.status().phase == "stuck");
+  CHECK(c.steps().steps.at(0).state == "uncertain");
+}
+
+TEST_CASE("a stuck run keeps recording, and resume brings it the fix of a new version") {
+  scripted_cluster c([](workflow& w, const job&) {
+    const auto slow = w.effect(echo{"slow"});
+    const auto nap = w.sleep(1s);
+    if (w.version() < 2) throw std::out_of_range("a bug");
+    nap.get();
+    const auto text = slow.get();
+    return text + w.signal<note>().get().text;
+  });
+  CHECK(c.start_and_end() == "stuck: the workflow threw: a bug");
+  c.send(note{" and signalled"});
+  c.sim.rolling_upgrade(scripted_app({.version = 2}));
+  c.sim.run_for(5s);
+  CHECK(c.status().version == 1);
+  c.send(workflow::resume{});
+  CHECK(c.status().result == "slow and signalled");
+  CHECK(c.status().version == 2);
+}
+
+TEST_CASE("a run keeps its version if the active one takes another path through its journal") {
+  scripted_cluster c([](workflow& w, const job&) {
+    if (w.version() >= 2) w.sleep(1ms).get();
+    return w.effect(echo{"a"}).get() + std::to_string(w.version());
+  });
+  c.down = {"a"};
+  CHECK_THAT(c.start_and_end(), Contains("stuck"));
+  c.sim.rolling_upgrade(scripted_app({.version = 2}));
+  c.sim.run_for(5s);
+  c.down.clear();
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: a1");
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("new"), job{}));
+  CHECK(c.end("new") == "completed: a2");
+}
+
+TEST_CASE("code that differs from the journal makes the run stuck until it is corrected") {
+  const script original = [](workflow& w, const job&) {
+    w.send<tally>("t", add{1});
+    return w.signal<note>().get().text;
+  };
+  const std::vector<std::pair<script, std::string>> changes{
+      {[](workflow& w, const job&) { return w.send<tally>("t", add{2}), ""; },
+       "step 1 (send add to tally/t) now has other arguments"},
+      {[](workflow& w, const job&) { return w.send<tally>("u", add{1}), ""; },
+       "is now send add to tally/u"},
+      {[](workflow& w, const job&) { return w.effect(echo{}).get(); }, "is now effect echo"},
+      {[](workflow&, const job&) { return ""; }, "it did not reach step 1"}};
+  scripted_cluster c(original);
+  c.send(job{});
+  c.sim.run_for(1s);  // all replicas must apply each entry with the same code
+  for (const auto& [changed, problem] : changes) {
+    scripted::body = changed;
+    c.send(note{"done"});
+    c.send(workflow::resume{});
+    CHECK_THAT(c.end(), Contains("stuck: the code differs from the journal") && Contains(problem));
+    c.sim.run_for(1s);
+  }
+  scripted::body = original;
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: done");
+  CHECK(c.total() == 1);
+}
+
+TEST_CASE("a mistake that the compiler cannot see makes the run stuck with advice") {
+  const std::vector<std::pair<std::function<void(workflow&)>, std::string>> mistakes{
+      {[](workflow& w) { w.effect(add{}); }, "add effect<add>(handler)"},
+      {[](workflow& w) { w.signal<add>().get(); }, "add it to `using signals"},
+      {[](workflow& w) { w.signal<job>().get(); }, "add it to `using signals"},
+      {[](workflow& w) { w.send<tally>("", add{}); }, "the receiver's key has 0 bytes"},
+      {[](workflow& w) { w.restart(go{}); }, "pass the workflow's input, a job"},
+      {[](workflow& w) { w.race(std::vector<step<void>>()); }, "race() got no steps"},
+      {[](workflow& w) { w.effect(echo{std::string(1'000'000, 'x')}); }, "does not fit"},
+      {[](workflow& w) { w.effect(echo{"", 2'000'000}).get(); }, "the limit is 1048576"},
+      {[](workflow&) { throw 1; }, "the workflow threw"}};
+  scripted_cluster c([&](workflow& w, const job& input) -> std::string {
+    try {
+      mistakes.at(input.count).first(w);
+    } catch (const step_failed&) {
+      return "caught";
+    }
+    return "";
+  });
+  for (int i = 0; i < std::ssize(mistakes); ++i) {
+    REQUIRE(c.sim.call(c.sim.ref<scripted>(std::to_string(i)), job{"", i}));
+    CHECK_THAT(c.end(std::to_string(i)), Contains("stuck") && Contains(mistakes[i].second));
+  }
+}
+
+TEST_CASE("an effect's handler must return the result that its request declares") {
+  const auto wrong = [](const echo&, const attempt&) { return 1; };
+  scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{}).get(); },
+                     app("jobs").workflows<scripted>().effect<echo>(wrong));
+  CHECK_THAT(c.start_and_end(), Contains("returns int32, but the request's `result` is string"));
+}
+
+TEST_CASE("a run has at most 1,000 steps") {
+  scripted_cluster c([](workflow& w, const job& input) {
+    for (int i = 0; i < input.count; ++i) w.send<tally>("t", add{1});
+    return "";
+  });
+  CHECK_THAT(c.start_and_end({"", 1001}),
+             Contains("stuck: step 1001 (send add to tally/t) exceeds the limit of 1000 steps"));
+  CHECK(c.steps(901).steps.size() == 100);
+  CHECK_FALSE(c.steps(901).next);
+}
+
+TEST_CASE("results that do not fit make the run stuck, and are not lost") {
+  scripted_cluster c([](workflow& w, const job& input) {
+    if (input.count != 0) return std::to_string(input.count);
+    const echo large{"", 600'000};
+    std::size_t total = 0;
+    for (const auto& one : {w.effect(large), w.effect(large), w.effect(large)}) {
+      total += one.get().size();
+    }
+    w.restart(job{"", static_cast<int>(total)});
+  });
+  CHECK_THAT(c.start_and_end(), Contains("stuck: the result of step") && Contains("does not fit"));
+  REQUIRE(c.sim.drain());
+  CHECK(c.sim.pending().dead_letters == 0);
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: 1800000");
+}
+
+TEST_CASE("an input, a signal or a run's result beyond the limit is not stored") {
+  scripted_cluster c([](workflow& w, const job&) {
+    w.signal<go>().get();
+    return std::string(500'000, 'x');
+  });
+  CHECK_THAT(c.rejection_of(job{std::string(1'000'000, 'x')}), Contains("the input does not fit"));
+  c.send(job{std::string(600'000, 'x')});
+  CHECK_THAT(c.rejection_of(note{std::string(600'000, 'x')}), Contains("524288 bytes together"));
+  CHECK_THAT(c.rejection_of(note{std::string(400'000, 'x')}), Contains("the signal does not fit"));
+  c.send(go{});
+  CHECK_THAT(c.end(), Contains("stuck: the run's result does not fit"));
+}
+
+TEST_CASE("restart keeps queued signals and a pending cancellation, and ignores earlier results") {
+  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+    if (input.count == 0) {
+      w.effect(echo{"old"});
+      static_cast<void>(w.sleep(2s));
+      w.effect(echo{"gate"}).get();
+      w.restart(job{"", 1});
+    }
+    const auto fresh = w.effect(echo{"new"});
+    try {
+      w.sleep(1h).get();
+    } catch (const cancelled&) {
+      const auto text = fresh.get();
+      return text + w.signal<note>().get().text;
+    }
+    return "woke early";
+  });
+  c.down = {"old", "gate", "new"};
+  c.send(job{});
+  c.send(note{" kept"});
+  c.send(workflow::cancel{});
+  for (const char* next : {"gate", "old", "new"}) {
+    c.down.erase(next);
+    c.sim.run_for(1500ms);
+  }
+  CHECK(c.end() == "completed: new kept");
+  CHECK(c.status().steps == 3);
+  c.send(job{});  // still the input that started it
+}
+
+TEST_CASE("a finished run is deleted after the retention, and its results miss the next run") {
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (input.count == 2) return w.signal<note>().get().text;
+    const auto effect = w.effect(echo{input.text});
+    const auto child = w.child<scripted>(input.text, job{"", 2});
+    if (input.count == 0) return "left";
+    const auto text = effect.get();
+    return text + child.get();
+  };
+  scripted_cluster c(body, scripted_app({.workflow_retention = 3s}));
+  c.down = {"old", "new"};
+  CHECK(c.start_and_end({"old"}) == "completed: left");
+  c.sim.run_for(2s);
+  CHECK(c.status().phase == "completed");
+  c.sim.run_for(2s);
+  CHECK(c.status().phase.empty());
+
+  c.send(job{"new", 1});
+  for (const char* next : {"old", "new"}) {
+    c.down.erase(next);
+    REQUIRE(c.sim.call(c.sim.ref<scripted>(next), note{next}));
+    c.sim.run_for(500ms);
+  }
+  CHECK(c.end() == "completed: newnew");
+  c.sim.run_for(4s);
+  CHECK(c.sim.status_of(0).actors == 0);
+  CHECK(c.sim.pending().timers == 0);
+}
+
+TEST_CASE("runs are listed by phase, and unfinished ones are counted") {
+  scripted_cluster c([](workflow& w, const job& input) {
+    if (input.text == "stuck") throw std::runtime_error("a bug");
+    return input.text == "running" ? w.signal<note>().get().text : "";
+  });
+  for (const char* key : {"running", "stuck", "completed"}) {
+    REQUIRE(c.sim.call(c.sim.ref<scripted>(key), job{key}));
+  }
+  const auto runs = c.sim.actors_of<scripted>();
+  const auto page = c.sim.await(runs.find({.where = {{"phase", "stuck"}}, .states = true})).value();
+  CHECK(page.keys == std::vector<std::string>{"stuck"});
+  CHECK(page.states.at(0).error == "the workflow threw: a bug");
+  const auto counts = c.sim.status_of(0).runs.at(0);
+  CHECK(counts.running == 1);
+  CHECK(counts.stuck == 1);
+}
+
+TEST_CASE("below feature level 3 a run does not start") {
+  using durable::shard_test::test_shard;
+  test_shard shard({}, scripted_app().definition().value(), true, 0, codec::group_level::level_2);
+  auto start = test_shard::call_of("r", {});
+  start.actor.type = "scripted";
+  start.name = "start";
+  start.message = durable::encode_value(job{});
+  CHECK_THAT(shard.call(start).failure.message, Contains("troupectl finish-upgrade"));
+}
+
+TEST_CASE("a run can start with its app") {
+  scripted::body = [](workflow&, const job& input) { return input.text; };
+  scripted_cluster c(scripted::body, scripted_app().start<scripted>("r", job{"with the app"}));
+  CHECK(c.end() == "completed: with the app");
+}
+
+TEST_CASE("an app names the retention or start message that is invalid") {
+  const auto problem = [](const app& tested) {
+    const auto defined = tested.definition();
+    return defined ? std::string("valid") : defined.error().message;
+  };
+  CHECK_THAT(problem(scripted_app({.workflow_retention = -5ms})),
+             Contains("workflow_retention is -5 ms"));
+  CHECK_THAT(problem(app("a").actors<tally>().start<scripted>("k", job{})),
+             Contains("scripted/k") && Contains("unknown actor type"));
+  CHECK_THAT(problem(scripted_app().start<tally>("", add{})), Contains("1 to 256 bytes"));
+  CHECK_THAT(problem(scripted_app().start<tally>("k", add{}).start<tally>("k", add{1})),
+             Contains("tally/k") && Contains("twice"));
+  CHECK_THAT(problem(scripted_app().start<scripted>("k", job{std::string(2'000'000, 'x')})),
+             Contains("scripted/k") && Contains("the limit is 1048576"));
+}
+
+}  // namespace troupe::workflow_test

@@ -1,0 +1,133 @@
+// scripted_app: a simulated app with one workflow, whose function each test supplies. One type for
+// all tests keeps them quick to compile.
+#pragma once
+
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "troupe/testing.hpp"
+#include "troupe/workflow.hpp"
+
+namespace troupe::workflow_test {
+
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+struct job {
+  std::string text{};
+  int count = 0;
+  TROUPE_FIELDS(job, text, count)
+};
+struct note {
+  std::string text{};
+  TROUPE_FIELDS(note, text)
+};
+struct go {
+  TROUPE_FIELDS(go)
+};
+
+/// An effect that returns its text, or `size` bytes. See scripted_cluster for the special texts.
+struct echo {
+  std::string text{};
+  std::size_t size = 0;
+  using result = std::string;
+  TROUPE_FIELDS(echo, text, size)
+};
+
+using script = std::function<std::string(workflow&, const job&)>;
+
+struct scripted {
+  TROUPE_FIELDS(scripted)
+  using signals = list<note, go>;
+  static inline script body;
+  static std::string run(workflow& w, const job& input) { return body(w, input); }
+};
+
+struct add {
+  int amount = 0;
+  TROUPE_FIELDS(add, amount)
+};
+struct launch {
+  TROUPE_FIELDS(launch)
+};
+
+struct tally {
+  int total = 0;
+  TROUPE_FIELDS(tally, total)
+  using api = list<add, launch>;
+
+  outcome<int> on(context& /*c*/, add m) {
+    if (m.amount < 0) return reject("negative");
+    return total += m.amount;
+  }
+  static void on(context& c, launch /*m*/) {
+    c.send<scripted>(c.key(), job{"launched"});
+    c.send<scripted>(c.key(), note{"by an actor"});
+    c.send<scripted>(c.key(), workflow::cancel{});
+  }
+};
+
+inline app scripted_app(const app_options& options = {}) {
+  return app("jobs", options)
+      .actors<tally>()
+      .workflows<scripted>()
+      .effect<echo>(
+          [](const echo&, const attempt&) { return std::string(); },
+          {.retry_delay_min = 200ms, .retry_delay_max = 200ms, .retry_period = 10s});
+}
+
+/// The echo of "declined" is rejected, and that of "permanent" throws a permanent_error.
+struct scripted_cluster {
+  explicit scripted_cluster(script body, const app& tested = scripted_app(),
+                            const testing::simulation_options& options = {})
+      : sim(tested, options) {
+    scripted::body = std::move(body);
+    sim.stub<echo>([this](const echo& e, const attempt&) -> outcome<std::string> {
+      if (down.contains(e.text)) throw std::runtime_error("the service is down");
+      if (e.text == "declined") return reject("no funds");
+      if (e.text == "permanent") throw permanent_error("no such card");
+      return e.size == 0 ? e.text : std::string(e.size, 'x');
+    });
+  }
+
+  template <class Message>
+  void send(const Message& message) {
+    const auto sent = sim.call(run, message);
+    if (!sent) FAIL(sent.error().message);
+  }
+  template <class Message>
+  std::string rejection_of(const Message& message) {
+    const auto sent = sim.call(run, message);
+    return sent ? "accepted" : sent.error().message;
+  }
+  workflow::status_of<scripted> status(const std::string& key = "r") {
+    return sim.await(sim.ref<scripted>(key).status()).value();
+  }
+  durable::step_page steps(std::uint32_t from = 1) {
+    return sim.call(run, workflow::steps{.from = from}).value();
+  }
+  /// Waits until the run is not running, and returns its phase with its result or error.
+  std::string end(const std::string& key = "r") {
+    const auto is_over = [](const durable::run_summary& s) {
+      return !s.phase.empty() && s.phase != "running";
+    };
+    const auto last = sim.wait_until(sim.ref<scripted>(key), workflow::status{}, is_over, 2min);
+    if (!last) return last.error().message;
+    return last->phase + ": " + last->result.value_or(last->error);
+  }
+  std::string start_and_end(const job& input = {}) {
+    send(input);
+    return end();
+  }
+  int total() { return sim.call(sim.ref<tally>("t"), add{}).value(); }
+
+  std::set<std::string> down;  ///< the echoes that throw, until their retries end after 10 s
+  testing::simulation sim;
+  ref<scripted> run = sim.ref<scripted>("r");
+};
+
+}  // namespace troupe::workflow_test

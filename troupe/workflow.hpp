@@ -1,0 +1,301 @@
+// workflow: a function that may wait for days and survives any failover. See
+// docs/reference/workflows.md.
+//
+//     struct reminder {
+//       TROUPE_FIELDS(reminder)
+//       using signals = troupe::list<paid>;
+//
+//       static bool run(troupe::workflow& w, const invoice& due) {
+//         if (w.signal<paid>().get_for(std::chrono::days{14})) return true;
+//         w.effect(mail{due.customer}).get();
+//         return false;
+//       }
+//     };
+//
+//     troupe::app("billing").workflows<reminder>().effect<mail>(send_mail);
+//
+// The function runs again from its start whenever a wait can end, and gets the recorded results of
+// its earlier steps. It must therefore be deterministic, like any handler. A wait without a result
+// leaves the function by a private exception, so destructors run each time. Never wait in a
+// destructor or another noexcept function: that ends the process.
+#pragma once
+
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "durable/workflow/define_workflow.hpp"
+#include "troupe/actor.hpp"
+#include "troupe/actors_of.hpp"
+
+namespace troupe::durable {
+class replay;
+}
+
+namespace troupe {
+
+/// A call or effect was rejected, or a child has failed. If nothing catches it, the run has failed.
+/// The workflow may throw it too.
+class step_failed : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+/// Interrupts one wait for a sleep, a signal or a child after the run was cancelled.
+class cancelled : public step_failed {
+ public:
+  cancelled() : step_failed("the run was cancelled") {}
+};
+
+/// An effect may or may not have run. If nothing catches it, the run is stuck, and `resume` retries
+/// the effect with the same key.
+class step_uncertain : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+/// A step of any result type. Cheap to copy, and valid only inside the workflow's function.
+class any_step {
+ public:
+  /// Internal.
+  any_step(durable::replay& replay, std::uint32_t number) : replay_(&replay), number_(number) {}
+
+  friend bool operator==(const any_step&, const any_step&) = default;
+
+ protected:
+  void wait() const;
+  [[nodiscard]] bool wait_for(durable::any_duration time) const;
+  void read(const durable::type_info& type, void* value) const;
+
+ private:
+  friend class workflow;
+
+  durable::replay* replay_;
+  std::uint32_t number_;
+};
+
+/// Something that has started, and will have a result of type T.
+template <class T>
+class step : public any_step {
+ public:
+  using any_step::any_step;
+
+  /// Waits for the result. Throws step_failed, cancelled or step_uncertain.
+  T get() const {  // NOLINT(modernize-use-nodiscard): waiting is often all that is wanted
+    wait();
+    return value();
+  }
+  /// Like get(), but waits at most for `time`. Returns a std::optional<T>, or a bool for void. The
+  /// step goes on after the deadline, and may be awaited again.
+  [[nodiscard]] auto get_for(durable::any_duration time) const {
+    const bool has_ended = wait_for(time);
+    if constexpr (std::is_void_v<T>) {
+      if (has_ended) value();
+      return has_ended;
+    } else {
+      return has_ended ? std::optional<T>(std::in_place, value()) : std::optional<T>();
+    }
+  }
+
+ private:
+  [[nodiscard]] T value() const {
+    if constexpr (std::is_void_v<T>) {
+      read(durable::type_of<void>(), nullptr);
+    } else {
+      T decoded = T();
+      read(durable::type_of<T>(), std::addressof(decoded));
+      return decoded;
+    }
+  }
+};
+
+/// What a workflow's function can do. Steps start at once, so those that start before the first
+/// wait run in parallel. A bad argument makes the run stuck, with an error that names it.
+class workflow {
+ public:
+  // A run's messages, besides its input, which starts it, and its signals.
+  using cancel = durable::cancel_run;
+  using resume = durable::resume_run;
+  using status = durable::get_run_status;  ///< a query; returns a status_of<Workflow>
+  using steps = durable::get_run_steps;    ///< a query; returns a page of steps
+
+  template <class Workflow>
+  using status_of = durable::run_status<Workflow>;
+  using event = durable::run_event;  ///< published at each change of phase
+
+  /// Internal.
+  explicit workflow(durable::replay& replay) : replay_(replay) {}
+  workflow(const workflow&) = delete;
+  workflow& operator=(const workflow&) = delete;
+
+  [[nodiscard]] const std::string& key() const;
+  /// The app's active version when the run was started, restarted or resumed.
+  [[nodiscard]] std::uint32_t version() const;
+  /// When the latest result arrived that a wait has returned; at first, the start.
+  [[nodiscard]] time_point now() const;
+  /// The same sequence in every replay. It is predictable: do not use it for secrets.
+  std::uint64_t random();
+  /// Like context::log(), and silent during a replay.
+  void log(std::string_view text);
+
+  /// Sends a message to an actor or run of this app, exactly once. The result is its handler's.
+  template <class Actor, class Message>
+  step<durable::result_t<Actor, Message>> call(std::string_view key, const Message& message) {
+    return {replay_, post<Actor>(key, message, true)};
+  }
+  /// Like call(), without a result. If the receiver rejects the message, it is a dead letter.
+  template <class Actor, class Message>
+  void send(std::string_view key, const Message& message) {
+    post<Actor>(key, message, false);
+  }
+
+  /// Runs the app's effect handler, at least once. To receive what that returns, declare
+  /// `using result = T;` in the request.
+  template <class Request>
+  step<typename durable::effect_result_of<Request>::type> effect(const Request& request) {
+    using result_type = typename durable::effect_result_of<Request>::type;
+    return {replay_, start_effect(durable::type_of<Request>(), std::addressof(request),
+                                  durable::type_of<result_type>())};
+  }
+
+  [[nodiscard]] step<void> sleep(durable::any_duration time);
+
+  /// The first wait that returns this step consumes the oldest queued signal of that type.
+  template <class Signal>
+  [[nodiscard]] step<Signal> signal() {
+    return {replay_, expect_signal(durable::type_of<Signal>())};
+  }
+
+  /// Starts a run of another workflow, or of this one. The step fails if the key is in use.
+  template <class Workflow, class Input>
+  auto child(std::string_view key, const Input& input) {
+    static_assert(durable::workflow_type<Workflow>,
+                  "troupe: pass a workflow to child<>(); use call<>() for an actor");
+    static_assert(std::is_same_v<Input, durable::run_input_t<Workflow>>,
+                  "troupe: pass the input that the child's run() takes");
+    return step<durable::run_result_t<Workflow>>(
+        replay_, start_child(durable::type_of<Workflow>(), key, durable::type_of<Input>(),
+                             std::addressof(input)));
+  }
+
+  /// Waits until one of the steps has ended, well or badly, and returns the one that ended first.
+  /// The others go on. It is a step<T> if all are; otherwise compare it with ==.
+  template <class T, class... Others>
+  auto race(const step<T>& first, const step<Others>&... others) {
+    using winner = std::conditional_t<(std::is_same_v<T, Others> && ...), step<T>, any_step>;
+    return winner(replay_, first_of({first.number_, others.number_...}));
+  }
+  template <class T>
+  step<T> race(const std::vector<step<T>>& candidates) {
+    std::vector<std::uint32_t> numbers;
+    numbers.reserve(candidates.size());
+    for (const auto& one : candidates) numbers.push_back(one.number_);
+    return {replay_, first_of(numbers)};
+  }
+
+  /// Runs the function again with this input, an empty journal and the active version. Queued
+  /// signals and a pending cancellation are kept. Results of unfinished steps are ignored.
+  template <class Input>
+  [[noreturn]] void restart(const Input& input) {
+    restart_with(durable::type_of<Input>(), std::addressof(input));
+  }
+
+ private:
+  template <class Actor, class Message>
+  std::uint32_t post(std::string_view key, const Message& message, bool wants_response) {
+    static_assert(durable::accepts<Actor, Message>,
+                  "troupe: add this message to the receiver's `api`, `internal` or `signals` list");
+    return post(durable::type_of<Actor>(), key, durable::type_of<Message>(),
+                std::addressof(message), wants_response);
+  }
+  std::uint32_t post(const durable::type_info& actor, std::string_view key,
+                     const durable::type_info& type, const void* message, bool wants_response);
+  std::uint32_t start_child(const durable::type_info& child, std::string_view key,
+                            const durable::type_info& type, const void* input);
+  std::uint32_t start_effect(const durable::type_info& type, const void* request,
+                             const durable::type_info& returned);
+  std::uint32_t expect_signal(const durable::type_info& type);
+  std::uint32_t first_of(const std::vector<std::uint32_t>& numbers);
+  [[noreturn]] void restart_with(const durable::type_info& type, const void* input);
+
+  durable::replay& replay_;
+};
+
+/// A handle for one run. It also has the functions of an actor's ref, with their errors.
+template <durable::workflow_type Workflow>
+class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
+ public:
+  using ref<durable::run_actor<Workflow>>::ref;
+  using result_type = durable::run_result_t<Workflow>;
+
+  /// A repeat with the same input changes nothing, and another input is rejected.
+  [[nodiscard]] std::future<outcome<void>> start(const durable::run_input_t<Workflow>& input,
+                                                 const call_options& options = {}) const {
+    return this->call(input, options);
+  }
+  /// This and the next two are rejected before the start and after the end.
+  template <class Signal>
+  [[nodiscard]] std::future<outcome<void>> signal(const Signal& queued,
+                                                  const call_options& options = {}) const {
+    if constexpr (durable::is_listed<Signal, typename durable::signals_of<Workflow>::type>) {
+      return this->call(queued, options);
+    } else {
+      static_assert(durable::never<Signal>, "troupe: add this struct to the workflow's `signals`");
+      return {};
+    }
+  }
+  [[nodiscard]] std::future<outcome<void>> cancel(const call_options& options = {}) const {
+    return this->call(workflow::cancel{}, options);
+  }
+  /// Retries a stuck run. Read status() to see whether it is stuck again.
+  [[nodiscard]] std::future<outcome<void>> resume(const call_options& options = {}) const {
+    return this->call(workflow::resume{}, options);
+  }
+  [[nodiscard]] std::future<outcome<workflow::status_of<Workflow>>> status(
+      const call_options& options = {}) const {
+    return this->call(workflow::status{}, options);
+  }
+
+  /// Waits until the run has completed or failed, also while it is stuck or not yet started.
+  /// Errors: refused, with the error of a failed run; read_timed_out after `timeout`.
+  [[nodiscard]] std::future<outcome<result_type>> result(durable::any_duration timeout) const {
+    auto promised = std::make_shared<std::promise<outcome<result_type>>>();
+    auto future = promised->get_future();
+    this->wait_until(
+        workflow::status{},
+        [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },
+        timeout, [promised](outcome<workflow::status_of<Workflow>> ended) {
+          promised->set_value(result_in(std::move(ended)));
+        });
+    return future;
+  }
+
+ private:
+  static outcome<result_type> result_in(outcome<workflow::status_of<Workflow>> ended) {
+    if (!ended) return raft::unexpected(std::move(ended).error());
+    if (ended->phase == durable::run_phase::failed) return reject(ended->error);
+    if constexpr (std::is_void_v<result_type>) {
+      return {};
+    } else if constexpr (durable::is_instance<result_type, std::optional>) {
+      return std::move(ended->result);
+    } else {
+      return std::move(ended->result).value_or(result_type());
+    }
+  }
+};
+
+/// Finds runs by key prefix and by `phase`. Their states have `phase`, `version` and `error`.
+template <durable::workflow_type Workflow>
+class actors_of<Workflow> : public actors_of<durable::run_actor<Workflow>> {
+ public:
+  using actors_of<durable::run_actor<Workflow>>::actors_of;
+};
+
+}  // namespace troupe
