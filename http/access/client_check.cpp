@@ -24,7 +24,7 @@ bool has_actor_permission(const account_table& accounts, const std::string& user
                              [&](const auto& row) { return row.resource.starts_with(prefix); });
 }
 
-/// Nullopt unless the request is a call, a query or a poll.
+/// Nullopt unless the request is a call, a query, a poll or a list.
 std::optional<durable::actor_address> actor_requested_by(const codec::request& r) {
   if (r.kind == codec::request_kind::propose) {
     const auto sent = durable::decode_command(r.data.view());
@@ -35,6 +35,10 @@ std::optional<durable::actor_address> actor_requested_by(const codec::request& r
     if (!sent) return std::nullopt;
     if (const auto* query = std::get_if<durable::actor_query>(&*sent)) return query->actor;
     if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) return poll->actor;
+    // Only a permission that covers every key with the prefix matches the final '*'.
+    if (const auto* list = std::get_if<durable::actors_query>(&*sent)) {
+      return durable::actor_address{list->type, list->prefix + '*'};
+    }
   }
   return std::nullopt;
 }
@@ -51,9 +55,10 @@ error check_client_request(const account_table& accounts, const std::string& use
   if (is_shard_count) return {};
   const auto actor = actor_requested_by(r);
   if (!actor) {
-    return {error_code::refused,
-            "authorization failed: only administrators may do more than call and watch actors",
-            {}};
+    return {
+        error_code::refused,
+        "authorization failed: only administrators may do more than call, watch and list actors",
+        {}};
   }
   const bool writes = r.kind == codec::request_kind::propose;
   const resource touched{std::string(actor_namespace), app, actor->type + '/' + actor->key, true};

@@ -63,6 +63,9 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   CHECK(allowed(kind::query_local, "shop", encode(durable::poll_query{{"order", "a1"}})) ==
         "nacos;bob;");
   CHECK(allowed(kind::query, "shop", encode(durable::actor_query{{"order", "b1"}})) == "nacos;");
+  CHECK(allowed(kind::query, "shop", encode(durable::actors_query{"order", "", 9, "a"})) ==
+        "nacos;bob;");
+  CHECK(allowed(kind::query, "shop", encode(durable::actors_query{"order", "a"})) == "nacos;");
   CHECK(allowed(kind::propose, "shop:3", call) == "nacos;eve;");
   CHECK(allowed(kind::query, "shop:3", query) == "nacos;bob;");
   CHECK(allowed(kind::propose, "shop:directory", call) == "nacos;");
