@@ -191,7 +191,7 @@ shard_report app_replica::report() {
   r.problem = check_level(replica.agreement).message;
   if (r.status.restore.is_unfinished) r.problem = unfinished_restore(app()->name).message;
   if (r.problem.empty()) r.problem = not_ready();
-  if (r.problem.empty() && r.status.schema_version == 0 &&
+  if (r.problem.empty() && r.status.schema_version < app()->version &&
       replica.agreement.level < codec::group_level::level_3) {
     if (const auto type = level_3_type_of(app()->schema)) r.problem = level_3_message(*type);
   }

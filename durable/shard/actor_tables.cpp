@@ -101,6 +101,7 @@ void actor_tables::scan(std::string_view table, std::string_view bound, bool is_
 void actor_tables::count_stored(open_table& t, std::uint64_t rows_max) const {
   const auto from = std::exchange(t.record.uncounted_from, std::nullopt);
   if (!from) return;
+  t.is_record_changed = t.is_record_changed || !from->empty();
   view_.scan(t.prefix, t.prefix + *from, [&](std::string_view key, auto /*value*/) {
     if (rows_max-- == 0) {
       t.record.uncounted_from = key.substr(t.prefix.size());

@@ -174,8 +174,8 @@ void fill_type(shard_write& w, const schema& active, const std::string& name,
 
 bool has_work(shard_write& w, const actor_address& actor, const actor_record& record) {
   const auto& own = backlog_of(w, actor);
-  return record.timers > 0 || own.inbox.count > 0 || own.awaited > 0 ||
-         own.pause != pause_reason::none;
+  return record.timers > 0 || own.inbox.count > 0 || own.awaited > 0 || own.message_bytes > 0 ||
+         own.effect_bytes > 0 || own.pause != pause_reason::none;
 }
 
 }  // namespace

@@ -334,6 +334,7 @@ void work_run::delete_actor(const actor_address& actor, const char* why) {
 }
 
 void work_run::expire_actors() {
+  if (!messages_.empty()) return;  // they are in no inbox yet, and their receivers may look idle
   for (const auto& actor : take_idle_actors(w_)) delete_actor(actor, "(expire)");
 }
 

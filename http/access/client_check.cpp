@@ -43,11 +43,19 @@ std::optional<durable::actor_address> actor_requested_by(const codec::request& r
   return std::nullopt;
 }
 
+/// A state may have fields that its queries withhold, so a type opts in by declaring an index.
+bool lists_hidden_states(const codec::request& r, const durable::app_definition& app) {
+  if (durable::operation_of(r.data.view()) != durable::operation::list_actors) return false;
+  const auto list = std::get<durable::actors_query>(durable::decode_query(r.data.view()).value());
+  const auto* const type = app.find_actor(list.type);
+  return list.wants_states && (type == nullptr || type->indexes.empty());
+}
+
 }  // namespace
 
-error check_client_request(const account_table& accounts, const std::string& user,
-                           const codec::request& r,
-                           const std::function<bool(const std::string&)>& is_app) {
+error check_client_request(
+    const account_table& accounts, const std::string& user, const codec::request& r,
+    const std::function<const durable::app_definition*(const std::string&)>& find_app) {
   if (accounts.is_administrator(user)) return {};
   const std::string app(groups::app_named_by(r.group));
   const bool is_shard_count =
@@ -72,8 +80,14 @@ error check_client_request(const account_table& accounts, const std::string& use
             {}};
   }
   // Any other group would take the bytes for a request of its own.
-  if (is_app(app)) return {};
-  return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
+  const auto* const defined = find_app(app);
+  if (defined == nullptr) {
+    return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
+  }
+  if (!lists_hidden_states(r, *defined)) return {};
+  return {error_code::refused,
+          "authorization failed: only administrators may list the states of a type without indexes",
+          {}};
 }
 
 actors::client_check check_client_account(std::shared_ptr<authenticator> who) {

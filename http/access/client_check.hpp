@@ -9,16 +9,21 @@
 #include "actors/links/peer_listener.hpp"
 #include "http/access/authenticator.hpp"
 
+namespace troupe::durable {
+struct app_definition;
+}  // namespace troupe::durable
+
 namespace troupe::http {
 
 /// Admits administrators, and users with a permission for actors. The node must also use
 /// check_client_request().
 actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
-/// An administrator may send anything. Other users may only call, query and watch the actors that
-/// their permissions cover. Errors: refused; unknown_group unless `is_app` accepts the group.
-[[nodiscard]] error check_client_request(const account_table& accounts, const std::string& user,
-                                         const codec::request& r,
-                                         const std::function<bool(const std::string&)>& is_app);
+/// An administrator may send anything. Other users may only call, query, watch and list the actors
+/// that their permissions cover, and list the states only of types with indexes. Errors: refused;
+/// unknown_group if `find_app` returns null for the group's app.
+[[nodiscard]] error check_client_request(
+    const account_table& accounts, const std::string& user, const codec::request& r,
+    const std::function<const durable::app_definition*(const std::string&)>& find_app);
 
 }  // namespace troupe::http

@@ -48,6 +48,14 @@ or_refusal<durable::field_condition> read_condition(const durable::schema& activ
   return durable::field_condition{std::string(name), *std::move(value)};
 }
 
+/// Such as a cache buster. Without indexes, only the name of a field can be meant as a condition.
+bool is_unrelated(const durable::schema& active, const std::string& type, std::string_view name) {
+  const auto actor = active.actors.find(type);
+  return actor != active.actors.end() && actor->second.indexes.empty() && name != "unset" &&
+         !name.starts_with(condition_mark) &&
+         !active.structs.at(actor->second.state.name).contains(name);
+}
+
 or_refusal<durable::actors_query> read_list_query(const durable::schema& active,
                                                   const std::string& type,
                                                   const query_string& given) {
@@ -66,6 +74,7 @@ or_refusal<durable::actors_query> read_list_query(const durable::schema& active,
       return malformed_part(name + ": has two values; for a field, write where." + name);
     }
     if (name.empty() && text.empty()) continue;
+    if (is_unrelated(active, type, name)) continue;
     auto condition = read_condition(active, type, name, text);
     if (!condition) return raft::unexpected(condition.error());
     if (!fields.insert(condition->field).second) {

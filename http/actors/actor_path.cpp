@@ -25,6 +25,11 @@ std::vector<resource> listed_actors(const request& r, const form_ptr& form) {
   return all;
 }
 
+bool asks_for_states(const request& r) {
+  parameters given;
+  return !given.add_form(r.query) || given.find("states").value_or("false") != "false";
+}
+
 std::optional<actor_path> split_actor_path(std::string_view path) {
   if (!path.starts_with(actors_prefix)) return std::nullopt;
   path.remove_prefix(actors_prefix.size());
@@ -70,7 +75,12 @@ access_need actor_need_of(const request& r, const actor_path& path,
                           const durable::app_definition* app) {
   auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
-  if (path.segments == 2) return {access_class::permitted, how, listed_actors};
+  // A state may have fields that its queries withhold, so a type opts in by declaring an index.
+  const auto* const type = app == nullptr ? nullptr : app->find_actor(path.actor.type);
+  const bool has_indexes = type != nullptr && !type->indexes.empty();
+  if (path.segments == 2 && (!asks_for_states(r) || has_indexes)) {
+    return {access_class::permitted, how, listed_actors};
+  }
   // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};
   if (app != nullptr && names_query(*app, path)) how = access_mode::read;

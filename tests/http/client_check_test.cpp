@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "durable/app_definition.hpp"
 #include "durable/protocol.hpp"
 #include "tests/http/secured_server.hpp"
 
@@ -43,15 +44,17 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   add_user("ann", "developer", "*:*:*", "rw");
   add_user("bob", "reader", "@actor:shop:order/a*", "r");
   add_user("eve", "writer", "@actor:*:*", "w");
+  durable::app_definition shop;
+  auto& indexes = shop.actors["order"].indexes;
   const auto allowed = [&](kind how, const std::string& group, const std::string& bytes) {
     codec::request r;
     r.kind = how;
     r.group = group;
     r.data = raft::bytes(bytes);
-    const auto is_app = [](const std::string& name) { return name == "shop"; };
+    const auto find_app = [&](const std::string& name) { return name == "shop" ? &shop : nullptr; };
     std::string users;
     for (const std::string user : {"nacos", "ann", "bob", "eve", ""}) {
-      const auto checked = http::check_client_request(*server.cluster->accounts, user, r, is_app);
+      const auto checked = http::check_client_request(*server.cluster->accounts, user, r, find_app);
       if (checked.code == error_code::ok) users += user + ';';
     }
     return users;
@@ -66,6 +69,10 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   CHECK(allowed(kind::query, "shop", encode(durable::actors_query{"order", "", 9, "a"})) ==
         "nacos;bob;");
   CHECK(allowed(kind::query, "shop", encode(durable::actors_query{"order", "a"})) == "nacos;");
+  const auto with_states = encode(durable::actors_query{"order", "", 9, "a", {}, true});
+  CHECK(allowed(kind::query, "shop", with_states) == "nacos;");
+  indexes = {"phase"};
+  CHECK(allowed(kind::query, "shop", with_states) == "nacos;bob;");
   CHECK(allowed(kind::propose, "shop:3", call) == "nacos;eve;");
   CHECK(allowed(kind::query, "shop:3", query) == "nacos;bob;");
   CHECK(allowed(kind::propose, "shop:directory", call) == "nacos;");

@@ -331,7 +331,8 @@ class ActorRoutesTest(unittest.TestCase):
         self.assertEqual(request(self.node, "GET", "/actors/v1", None, ann).json(),
                          {"apps": ["shop"]})
         self.assertEqual(request(self.node, "GET", "/actors/v1").status, 403)
-        for query, status in [("prefix=a:", 200), ("prefix=a:1&states=true", 200),
+        for query, status in [("prefix=a:", 200), ("prefix=a:1&states=true", 403),
+                              ("prefix=a:1&_=7", 200), ("prefix=a:1&item=nut", 400),
                               ("prefix=a", 403), ("from=a:", 403), ("prefix=*", 403),
                               ("prefix=a:&prefix=", 400)]:
             listed = request(self.node, "GET", f"{SHOP}/order?{query}", None, ann)

@@ -84,4 +84,20 @@ TEST_CASE("count and clear touch no rows, and ticks delete the cleared ones") {
   CHECK(s.rows('t') == 2);
 }
 
+TEST_CASE("a table from level 2 counts correctly if its size stays the same while it is counted") {
+  ticket_shard s({}, {}, codec::group_level::level_2);
+  const auto row = [](int n) { return "k" + std::to_string(100 + n); };
+  s.run("a", [&](context& c, ticket&) {
+    for (int n = 1; n <= 33; ++n) c.table<int>("t").put(row(n), n);
+  });
+  s.level = codec::group_level::level_3;
+  s.run("a", [&](context& c, ticket&) { c.table<int>("t").erase(row(33)); });
+  s.run("a", [&](context& c, ticket&) {
+    c.table<int>("t").erase(row(1));
+    c.table<int>("t").put(row(34), 34);
+  });
+  s.run("a", [](context& c, ticket& t) { t.notes = std::to_string(c.table<int>("t").count()); });
+  CHECK(s.notes_of("a") == "32");
+}
+
 }  // namespace troupe::durable::shard_test

@@ -171,6 +171,16 @@ TEST_CASE("an actor expires after its last handler, unless it has work") {
   CHECK(s.status().next_tick_ms == never_ms);
 }
 
+TEST_CASE("an actor does not expire before a message that it has sent itself for later") {
+  ticket_shard s({.expiry_ms = 10'000});
+  s.run("a", [](context& c, ticket& t) {
+    t.notes = "first;";
+    c.send_after<ticket>("a", 30s, noting("later"));
+  });
+  for (int i = 0; i < 3; ++i) s.pass(10'000);
+  CHECK(s.notes_of("a") == "first;later");
+}
+
 TEST_CASE("an expiry reaches actors that are stored already, and can be shortened and removed") {
   ticket_shard s;
   s.set_phase("a", "open");
