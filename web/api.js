@@ -519,11 +519,21 @@ export const actors = {
   /**
    * @param {string} app
    * @param {string} type
-   * @param {string} from
+   * @param {string} prefix
+   * @param {string | null} from the `next` of the previous page
    * @param {number} limit
+   * @param {Parameters} [conditions] on indexed fields
    * @returns {Promise<{keys: string[], next: string | null}>}
    */
-  list: (app, type, from, limit) => json("GET", actorsPath(app, type), { from, limit }),
+  async list(app, type, prefix, from, limit, conditions) {
+    // Behind a load balancer, an older node may respond. Those ignore `prefix`.
+    const parameters = { prefix, from: from || prefix, limit, ...conditions };
+    const { keys, next } = await json("GET", actorsPath(app, type), parameters);
+    return {
+      keys: keys.filter((/** @type {string} */ key) => key.startsWith(prefix)),
+      next: next?.startsWith(prefix) ? next : null,
+    };
+  },
   /**
    * @param {Actor} actor
    * @param {"pause" | "resume" | "purge" | "delete"} how
@@ -565,6 +575,16 @@ export const actors = {
     const [path, parameters] = actorTarget(actor, "events");
     return exactJson("GET", path, { ...parameters, cursor, limit: EVENTS_PER_POLL }, { signal });
   },
+};
+
+export const runs = {
+  /** @param {Actor} run */
+  status: (run) => actors.call(run, "status", "{}", ""),
+  /**
+   * @param {Actor} run
+   * @param {number} from the number of the page's first step
+   */
+  steps: (run, from) => actors.call(run, "steps", JSON.stringify({ from }), ""),
 };
 
 export const keys = {

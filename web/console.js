@@ -19,6 +19,8 @@ import { groupsPage } from "./pages/groups.js";
 import { keysPage } from "./pages/keys.js";
 import { namespacesPage } from "./pages/namespaces.js";
 import { nodesPage } from "./pages/nodes.js";
+import { runPage } from "./pages/run.js";
+import { runsPage } from "./pages/runs.js";
 import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
 import { shardsPage } from "./pages/shards.js";
@@ -44,6 +46,8 @@ const PAGES = {
   apps: appsPage,
   app: appPage,
   actor: actorPage,
+  runs: runsPage,
+  run: runPage,
   services: servicesPage,
   service: servicePage,
   configs: configurationsPage,
@@ -60,6 +64,8 @@ const PAGES = {
 const SECTION = {
   app: "apps",
   actor: "apps",
+  runs: "apps",
+  run: "apps",
   service: "services",
   config: "configs",
   group: "groups",

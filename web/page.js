@@ -103,7 +103,7 @@ export function table(caption, heads, rows, empty) {
 }
 
 /**
- * @param {string} kind good, bad, warn or plain
+ * @param {string} kind good, bad, warn, busy or plain
  * @param {string} text
  */
 export const tag = (kind, text) => h("span", { class: `tag ${kind}` }, text);
@@ -189,6 +189,28 @@ export function ago(ms, now = Date.now()) {
   if (seconds < 3600) return t("ago.minutes", { count: Math.floor(seconds / 60) });
   if (seconds < 48 * 3600) return t("ago.hours", { count: Math.floor(seconds / 3600) });
   return t("ago.days", { count: Math.floor(seconds / 86400) });
+}
+
+/**
+ * 40 → "40 ms", 1250 → "1.2 s", 3720000 → "1 h 2 min"
+ * @param {number} ms
+ * @returns {string}
+ */
+export function duration(ms) {
+  /** @type {[number, import("./language.js").TextKey][]} */
+  const units = [
+    [86_400_000, "duration.days"],
+    [3_600_000, "duration.hours"],
+    [60_000, "duration.minutes"],
+    [1000, "duration.seconds"],
+  ];
+  if (ms < 1000) return t("duration.ms", { count: Math.max(0, ms) });
+  if (ms < 60_000) return t("duration.seconds", { count: Math.floor(ms / 100) / 10 });
+  const at = units.findIndex(([size]) => ms >= size);
+  const [[size, unit], [smallerSize, smallerUnit]] = units.slice(at);
+  const rest = Math.floor((ms % size) / smallerSize);
+  const whole = t(unit, { count: Math.floor(ms / size) });
+  return rest === 0 ? whole : `${whole} ${t(smallerUnit, { count: rest })}`;
 }
 
 /** @param {number} count */

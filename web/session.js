@@ -3,7 +3,7 @@ import { accounts, cluster, onUnknownUser, Rejection } from "./api.js";
 import { ask, field } from "./dialog.js";
 import { t } from "./language.js";
 import { h } from "./page.js";
-import { permits, permitsActors } from "./rights.js";
+import { ACTORS, permits, permitsActors } from "./rights.js";
 
 /** @typedef {import("./api.js").Who} Who */
 
@@ -41,6 +41,15 @@ export const session = {
    * @param {string} [app] by default, of any app
    */
   mayUse: (app) => who !== null && (who.administrator || permitsActors(who.permissions, app)),
+  /**
+   * Listing needs a permission for every key with the prefix.
+   * @param {string} app
+   * @param {string} type
+   * @param {string} prefix
+   * @returns {boolean}
+   */
+  mayList: (app, type, prefix) =>
+    session.may("r", { namespace: ACTORS, group: app, name: `${type}/${prefix}*` }),
   /** Loads the current user, prompting for a name and password if necessary. */
   async begin() {
     try {

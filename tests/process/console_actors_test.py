@@ -42,6 +42,25 @@ class ActorsCase(ConsoleCase):
         self.browser.click("dialog button[type=submit]")
         self.wait_closed()
 
+    def sign_in(self, user):
+        self.browser.run("sessionStorage.clear()")
+        self.browser.reload()
+        self.browser.type("dialog input[name=username]", user)
+        self.browser.type("dialog input[name=password]", "secret")
+        self.confirm()
+        self.browser.wait_text("header", user)
+
+    def add_clerk(self, permissions):
+        """Creates the administrator, whose token later requests use, and the user ann."""
+        accounts = "/nacos/v1/auth"
+        self.post(f"{accounts}/users/admin", password="secret")
+        self.token = json.loads(self.post(f"{accounts}/login", username="nacos",
+                                          password="secret"))["accessToken"]
+        self.post(f"{accounts}/users", username="ann", password="secret")
+        self.post(f"{accounts}/roles", role="clerk", username="ann")
+        for resource, action in permissions.items():
+            self.post(f"{accounts}/permissions", role="clerk", resource=resource, action=action)
+
 
 class ConsoleActorsTest(ActorsCase):
     def test_the_form_sends_every_kind_of_field_exactly_and_names_a_wrong_one(self):
@@ -181,23 +200,9 @@ class ConsoleActorsTest(ActorsCase):
 class ConsoleActorRightsTest(ActorsCase):
     flags = AUTH
 
-    def sign_in(self, user):
-        self.browser.run("sessionStorage.clear()")
-        self.browser.reload()
-        self.browser.type("dialog input[name=username]", user)
-        self.browser.type("dialog input[name=password]", "secret")
-        self.confirm()
-        self.browser.wait_text("header", user)
-
     def test_a_user_is_offered_only_the_calls_that_a_permission_allows(self):
-        browser, accounts = self.browser, "/nacos/v1/auth"
-        self.post(f"{accounts}/users/admin", password="secret")
-        self.token = json.loads(self.post(f"{accounts}/login", username="nacos",
-                                          password="secret"))["accessToken"]
-        self.post(f"{accounts}/users", username="ann", password="secret")
-        self.post(f"{accounts}/roles", role="clerk", username="ann")
-        for resource in ("*:*:*", "@actor:sample:box/a:own"):
-            self.post(f"{accounts}/permissions", role="clerk", resource=resource, action="rw")
+        browser = self.browser
+        self.add_clerk({"*:*:*": "rw", "@actor:sample:box/a:own": "rw"})
         self.call("a:other", "record", text="readable")
 
         self.go("users")
@@ -212,8 +217,9 @@ class ConsoleActorRightsTest(ActorsCase):
         self.sign_in("ann")
         browser.click("header nav a", label("apps"))
         browser.click("main table a", "sample")
-        browser.wait_text("main", label("actors.notAdministrator"))
+        browser.wait_text("main", label("actors.notPermitted"))
         browser.type("main input[type=search]", "a:other")
+        browser.wait_text("main table", "box/a:other")
         browser.click("main button", label("actor.open"))
         browser.wait_text(".feed", "readable")
         self.assertEqual(browser.text("#message option"), label("actor.query", name="load"))

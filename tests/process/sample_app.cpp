@@ -1,8 +1,14 @@
-// A server for the console's tests: its one actor type has every kind of field, a timer, events,
-// and a message that becomes a dead letter while the actor is closed.
+// A server for the console's tests. The actor type of the app `sample` has every plain kind of
+// field, a timer, events, and a message that becomes a dead letter while the actor is closed. The
+// app `shipping` has a workflow that can get stuck, and an actor with an enum and a variant.
 #include <cstdint>
+#include <mutex>
+#include <set>
+#include <stdexcept>
 #include <troupe/actor.hpp>
 #include <troupe/server.hpp>
+#include <troupe/workflow.hpp>
+#include <variant>
 
 namespace {
 
@@ -51,10 +57,73 @@ struct box {
   [[nodiscard]] record on(const troupe::context& /*c*/, load /*m*/) const { return content; }
 };
 
+enum class speed : std::uint8_t { standard, express };
+TROUPE_ENUM(speed, standard, express)
+
+struct route {
+  speed pace = speed::standard;
+  std::optional<speed> fallback;
+  std::variant<std::int64_t, owner> to;
+  TROUPE_FIELDS(route, pace, fallback, to)
+};
+
+// clang-format off
+struct take     { TROUPE_FIELDS(take) };
+struct order    { std::string item, fault; TROUPE_FIELDS(order, item, fault) };
+struct approve  { std::string by; speed pace{}; TROUPE_FIELDS(approve, by, pace) };
+struct pack     { std::string item; using result = std::string; TROUPE_FIELDS(pack, item) };
+struct dispatch { speed pace{}; bool times_out = false; TROUPE_FIELDS(dispatch, pace, times_out) };
+// clang-format on
+
+struct depot {
+  std::int64_t taken = 0;
+  route last;
+  TROUPE_FIELDS(depot, taken, last)
+  using api = troupe::list<route>;
+  using internal = troupe::list<take>;
+
+  route on(troupe::context& /*c*/, const route& m) { return last = m; }
+  std::int64_t on(troupe::context& /*c*/, take /*m*/) { return ++taken; }
+};
+
+/// The fault "timeout" makes a run stuck until it is resumed, and "bug" makes it stuck for good.
+struct shipment {
+  TROUPE_FIELDS(shipment)
+  using signals = troupe::list<approve>;
+
+  static std::string run(troupe::workflow& w, const order& in) {
+    w.call<depot>("main", take{}).get();
+    const auto packed = w.effect(pack{in.item}).get();
+    if (in.fault == "bug") throw std::logic_error("cannot ship " + in.item);
+    const auto approval = w.signal<approve>().get_for(std::chrono::hours(48));
+    if (!approval) throw troupe::step_failed("not approved");
+    w.effect(dispatch{approval->pace, in.fault == "timeout"}).get();
+    return packed + ", approved by " + approval->by;
+  }
+};
+
+void call_carrier(dispatch request, const troupe::attempt& attempt) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::scoped_lock lock(mutex);
+  if (request.times_out && seen.insert(attempt.key).second) {
+    throw std::runtime_error("the carrier did not respond");
+  }
+}
+
+troupe::app shipping() {
+  return troupe::app("shipping")
+      .actors<depot>()
+      .workflows<shipment>()
+      .effect<pack>([](const pack& m, const troupe::attempt&) { return "box of " + m.item; })
+      .effect<dispatch>(&call_carrier, {.retries = 0});
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   return troupe::server{troupe::without_nacos}
       .add(troupe::app("sample").actors<box>())
+      .add(shipping())
       .run(argc, argv);
 }

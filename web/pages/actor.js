@@ -73,6 +73,10 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
         ? callForm(actor, handlers, structs, refresh)
         : notice(t(described?.handlers.length ? "error.forbidden" : "actor.noMessages", { type })),
     );
+    if (described?.isWorkflow && may("r")) {
+      const href = linkTo("run", [app, type, actor.key]);
+      calls.append(h("p", {}, h("a", { href }, t("actor.asRun"))));
+    }
     if (!described?.hasEvents || !may("r")) return;
     feed = feedOf({
       poll: (cursor, signal) => actors.events(actor, cursor, signal),

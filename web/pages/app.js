@@ -8,14 +8,28 @@ import { session } from "../session.js";
 import { bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
 import { actorLink, pausedCount, shortJson, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
+import { workflowsTable } from "./runs.js";
 
 const PAGE_SIZE = 20;
 
 /**
  * @param {any} app
+ * @param {"running" | "stuck"} phase
+ */
+function runsCard(app, phase) {
+  /** @type {Record<string, number>[]} */
+  const versions = app.workflow_runs ?? [];
+  const count = versions.reduce((sum, version) => sum + version[phase], 0);
+  const isStuck = phase === "stuck";
+  return card(t(isStuck ? "runs.stuck" : "runs.running"), number(count), isStuck && count > 0);
+}
+
+/**
+ * @param {any} app
+ * @param {boolean} hasWorkflows
  * @param {() => void} refresh
  */
-const statusOf = (app, refresh) => [
+const statusOf = (app, hasWorkflows, refresh) => [
   app.restore_unfinished
     ? notice(t("app.restoringWhy"), true)
     : app.problem && notice(app.problem, true),
@@ -41,6 +55,7 @@ const statusOf = (app, refresh) => [
     card(t("effects"), number(app.effects)),
     card(t("deadLetters"), number(app.dead_letters), app.dead_letters > 0),
     card(t("paused"), number(pausedCount(app)), pausedCount(app) > 0),
+    hasWorkflows && [runsCard(app, "running"), runsCard(app, "stuck")],
     card(t("version"), number(app.version)),
     app.shard_count > 1 &&
       card(
@@ -102,31 +117,16 @@ export function appPage([name = ""], context) {
   const filters = filtersOf(context);
   const types = h("select", { name: "type", onchange: () => filters.set("type", types.value) });
   const typedKey = () => query.get("key") ?? "";
+  /** @type {Awaited<ReturnType<typeof apps.describe>> | undefined} */
+  let described;
+  /** @param {string} type */
+  const isWorkflow = (type) => Boolean(described?.types.get(type)?.isWorkflow);
+  /** @param {string} type */
+  const pageOf = (type) => (isWorkflow(type) ? "run" : "actor");
   /** @param {SubmitEvent} event */
   const open = (event) => {
     event.preventDefault();
-    if (types.value) location.hash = linkTo("actor", [name, types.value, typedKey()]);
-  };
-
-  /**
-   * Links to the first and the next page of a list.
-   * @param {string} parameter
-   * @param {string | null} next
-   */
-  const pages = (parameter, next) => {
-    /**
-     * @param {string} text
-     * @param {string} from
-     */
-    const link = (text, from) => {
-      const href = linkTo("app", [name], { ...Object.fromEntries(query), [parameter]: from });
-      return h("a", { href, "data-focus": `${parameter} ${text}` }, text);
-    };
-    const links = [
-      query.get(parameter) && link(t("page.first"), ""),
-      next !== null && link(t("page.next"), next),
-    ];
-    return links.some(Boolean) && h("p", { class: "bar small" }, links);
+    if (types.value) location.hash = linkTo(pageOf(types.value), [name, types.value, typedKey()]);
   };
 
   /** @param {string[]} all */
@@ -140,55 +140,66 @@ export function appPage([name = ""], context) {
   const findKeys = async () => {
     const [type, prefix] = [types.value, typedKey()];
     if (!type) return { type, prefix, keys: [], next: null };
-    const page = await actors.list(name, type, query.get("from") || prefix, PAGE_SIZE);
-    const keys = page.keys.filter((key) => key.startsWith(prefix));
-    return { type, prefix, keys, next: page.next?.startsWith(prefix) ? page.next : null };
+    if (!session.mayList(name, type, prefix)) return null;
+    const page = await actors.list(name, type, prefix, query.get("from"), PAGE_SIZE);
+    return { type, prefix, ...page };
   };
 
   const load = async () => {
     if (!isAdministrator) {
-      showTypes([...(await apps.describe(name)).types.keys()]);
-      return {};
+      described = await apps.describe(name);
+      const all = [...described.types.keys()];
+      showTypes(all);
+      return { workflows: all.filter(isWorkflow), found: await findKeys() };
     }
     const app = (await apps.list()).find((each) => each.name === name);
     if (!app) return { isUnknown: true };
     showTypes(app.types);
     // An app with a problem may not respond to queries.
-    if (app.problem) return { app };
+    if (app.problem) return { app, workflows: [] };
+    if (described?.types.size !== app.types.length) described = await apps.describe(name);
     const [found, letters, effects, paused] = await Promise.all([
       findKeys(),
       apps.deadLetters(name, query.get("letters") || "0", PAGE_SIZE),
       app.effects > 0 && apps.effects(name, query.get("effects") || "0", PAGE_SIZE),
       pausedCount(app) > 0 && apps.paused(name, PAGE_SIZE),
     ]);
-    return { app, found, letters, effects, paused };
+    return { app, workflows: app.types.filter(isWorkflow), found, letters, effects, paused };
   };
 
-  /** @param {any} data */
-  const lists = ({ found: { type, prefix, keys, next }, letters, effects, paused }) => [
-    paused && pausedSection(name, paused, refresh),
-    h("h2", {}, t("apps")),
+  /** @param {{type: string, prefix: string, keys: string[], next: string | null}} found */
+  const keysTable = ({ type, prefix, keys, next }) => [
     table(
       t("apps"),
       [t("actor")],
-      keys.map((/** @type {string} */ key) => ({ cells: [actorLink(name, { type, key })] })),
+      keys.map((key) => ({ cells: [actorLink(name, { type, key }, pageOf(type))] })),
       t(prefix ? "actors.notFound" : "actors.none", { type }),
     ),
-    pages("from", next),
+    filters.pageLinks("from", next),
+  ];
+
+  /** @param {any} data */
+  const lists = ({ workflows, found, letters, effects, paused }) => [
+    paused && pausedSection(name, paused, refresh),
+    workflows.length > 0 && [h("h2", {}, t("workflows")), workflowsTable(name, workflows)],
+    h("h2", {}, t("apps")),
+    found ? keysTable(found) : h("p", { class: "dim" }, t("actors.notPermitted")),
     effects && [
       h("h2", {}, t("effects")),
       effectsTable(name, effects.items, refresh),
-      pages("effects", effects.next === null ? null : String(effects.next)),
+      filters.pageLinks("effects", effects.next),
     ],
-    h("h2", {}, t("deadLetters")),
-    letters.items.length > 0 && bulkButtons(name, refresh),
-    table(
-      t("deadLetters"),
-      ["#ID", t("kind"), t("actor"), t("value"), t("letter.reason"), t("actions")],
-      letters.items.map((/** @type {any} */ letter) => letterRow(name, letter, refresh)),
-      t("deadLetters.none"),
-    ),
-    pages("letters", letters.next === null ? null : String(letters.next)),
+    letters && [
+      h("h2", {}, t("deadLetters")),
+      letters.items.length > 0 && bulkButtons(name, refresh),
+      table(
+        t("deadLetters"),
+        ["#ID", t("kind"), t("actor"), t("value"), t("letter.reason"), t("actions")],
+        letters.items.map((/** @type {any} */ letter) => letterRow(name, letter, refresh)),
+        t("deadLetters.none"),
+      ),
+      filters.pageLinks("letters", letters.next),
+    ],
   ];
 
   return {
@@ -200,7 +211,7 @@ export function appPage([name = ""], context) {
         "form",
         { class: "bar", onsubmit: open },
         h("label", {}, t("actor.type"), types),
-        filters.text(t(isAdministrator ? "actor.keyOrPrefix" : "actor.key"), "key", true),
+        filters.text(t("actor.keyOrPrefix"), "key", true),
         h("button", { type: "submit" }, t("actor.open")),
       ),
     ],
@@ -208,8 +219,8 @@ export function appPage([name = ""], context) {
     load,
     show: (data) => {
       if (data.isUnknown) return notice(t("app.unknown"), true);
-      if (!data.app) return h("p", { class: "dim" }, t("actors.notAdministrator"));
-      return [statusOf(data.app, refresh), data.found && lists(data)];
+      const status = data.app && statusOf(data.app, data.workflows.length > 0, refresh);
+      return [status, !data.app?.problem && lists(data)];
     },
   };
 }

@@ -11,12 +11,13 @@ const SHOWN_CHARACTERS = 2000;
 /**
  * @param {string} app
  * @param {{type: string, key: string} | null} actor
+ * @param {"actor" | "run"} [page]
  */
-export const actorLink = (app, actor) =>
+export const actorLink = (app, actor, page = "actor") =>
   actor &&
   h(
     "a",
-    { href: linkTo("actor", [app, actor.type, actor.key]), class: "mono" },
+    { href: linkTo(page, [app, actor.type, actor.key]), class: "mono" },
     long(`${actor.type}/${actor.key}`),
   );
 

@@ -1,5 +1,6 @@
 // Search fields and pagination for a list, stored in the URL. Independent of what is listed.
 import { keepInAddress, linkTo, readAddress } from "../address.js";
+import { t } from "../language.js";
 import { h } from "../page.js";
 
 /** @param {import("../page.js").Context} context */
@@ -58,6 +59,27 @@ export function filtersOf({ query, refresh }) {
         }),
         ` ${label}`,
       ),
+    /**
+     * Links to the first and the next page of a list whose length is unknown.
+     * @param {string} parameter holds the page's start
+     * @param {string | number | bigint | null} next
+     */
+    pageLinks(parameter, next) {
+      const { name, parts } = readAddress();
+      /**
+       * @param {string} text
+       * @param {string} from
+       */
+      const link = (text, from) => {
+        const href = linkTo(name, parts, { ...Object.fromEntries(query), [parameter]: from });
+        return h("a", { href, "data-focus": `${parameter} ${text}` }, text);
+      };
+      const links = [
+        query.get(parameter) && link(t("page.first"), ""),
+        next !== null && link(t("page.next"), String(next)),
+      ];
+      return links.some(Boolean) && h("p", { class: "bar small" }, links);
+    },
     /** @param {number} to the page number; adds an entry to the browser's history */
     go(to) {
       const { name, parts, query: parameters } = readAddress();

@@ -1,0 +1,82 @@
+// The buttons and dialogs that signal, resume and cancel a workflow's run.
+import { actors } from "../api.js";
+import { ask, confirm } from "../dialog.js";
+import { t } from "../language.js";
+import { button, h } from "../page.js";
+import { structEditor } from "../schema_form.js";
+
+/** @typedef {import("../api.js").Actor} Actor */
+/**
+ * @typedef {{signals: import("../api.js").Handler[], structs: import("../schema_form.js").Structs}}
+ * Workflow
+ */
+
+/**
+ * @param {Actor} run
+ * @param {Workflow} workflow
+ * @param {string | undefined} awaited the signal to offer first
+ */
+function askForSignal(run, { signals, structs }, awaited) {
+  const editors = signals.map(({ message }) => structEditor(message, structs));
+  const regions = editors.map((editor) => h("div", {}, editor.element));
+  const choose = () => regions.forEach((one, at) => (one.hidden = at !== choice.selectedIndex));
+  const choice = h(
+    "select",
+    { id: "signal", value: awaited ?? signals[0].name, onchange: choose },
+    signals.map(({ name }) => h("option", { value: name }, name)),
+  );
+  choose();
+
+  // Sending the same signal again, after a lost response, must not queue it twice.
+  let sent = { text: "", key: "" };
+  const act = () => {
+    const message = editors[choice.selectedIndex].read() ?? "{}";
+    const text = choice.value + message;
+    if (text !== sent.text) sent = { text, key: crypto.getRandomValues(new Uint32Array(4)).join() };
+    return actors.call(run, choice.value, message, sent.key);
+  };
+  return ask({
+    title: t("run.signalTitle", { key: run.key }),
+    body: [h("div", { class: "bar" }, h("label", {}, t("run.signalName"), choice)), regions],
+    action: t("actor.send"),
+    act,
+  });
+}
+
+/** @param {Actor} run */
+const askToResume = (run) =>
+  confirm(t("run.resumeTitle", { key: run.key }), t("run.resumeWhy"), t("actor.resume"), () =>
+    actors.call(run, "resume", "{}", ""),
+  );
+
+/** @param {Actor} run */
+const askToCancel = (run) =>
+  ask({
+    title: t("run.cancelTitle", { key: run.key }),
+    body: h("p", {}, t("run.cancelWhy")),
+    action: t("run.cancel"),
+    cancel: t("close"),
+    danger: true,
+    act: () => actors.call(run, "cancel", "{}", ""),
+  });
+
+/**
+ * Nothing for a run that has ended.
+ * @param {Actor} run
+ * @param {any} status
+ * @param {Workflow} workflow
+ * @param {() => void} refresh
+ */
+export function runControls(run, status, workflow, refresh) {
+  const isStuck = status.phase === "stuck";
+  if (!isStuck && status.phase !== "running") return null;
+  const awaited = status.waiting_for.find((/** @type {any} */ step) => step.kind === "signal");
+  const signal = () => askForSignal(run, workflow, awaited?.name).then(refresh);
+  return h(
+    "div",
+    { class: "bar" },
+    isStuck && button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
+    workflow.signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
+    !status.cancel_requested && button(t("run.cancel"), () => askToCancel(run).then(refresh)),
+  );
+}

@@ -1,0 +1,220 @@
+// The runs of one workflow type, and what this page shares with those of one app and one run.
+import { linkTo } from "../address.js";
+import { actors, apps, Rejection, runs } from "../api.js";
+import { t } from "../language.js";
+import { date, duration, h, long, number, table, tag } from "../page.js";
+import { session } from "../session.js";
+import { shortJson } from "./apps.js";
+import { filtersOf } from "./filters.js";
+
+/** @typedef {import("../language.js").TextKey} TextKey */
+
+const PAGE_SIZE = 20;
+const PHASES = ["running", "stuck", "completed", "failed"];
+
+/**
+ * The phases of runs and the states of steps.
+ * @type {Map<string, [string, TextKey]>}
+ */
+const LOOKS = new Map([
+  ["running", ["busy", "run.running"]],
+  ["stuck", ["warn", "run.stuck"]],
+  ["completed", ["good", "run.completed"]],
+  ["failed", ["bad", "run.failed"]],
+  ["pending", ["busy", "step.pending"]],
+  ["uncertain", ["warn", "step.uncertain"]],
+  ["abandoned", ["plain", "step.abandoned"]],
+]);
+
+/** @type {Map<string, TextKey>} */
+const KINDS = new Map([
+  ["call", "step.call"],
+  ["send", "step.send"],
+  ["effect", "work.effect"],
+  ["child", "step.child"],
+  ["signal", "step.signal"],
+  ["sleep", "step.sleep"],
+]);
+
+/** @param {string} state */
+export const lookOf = (state) => LOOKS.get(state)?.[0] ?? "plain";
+
+/** @param {string} state */
+const stateText = (state) => t(LOOKS.get(state)?.[1] ?? "unknown");
+
+/** @param {string} state */
+export const stateTag = (state) => tag(lookOf(state), stateText(state));
+
+/** @param {{kind: string, name: string}} step */
+export function stepName({ kind, name }) {
+  if (kind === "sleep" && name === "deadline") return tag("plain", t("step.deadline"));
+  return [tag("plain", t(KINDS.get(kind) ?? "unknown")), " ", h("span", { class: "mono" }, name)];
+}
+
+/**
+ * Links to the runs of an app's workflow types.
+ * @param {string} app
+ * @param {string[]} types
+ */
+export function workflowsTable(app, types) {
+  /**
+   * @param {string} type
+   * @param {string} phase
+   */
+  const link = (type, phase) =>
+    h(
+      "a",
+      { href: linkTo("runs", [app, type], { phase }), "data-focus": `runs ${type} ${phase}` },
+      phase ? stateText(phase) : long(type),
+    );
+  const rows = types.map((type) => ({
+    cells: [
+      link(type, ""),
+      h(
+        "div",
+        { class: "bar tight" },
+        PHASES.map((phase) => link(type, phase)),
+      ),
+    ],
+  }));
+  return table(t("workflows"), [t("actor.type"), t("runs")], rows, "");
+}
+
+/**
+ * The signals of a workflow type. Fails if the app has no such type.
+ * @param {string} app
+ * @param {string} type
+ */
+export async function describeWorkflow(app, type) {
+  const { types, structs } = await apps.describe(app);
+  const described = types.get(type);
+  if (!described?.isWorkflow) throw new Rejection(404, t("workflow.unknown", { type }));
+  const signals = described.handlers.filter(
+    ({ name, isQuery }) => !isQuery && !["start", "cancel", "resume"].includes(name),
+  );
+  return { signals, structs };
+}
+
+/**
+ * The links above the heading.
+ * @param {string} app
+ * @param {string} [type]
+ */
+export const crumbsOf = (app, type) =>
+  h(
+    "p",
+    { class: "crumbs" },
+    h("a", { href: linkTo("apps") }, t("apps")),
+    " / ",
+    h("a", { href: linkTo("app", [app]) }, app),
+    type && [" / ", h("a", { href: linkTo("runs", [app, type]) }, type)],
+  );
+
+/** @param {any} status */
+function progressOf({ phase, error, result, waiting_for: waits = [] }) {
+  if (error) return long(error);
+  if (phase === "completed") return result !== null && shortJson(result);
+  const more = waits.length - 1;
+  return (
+    waits.length > 0 && [
+      stepName(waits[0]),
+      more > 0 && h("span", { class: "dim" }, ` +${number(more)}`),
+    ]
+  );
+}
+
+/**
+ * @param {import("../api.js").Actor} run
+ * @param {any} status only its `error` if it could not be read
+ */
+const runRow = ({ app, type, key }, status) => ({
+  cells: [
+    h(
+      "a",
+      { href: linkTo("run", [app, type, key]), class: "mono", "data-focus": `run ${key}` },
+      long(key),
+    ),
+    stateTag(status.phase),
+    h("span", { class: "dim" }, date(status.started_ms)),
+    status.ended_ms ? duration(status.ended_ms - status.started_ms) : "",
+    progressOf(status),
+  ],
+});
+
+/**
+ * @param {string[]} parts
+ * @param {import("../page.js").Context} context
+ * @returns {import("../page.js").Page}
+ */
+export function runsPage([app = "", type = ""], context) {
+  const { query } = context;
+  const filters = filtersOf(context);
+  const phases = h(
+    "select",
+    {
+      name: "phase",
+      value: filters.value("phase"),
+      onchange: () => filters.set("phase", phases.value),
+    },
+    h("option", { value: "" }, t("runs.anyPhase")),
+    PHASES.map((phase) => h("option", { value: phase }, stateText(phase))),
+  );
+  /** @param {SubmitEvent} event */
+  const open = (event) => {
+    event.preventDefault();
+    location.hash = linkTo("run", [app, type, query.get("key") ?? ""]);
+  };
+
+  /**
+   * A list's states would include the runs' whole journals.
+   * @param {string} key
+   */
+  const readRun = async (key) => {
+    try {
+      return { key, status: await runs.status({ app, type, key }) };
+    } catch (failure) {
+      if (failure instanceof Rejection) return { key, status: { error: failure.message } };
+      throw failure;
+    }
+  };
+
+  /** @type {Awaited<ReturnType<typeof describeWorkflow>> | undefined} */
+  let described;
+  const load = async () => {
+    described ??= await describeWorkflow(app, type);
+    const [prefix, phase] = [query.get("key") ?? "", filters.value("phase")];
+    if (!session.mayList(app, type, prefix)) return null;
+    const conditions = phase ? { phase } : {};
+    const page = await actors.list(app, type, prefix, query.get("from"), PAGE_SIZE, conditions);
+    const found = await Promise.all(page.keys.map(readRun));
+    return { found, next: page.next, isFiltered: Boolean(prefix || phase) };
+  };
+
+  /** @param {{found: {key: string, status: any}[], next: string?, isFiltered: boolean}} data */
+  const list = ({ found, next, isFiltered }) => [
+    table(
+      t("runs"),
+      [t("actor.key"), t("run.phase"), t("run.started"), `#${t("duration")}`, t("runs.progress")],
+      found.map(({ key, status }) => runRow({ app, type, key }, status)),
+      t(isFiltered ? "runs.notFound" : "runs.none"),
+    ),
+    filters.pageLinks("from", next),
+  ];
+
+  return {
+    title: type,
+    frame: () => [
+      crumbsOf(app),
+      h("h1", {}, t("runs.of", { type })),
+      h(
+        "form",
+        { class: "bar", onsubmit: open },
+        h("label", {}, t("run.phase"), phases),
+        filters.text(t("actor.keyOrPrefix"), "key", true),
+        h("button", { type: "submit" }, t("actor.open")),
+      ),
+    ],
+    load,
+    show: (data) => (data ? list(data) : h("p", { class: "dim" }, t("actors.notPermitted"))),
+  };
+}
