@@ -1,7 +1,7 @@
 // One run of a workflow: its status, what it waits for, its controls and its steps.
 import { linkTo } from "../address.js";
 import { Rejection, runs } from "../api.js";
-import { formatExact } from "../exact_json.js";
+import { formatExact, parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { card, date, duration, h, notice, number } from "../page.js";
 import { ACTORS } from "../rights.js";
@@ -107,7 +107,11 @@ export function runPage([app = "", type = "", ...rest], context) {
     h(
       "div",
       { class: "sides" },
-      valueOf(t("run.input"), "input", page.input ?? t("step.truncated")),
+      valueOf(
+        t("run.input"),
+        "input",
+        page.input ? formatExact(parseExact(page.input), "  ") : t("step.truncated"),
+      ),
       status.result !== null &&
         valueOf(t("run.result"), "result", formatExact(status.result, "  ")),
     ),

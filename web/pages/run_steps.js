@@ -1,7 +1,9 @@
 // The steps of a workflow's run, on a timeline.
 import { linkTo } from "../address.js";
+import { parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { date, duration, h, long, number, table } from "../page.js";
+import { shortJson } from "./apps.js";
 import { lookOf, stateTag, stepName } from "./runs.js";
 
 /**
@@ -30,9 +32,15 @@ function targetLink(app, { kind, target, number: at }) {
   return target && h("a", { href, class: "mono", "data-focus": `step ${at}` }, long(target));
 }
 
+/**
+ * Nothing for a missing value, or a struct without fields.
+ * @param {string?} json
+ */
+const valueOf = (json) => json && json !== "{}" && shortJson(parseExact(json));
+
 /** @param {Step} step */
 const outcomeOf = ({ state, result, error, truncated, due_ms: due }) => [
-  result && h("span", { class: "mono" }, long(result)),
+  valueOf(result),
   error && h("span", { class: "why" }, long(error)),
   state === "pending" && due && h("span", { class: "dim" }, t("step.due", { time: date(due) })),
   truncated && h("div", { class: "dim" }, t("step.truncated")),
@@ -64,7 +72,7 @@ export function stepsTable(app, steps, start, now) {
         [
           stepName(step),
           targetLink(app, step),
-          step.arguments && h("span", { class: "mono dim" }, long(step.arguments)),
+          h("div", { class: "dim" }, valueOf(step.arguments)),
         ],
         stateTag(step.state),
         h(
