@@ -21,7 +21,7 @@ class schema_comparison {
     each("effect ", base.effects, extended.effects,
          [&](const auto& name, const auto& a, const auto& b) {
            compare_type("the request of effect " + name, a.request, b.request);
-           compare_type("the result of effect " + name, a.result, b.result);
+           compare_result("the result of effect " + name, a.result, b.result);
          });
     each("struct ", base.structs, extended.structs,
          [&](const auto& name, const auto& a, const auto& b) { compare_struct(name, a, b); });
@@ -58,7 +58,7 @@ class schema_comparison {
          [&](const auto& name, const schema_handler& a, const schema_handler& b) {
            const auto role = [](const auto& h) { return h.is_query ? "a query" : "a command"; };
            compare_type("the message of " + prefix + name, a.message, b.message);
-           compare_type("the result of " + prefix + name, a.result, b.result);
+           compare_result("the result of " + prefix + name, a.result, b.result);
            if (a.is_query != b.is_query) differs(prefix + name, role(a), role(b));
            if (a.is_public && !b.is_public) differs(prefix + name, "public", "internal");
          });
@@ -79,6 +79,13 @@ class schema_comparison {
 
   void compare_type(const std::string& what, const schema_type& base, const schema_type& extended) {
     if (!compare_parts(what, base, extended)) differs(what, name_of(base), name_of(extended));
+  }
+
+  /// Each replica names a stored response after the result type in its own program.
+  void compare_result(const std::string& what, const schema_type& base,
+                      const schema_type& extended) {
+    compare_type(what, base, extended);
+    if (name_of(base) != name_of(extended)) differs(what, name_of(base), name_of(extended));
   }
 
   /// Reports lost names. Returns false for any other difference.

@@ -192,6 +192,14 @@ void journal::add_retry(step_number number, std::uint64_t id, bool keeps_place) 
   append(std::move(out));
 }
 
+void journal::roll_back(std::size_t marked) {
+  journal earlier;
+  for (std::size_t i = 0; i < marked; ++i) earlier.read_records(chunks_[i]);
+  earlier.header_ = std::move(header_);
+  earlier.kept_ = std::move(kept_);
+  *this = std::move(earlier);
+}
+
 /// A new record takes effect by being read, so the next handler sees exactly what this one does.
 void journal::append(codec::field_writer record) {
   read_records(keep(std::move(record).take()));

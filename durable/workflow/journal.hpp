@@ -123,6 +123,10 @@ class journal {
   /// Makes the step pending again.
   void add_retry(step_number number, std::uint64_t id, bool keeps_place);
 
+  /// roll_back() removes the records that were appended after mark().
+  [[nodiscard]] std::size_t mark() const { return chunks_.size(); }
+  void roll_back(std::size_t marked);
+
   /// Returns a copy that lives as long as the journal.
   std::string_view keep(std::string text);
 

@@ -19,6 +19,9 @@ struct end_of_pass {};
 /// The end of the year 9999, as for any timer.
 constexpr std::int64_t sleep_due_max_ms = 253'402'300'799'999;
 
+/// After the end of a pass. More than destructors can start, so only a loop gets this far.
+constexpr std::size_t ignored_steps_max = 10 * run_steps_max;
+
 pass_result stuck_pass(std::string why) {
   return {.how = pass_result::end::stuck, .text = std::move(why)};
 }
@@ -50,12 +53,16 @@ replay::replay(run_store& store)
 // ---- the pass ----------------------------------------------------------------------------------
 
 pass_result replay::run() {
+  const auto marked = journal_.mark();
   auto returned = call_workflow();
+  if (returned.how != pass_result::end::stuck) start_held_steps();
+  uses_.resize(std::min(uses_.size(), journal_.steps().size()));  // without the held steps
   // Whatever the code does after the end of the pass is ignored.
-  if (result_) escaped_uncertain_ = 0;
   auto result = result_ ? *std::move(result_) : std::move(returned);
   result.has_diverged = uses_.size() < recorded_steps_;
-  if (!result.has_diverged || result.how == pass_result::end::stuck) return result;
+  if (!result.has_diverged) return result;
+  journal_.roll_back(marked);
+  if (result.how == pass_result::end::stuck) return result;
   const auto next = static_cast<step_number>(uses_.size() + 1);
   result = stuck_pass(
       divergence("it did not reach " + describe_step(next, journal_.step(next).request)));
@@ -75,7 +82,6 @@ pass_result replay::call_workflow() {
   } catch (const step_failed& e) {
     return {.how = end::failed, .text = e.what()};
   } catch (const step_uncertain& e) {
-    escaped_uncertain_ = last_uncertain_;
     return stuck_pass(e.what());
   } catch (const handler_failure& e) {
     return stuck_pass(e.what());
@@ -92,7 +98,11 @@ void replay::end_pass(pass_result result) {
   throw end_of_pass{};
 }
 
+// A step that started after the exception may depend on it, so it must be thrown again. Likewise,
+// the code may have given up on an unread effect at any wait, and compensated in a later step.
 bool replay::retry_uncertain_effects() {
+  const auto is_unanswered = [&](const step_use& use) { return use.uncertain_at == uses_.size(); };
+  if (std::ranges::none_of(uses_, is_unanswered)) return false;
   bool has_retried = false;
   for (step_number number = 1; number <= uses_.size(); ++number) {
     const auto& recorded = journal_.step(number);
@@ -100,10 +110,8 @@ bool replay::retry_uncertain_effects() {
     if (recorded.request.kind != step_kind::effect || recorded.state != step_state::uncertain) {
       continue;
     }
-    // Steps that started after the exception depend on it, so it must be thrown again.
-    const bool is_unhandled =
-        use.uncertain_at == 0 || (number == escaped_uncertain_ && use.uncertain_at == uses_.size());
-    if (!is_unhandled || !journal_.has_room(0)) continue;
+    const bool is_in_last_batch = use.progress == uses_.back().progress;
+    if (!(is_unanswered(use) || is_in_last_batch) || !journal_.has_room(0)) continue;
     store_.retry_effect(number, use.is_returned);
     has_retried = true;
   }
@@ -120,33 +128,57 @@ void replay::log(std::string_view text) {
 
 // ---- starting steps ----------------------------------------------------------------------------
 
+bool replay::is_unwinding() const {
+  return std::uncaught_exceptions() > uncaught_exceptions_;
+}
+
+// A destructor may be calling, and an exception from it would end the process. So the code goes on
+// until its next wait.
 template <class Start>
 step_number replay::start(const Start& body) {
+  if (!is_unwinding()) start_held_steps();
   try {
     if (!result_) return body();
   } catch (const handler_failure& e) {
     result_ = stuck_pass(e.what());
   }
-  // A destructor is calling, and an exception from it would end the process.
-  if (std::uncaught_exceptions() > uncaught_exceptions_) return 0;
+  if (is_unwinding() || ++ignored_steps_ <= ignored_steps_max) return 0;
   throw end_of_pass{};
+}
+
+void replay::start_held_steps() {
+  if (result_) return;
+  try {
+    for (const auto& one : std::exchange(held_, {})) start_new_step(one.request, one.due_ms);
+  } catch (const handler_failure& e) {
+    result_ = stuck_pass(e.what());
+  }
+}
+
+void replay::start_new_step(const step_request& request, std::int64_t due_ms) {
+  store_.start_step(request, due_ms);
+  const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
+  if (request.kind == step_kind::child && is_cancelled) {
+    store_.cancel_child(journal_.steps().back());
+  }
 }
 
 step_number replay::repeat_or_start(const step_request& request, std::int64_t due_ms) {
   const auto number = static_cast<step_number>(uses_.size() + 1);
-  if (number > recorded_steps_) {
-    store_.start_step(request, due_ms);
-    const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
-    if (request.kind == step_kind::child && is_cancelled) {
-      store_.cancel_child(journal_.step(number));
-    }
+  if (number > recorded_steps_ && is_unwinding()) {
+    auto kept = request;  // its name and type belong to the app
+    kept.key = journal_.keep(std::string(request.key));
+    kept.arguments = journal_.keep(std::string(request.arguments));
+    held_.push_back({kept, due_ms});
+  } else if (number > recorded_steps_) {
+    start_new_step(request, due_ms);
   } else if (const auto& recorded = journal_.step(number).request; recorded != request) {
     const auto now = describe_request(request);
     misuse(divergence(describe_step(number, recorded) + (now == describe_request(recorded)
                                                              ? " now has other arguments"
                                                              : " is now " + now)));
   }
-  uses_.emplace_back();
+  uses_.push_back({.progress = progress_});
   return number;
 }
 
@@ -240,6 +272,7 @@ void replay::consume(const arrival& arrived) {
 // Every pass makes the same choice, because whatever arrives later has a higher number than the
 // winner, and a queued signal that lost can only be replaced by a later one.
 step_number replay::choose(std::span<const step_number> steps) {
+  start_held_steps();
   if (result_) throw end_of_pass{};
   if (steps.empty()) end_pass(stuck_pass("race() got no steps"));
   step_number winner = 0;
@@ -297,7 +330,6 @@ void replay::read(step_number step, const type_info& type, void* value) {
   const auto payload = store_.payload_of(step);
   if (recorded.state == step_state::failed) throw step_failed(std::string(payload));
   if (recorded.state == step_state::uncertain) {
-    last_uncertain_ = step;
     auto& thrown_at = uses_[step - 1].uncertain_at;
     if (thrown_at == 0) thrown_at = uses_.size();
     throw step_uncertain(describe_step(step, recorded.request) +

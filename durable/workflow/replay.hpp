@@ -24,7 +24,7 @@ struct pass_result {
   end how = end::waiting;
   std::string text{};  ///< the result, the error or the next input
   std::vector<step_number> awaited{};
-  /// The code did not repeat all steps of the journal, and so has started none.
+  /// The code did not repeat all steps of the journal, and so has changed nothing.
   bool has_diverged = false;
 };
 
@@ -35,8 +35,8 @@ class replay {
 
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   pass_result run();
-  /// After run(): starts the uncertain effects again that the code has not handled. Returns
-  /// whether there were any.
+  /// After a run() that ended stuck: starts the uncertain effects again on which the code has not
+  /// acted. Returns whether there were any.
   bool retry_uncertain_effects();
   [[nodiscard]] std::uint64_t progress() const { return progress_; }
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
@@ -64,11 +64,22 @@ class replay {
  private:
   /// What this pass has done with a step.
   struct step_use {
+    std::uint64_t progress = 0;  ///< when it started
     bool is_returned = false;  ///< by a wait
     /// How many steps had started when it first threw step_uncertain; 0 if it has not.
     std::size_t uncertain_at = 0;
   };
 
+  /// A new step of a destructor, which starts only if the exception does not make the run stuck.
+  struct held_step {
+    step_request request;
+    std::int64_t due_ms = 0;
+  };
+
+  [[nodiscard]] bool is_unwinding() const;
+  void start_held_steps();
+  void start_new_step(const step_request& request, std::int64_t due_ms);
+  /// Returns 0 if the pass has ended.
   template <class Start>
   step_number start(const Start& body);
   step_number repeat_or_start(const step_request& request, std::int64_t due_ms = 0);
@@ -84,14 +95,14 @@ class replay {
   const std::size_t recorded_steps_;
   const int uncaught_exceptions_;
   std::vector<step_use> uses_;  ///< one for each step that this pass has started or repeated
+  std::vector<held_step> held_;  ///< the last ones of uses_
   std::optional<pass_result> result_;
   std::int64_t now_ms_;
   std::uint32_t last_consumed_ = 0;  ///< the highest arrival number
   std::uint64_t progress_ = 0;       ///< counts waits and reads
   std::uint64_t random_numbers_ = 0;
   bool has_thrown_cancelled_ = false;
-  step_number last_uncertain_ = 0;
-  step_number escaped_uncertain_ = 0;
+  std::size_t ignored_steps_ = 0;
 };
 
 }  // namespace troupe::durable

@@ -99,6 +99,7 @@ class run_command {
   encoded_outcome resume() {
     if (!is_unfinished()) return reject_finished();
     timer_ms_.reset();  // an operator may have cancelled it
+    ask_pending_children();
     if (state_.phase == run_phase::running) return save();
     set_phase(run_phase::running);
     const auto own_version = std::exchange(state_.version, backend_.version());
@@ -107,11 +108,9 @@ class run_command {
     if (result.has_diverged && own_version != state_.version) {
       // The active version takes another path before the point at which the run is stuck.
       state_.version = own_version;
-      journal_ = journal(state_.journal.view());
       result = pass.emplace(store_).run();
     }
-    const bool may_retry = result.how == end::stuck || result.how == end::waiting;
-    if (may_retry && !result.has_diverged && pass->retry_uncertain_effects()) {
+    if (result.how == end::stuck && !result.has_diverged && pass->retry_uncertain_effects()) {
       journal_.header().progress = pass->progress();
       result = pass.emplace(store_).run();
     }
@@ -134,6 +133,20 @@ class run_command {
                               (code == error_code::too_large && kind == step_kind::effect);
     return end_step(number, is_uncertain ? step_state::uncertain : step_state::failed,
                     response.failure.message);
+  }
+
+  /// Answers ask_pending_children(). An unfinished child will report its end anyway.
+  encoded_outcome answer_parent(const child_message& parent) {
+    const auto& header = journal_.header();
+    if (header.parent_id != parent.id || header.parent_type != parent.parent_type ||
+        header.parent_key != parent.parent_key) {
+      store_.send_to_run(
+          parent.parent_type, parent.parent_key, child_ended_name,
+          {.id = parent.id, .is_failed = true, .payload = raft::bytes(name() + " was deleted")});
+    } else if (!is_unfinished()) {
+      report_to_parent();
+    }
+    return unchanged();
   }
 
   encoded_outcome end_child(const child_message& ended) {
@@ -240,25 +253,41 @@ class run_command {
         return restart(std::move(result.text), pass.has_thrown_cancelled());
       case end::failed:
         set_phase(run_phase::failed, std::move(result.text));
-        return finish(state_.error);
+        return finish();
       case end::completed:
         if (result.text.size() > short_value_bytes_max && !journal_.has_room(result.text.size())) {
           return become_stuck(run_is_full("the run's result"));
         }
         header.result = journal_.keep(std::move(result.text));
         set_phase(run_phase::completed);
-        return finish(header.result);
+        return finish();
     }
   }
 
-  void finish(std::string_view outcome_bytes) {
-    auto& header = journal_.header();
-    header.ended_ms = backend_.now_ms();
-    if (header.parent_id == 0) return;
+  void finish() {
+    journal_.header().ended_ms = backend_.now_ms();
+    if (journal_.header().parent_id != 0) report_to_parent();
+  }
+
+  void report_to_parent() {
+    const auto& header = journal_.header();
+    const bool is_failed = state_.phase == run_phase::failed;
+    auto payload = is_failed ? state_.error : std::string(header.result);
     store_.send_to_run(header.parent_type, header.parent_key, child_ended_name,
                        {.id = header.parent_id,
-                        .is_failed = state_.phase == run_phase::failed,
-                        .payload = raft::bytes(std::string(outcome_bytes))});
+                        .is_failed = is_failed,
+                        .payload = raft::bytes(std::move(payload))});
+  }
+
+  /// An operator may have deleted a child, or purged its result.
+  void ask_pending_children() {
+    for (const auto& one : journal_.steps()) {
+      if (one.request.kind != step_kind::child || one.state != step_state::pending) continue;
+      store_.send_to_run(one.request.type, one.request.key, start_child_name,
+                         {.id = one.id,
+                          .parent_type = std::string(store_.definition.name),
+                          .parent_key = backend_.key()});
+    }
   }
 
   /// The first pass is left to the timer, so that a loop of restarts does not block the shard.
@@ -347,6 +376,7 @@ encoded_outcome handle_wake(const run_call& call) {
 
 encoded_outcome handle_start_child(const run_call& call) {
   auto parent = child_message_in(call);
+  if (parent.id != 0) return run_command(call).answer_parent(parent);
   parent.id = call.input.request_id;
   return run_command(call).start(parent.payload.view(), parent);
 }

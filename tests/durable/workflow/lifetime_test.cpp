@@ -1,7 +1,9 @@
 // Stuck runs, versions, limits, restarts and retention.
 #include <catch2/catch.hpp>
+#include <variant>
 #include <vector>
 
+#include "durable/encoding/schema_builder.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 #include "tests/durable/workflow/scripted_app.hpp"
 
@@ -35,10 +37,13 @@ TEST_CASE("an uncertain effect makes the run stuck, and resume retries it with t
   c.send(workflow::resume{});  // of a running run
   c.sim.run_for(1s);
   c.down.clear();
+  CHECK_THAT(c.end(), Contains("stuck: step 2"));  // which lost a race, before another step
+  c.send(workflow::resume{});
   CHECK(c.end() == "completed: ab");
   CHECK(c.sim.effects<echo>().size() == 2);  // one for each key
   c.sim.run_for(1s);
-  CHECK(phases == std::vector<std::string>{"running", "stuck", "running", "completed"});
+  CHECK(phases ==
+        std::vector<std::string>{"running", "stuck", "running", "stuck", "running", "completed"});
 }
 
 TEST_CASE("resume does not retry an uncertain effect on which the code has acted") {
@@ -58,10 +63,81 @@ TEST_CASE("resume does not retry an uncertain effect on which the code has acted
   CHECK(c.steps().steps.at(0).state == "uncertain");
 }
 
+TEST_CASE("resume retries the effects that started last, but none that the code has given up") {
+  scripted_cluster c([](workflow& w, const job&) {
+    const send_at_exit guard{w};
+    if (!w.effect(echo{"charge"}).get_for(1s)) w.effect(echo{"refund"}).get();
+    std::string seen;
+    try {
+      for (const auto& one : {w.effect(echo{"a"}), w.effect(echo{"b"})}) seen += one.get();
+    } catch (const step_uncertain&) {
+      throw std::runtime_error("call support");
+    }
+    return seen;
+  });
+  c.down = {"charge", "a", "b"};
+  CHECK(c.start_and_end() == "stuck: the workflow threw: call support");
+  REQUIRE(c.sim.drain());
+  CHECK(c.total() == 0);
+  c.down.clear();
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: ab");
+  CHECK(c.steps().steps.at(0).state == "uncertain");
+  CHECK(c.total() == 1);
+}
+
+TEST_CASE("resume ends the wait for a child that was deleted, or whose result was purged") {
+  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+    if (input.count == 1) return w.signal<note>().get().text;
+    const auto purged = w.child<scripted>("purged", job{"", 1});
+    const auto healthy = w.child<scripted>("healthy", job{"", 1});
+    const auto deleted = w.child<scripted>("deleted", job{"", 1});
+    const auto text = purged.get();
+    w.effect(echo{text + healthy.get()}).get();
+    return deleted.get();
+  });
+  using durable::actor_action;
+  const auto control = [&](const char* key, actor_action action) {
+    c.sim.run_for(1s);
+    const durable::shard_command command = durable::control_command{action, {"scripted", key}};
+    REQUIRE(c.sim.await(c.sim.shard_group(0).propose(durable::encode(command))));
+  };
+  c.send(job{});
+  control("deleted", actor_action::erase);
+  control("r", actor_action::pause);
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("purged"), note{"a"}));
+  control("r", actor_action::purge);
+  control("r", actor_action::resume);
+  REQUIRE(c.sim.drain());
+  CHECK(c.steps().steps.at(0).state == "pending");
+  c.send(workflow::resume{});
+  REQUIRE(c.sim.drain());
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("healthy"), note{"b"}));
+  CHECK(c.end() == "failed: run scripted/deleted was deleted");
+  CHECK(c.sim.effects<echo>().at(0).request.text == "ab");
+  CHECK(c.sim.status_of(0).actors == 3);
+}
+
+TEST_CASE("a new version cannot change the variant that names a response") {
+  const auto either = durable::schema_type_of(durable::type_of<std::variant<int, bool>>());
+  const auto more = durable::schema_type_of(durable::type_of<std::variant<int, bool, double>>());
+  const bool is_effect = GENERATE(true, false);
+  const auto schema_with = [&](std::uint32_t version, const durable::schema_type& type) {
+    auto described = scripted_app({.version = version}).definition().value()->schema;
+    auto& handler = described.actors.at("tally").handlers.at("add");
+    (is_effect ? described.effects.at("echo").result : handler.result) = type;
+    return described;
+  };
+  CHECK(check_compatible(schema_with(1, either), schema_with(2, either)).code == error_code::ok);
+  CHECK_THAT(check_compatible(schema_with(1, either), schema_with(2, more)).message,
+             Contains("the result of") && Contains("is variant<int32,bool> in the stored"));
+}
+
 TEST_CASE("a stuck run keeps recording, and resume brings it the fix of a new version") {
   scripted_cluster c([](workflow& w, const job&) {
     const auto slow = w.effect(echo{"slow"});
     const auto nap = w.sleep(1s);
+    const send_at_exit guard{w};
     if (w.version() < 2) throw std::out_of_range("a bug");
     nap.get();
     const auto text = slow.get();
@@ -121,6 +197,25 @@ TEST_CASE("code that differs from the journal makes the run stuck until it is co
   CHECK(c.total() == 1);
 }
 
+TEST_CASE("code that differs from the journal consumes no signal") {
+  const script original = [](workflow& w, const job&) {
+    static_cast<void>(w.signal<note>());
+    w.signal<go>().get();
+    return w.signal<note>().get().text;
+  };
+  scripted_cluster c(original);
+  c.send(job{});
+  c.send(note{"kept"});
+  c.sim.run_for(1s);  // all replicas must apply each entry with the same code
+  scripted::body = [](workflow& w, const job&) { return w.signal<note>().get().text; };
+  c.send(go{});
+  CHECK_THAT(c.end(), Contains("it did not reach step 2"));
+  c.sim.run_for(1s);
+  scripted::body = original;
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: kept");
+}
+
 TEST_CASE("a mistake that the compiler cannot see makes the run stuck with advice") {
   const std::vector<std::pair<std::function<void(workflow&)>, std::string>> mistakes{
       {[](workflow& w) { w.effect(add{}); }, "add effect<add>(handler)"},
@@ -158,7 +253,7 @@ TEST_CASE("a run has at most 1,000 steps") {
     for (int i = 0; i < input.count; ++i) w.send<tally>("t", add{1});
     return "";
   });
-  CHECK_THAT(c.start_and_end({"", 1001}),
+  CHECK_THAT(c.start_and_end({"", GENERATE(1001, INT32_MAX)}),
              Contains("stuck: step 1001 (send add to tally/t) exceeds the limit of 1000 steps"));
   CHECK(c.steps(901).steps.size() == 100);
   CHECK_FALSE(c.steps(901).next);

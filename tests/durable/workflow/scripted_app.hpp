@@ -71,6 +71,12 @@ struct tally {
   }
 };
 
+struct send_at_exit {
+  workflow& w;
+  std::string key = "t";
+  ~send_at_exit() { w.send<tally>(key, add{1}); }
+};
+
 inline app scripted_app(const app_options& options = {}) {
   return app("jobs", options)
       .actors<tally>()

@@ -213,17 +213,13 @@ TEST_CASE("cancellation passes to children, except to those that compensate") {
 }
 
 TEST_CASE("catching everything, and a destructor that sends, do no harm when a pass ends") {
-  struct send_at_exit {
-    workflow& w;
-    ~send_at_exit() { w.send<tally>("t", add{1}); }
-  };
   scripted_cluster c([](workflow& w, const job&) -> std::string {
     const send_at_exit guard{w};
     try {
       try {
         return w.signal<note>().get().text;
       } catch (...) {
-        w.send<tally>("t", add{100});
+        w.call<tally>("t", add{100}).get();
       }
     } catch (...) {
       throw step_failed("too early");
@@ -235,6 +231,39 @@ TEST_CASE("catching everything, and a destructor that sends, do no harm when a p
   c.send(note{"done"});
   CHECK(c.end() == "completed: done");
   CHECK(c.total() == 1);
+}
+
+TEST_CASE("a destructor may send after the pass has ended, and with a bad argument") {
+  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+    const send_at_exit guard{w, input.text};
+    try {
+      return w.signal<note>().get().text;
+    } catch (...) {
+      return "undone";
+    }
+  });
+  const bool is_valid = GENERATE(true, false);
+  c.send(job{is_valid ? "t" : ""});
+  c.send(note{"done"});
+  CHECK_THAT(c.end(), Contains(is_valid ? "completed: done" : "stuck: the receiver's key has 0"));
+  CHECK(c.total() == (is_valid ? 1 : 0));
+}
+
+TEST_CASE("a destructor's step starts in order if the exception is caught or fails the run") {
+  scripted_cluster c([](workflow& w, const job&) -> std::string {
+    const auto throw_past_guard = [&](const std::string& why) {
+      const send_at_exit guard{w};
+      throw step_failed(why);
+    };
+    const auto nap = w.sleep(1s);
+    CHECK_THROWS_AS(throw_past_guard("before a wait"), step_failed);
+    nap.get();
+    CHECK_THROWS_AS(throw_past_guard("before a step"), step_failed);
+    throw_past_guard(std::to_string(w.call<tally>("t", add{10}).get()));
+    return "";
+  });
+  CHECK(c.start_and_end() == "failed: 12");
+  CHECK(c.total() == 13);
 }
 
 TEST_CASE("now and random repeat in each replay, and differ between runs") {
