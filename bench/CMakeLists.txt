@@ -25,15 +25,18 @@ if(TROUPE_APPS)
   target_compile_features(troupe-bench-nacos PRIVATE cxx_std_20)
   target_compile_options(troupe-bench-nacos PRIVATE -Wall -Wextra)
   target_link_libraries(troupe-bench-nacos PRIVATE CLI11::CLI11)
-  # Built on request, for bench/actors.
+  # Built on request, for bench/actors and bench/workflows.
   add_executable(troupe-bench-actors EXCLUDE_FROM_ALL programs/troupe_bench_actors.cpp
                  ${actor_scenarios})
   target_link_libraries(troupe-bench-actors PRIVATE troupe_bench troupe::testing CLI11::CLI11
                         troupe_allocator)
   add_executable(troupe-bench-actors-node EXCLUDE_FROM_ALL programs/troupe_bench_actors_node.cpp)
   target_link_libraries(troupe-bench-actors-node PRIVATE troupe::server_core troupe_allocator)
+  add_executable(troupe-bench-actors-workflows EXCLUDE_FROM_ALL
+                 programs/troupe_bench_actors_workflows.cpp)
+  target_link_libraries(troupe-bench-actors-workflows PRIVATE troupe::server_core troupe_allocator)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
-                        troupe-bench-actors-node troupe-bench-nacos
+                        troupe-bench-actors-node troupe-bench-actors-workflows troupe-bench-nacos
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
   if(TROUPE_NACOS)  # built on request, for bench/growth
     add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)

@@ -1,4 +1,4 @@
-"""restate: three Restate nodes and the Node.js process that runs their counter object."""
+"""restate: three Restate nodes and the Node.js process that runs their services."""
 
 import json
 import os
@@ -11,7 +11,7 @@ import urllib.request
 from comparison import clusters, isolation
 
 PACKAGES = ("@restatedev/restate-server@1.8.1", "@restatedev/restate-sdk@1.17.2")
-COUNTER = pathlib.Path(__file__).resolve().parent.parent / "restate" / "counter.mjs"
+SERVICES = pathlib.Path(__file__).resolve().parent.parent / "restate" / "services.mjs"
 NO_TELEMETRY = {"DO_NOT_TRACK": "1", "SCARF_ANALYTICS": "false"}
 
 
@@ -33,11 +33,13 @@ def post(url: str, body: object) -> bytes | None:
 class Restate(clusters.Cluster):
     """Default settings, except that each log record is on two nodes before it is acknowledged."""
 
-    def __init__(self, installation: pathlib.Path, directory: pathlib.Path) -> None:
+    def __init__(self, installation: pathlib.Path, directory: pathlib.Path,
+                 partitions: int = 24) -> None:
         if not isolation.is_isolated():
             raise SystemExit("Restate runs only in a network namespace without other interfaces")
         super().__init__(None, directory)
         self.installation = installation
+        self.partitions = partitions
         taken = {*self.peer_ports.values(), *self.client_ports.values()}
         ports = [port for port in clusters.free_ports(len(taken) + 4) if port not in taken]
         self.admin_ports = dict(zip(clusters.NODES, ports))
@@ -54,6 +56,7 @@ class Restate(clusters.Cluster):
             advertised-address = "{peers[node - 1]}"
             auto-provision = {json.dumps(node == 1)}
             default-replication = 2
+            default-num-partitions = {self.partitions}
             disable-telemetry = true
             log-filter = "warn"
             metadata-client.addresses = {json.dumps(peers)}
@@ -68,7 +71,7 @@ class Restate(clusters.Cluster):
     def wait_ready(self) -> None:
         with open(self.log("counter"), "ab") as log:
             self.processes["counter"] = subprocess.Popen(
-                ["node", COUNTER, str(self.counter_port)], cwd=self.installation, stdout=log,
+                ["node", SERVICES, str(self.counter_port)], cwd=self.installation, stdout=log,
                 stderr=log, env=os.environ | {"RESTATE_LOGGING": "WARN", "NODE_ENV": "production"})
         super().wait_ready()
         admin = f"http://{clusters.LOOPBACK}:{self.admin_ports[1]}"

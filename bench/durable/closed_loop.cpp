@@ -9,7 +9,9 @@ namespace troupe::bench {
 closed_loop::closed_loop(const call_settings& settings)
     : settings_(settings),
       is_put_(settings.operation == "put"),
+      starts_runs_(settings.starts_runs()),
       first_visit_(std::random_device()() % settings.keys),
+      next_run_(clock::now().time_since_epoch() / std::chrono::microseconds{1}),
       clients_(settings.clients),
       numbers_(settings.keys) {
   if (settings.keys < settings.clients) throw std::runtime_error("--keys is less than --clients");
@@ -25,6 +27,12 @@ std::optional<std::uint64_t> closed_loop::begin(std::size_t client) {
       settings_.fill ? state.requests == own_keys
                      : state.sent - started_ >= std::chrono::duration<double>(settings_.seconds);
   if (is_done || !failure_.empty()) return std::nullopt;
+  if (starts_runs_) {
+    // Scatters the keys like random IDs, without repeats, among numbers that JavaScript can hold.
+    constexpr std::uint64_t odd = 0x9E37'79B9'7F4B;
+    ++state.requests;
+    return state.key = next_run_++ * odd % (std::uint64_t{1} << 48U);
+  }
   const auto visit = (first_visit_ * (client + 1) + state.requests++) % own_keys;
   return state.key = visit * stride % own_keys * settings_.clients + client;
 }
@@ -34,6 +42,11 @@ void closed_loop::complete(std::size_t client, std::uint64_t number) {
   const auto state = clients_[client];
   completed_ = clock::now();
   latencies_.record(completed_ - state.sent);
+  if (starts_runs_) {
+    lock.unlock();
+    if (number == state.key + settings_.steps) return;
+    return fail("run " + std::to_string(state.key) + " returned " + std::to_string(number));
+  }
   const auto before = std::exchange(numbers_[state.key], number);
   lock.unlock();
   const bool is_right = is_put_       ? number > before

@@ -3,6 +3,7 @@
 //
 // Every key belongs to one client, and a client has one request in flight. So a counter must rise
 // by exactly 1 from one response to the next, and the version of a key-value pair must rise.
+// A workflow gets a new key for each run, also as its input, and must return it plus its steps.
 #pragma once
 
 #include <chrono>
@@ -24,7 +25,7 @@ class closed_loop {
 
   /// The key of the client's next request; nullopt when the client is done.
   std::optional<std::uint64_t> begin(std::size_t client);
-  /// `number` is the counter or version in the response.
+  /// `number` is the counter, version or result in the response.
   void complete(std::size_t client, std::uint64_t number);
   /// Ends all clients.
   void fail(const std::string& why);
@@ -42,8 +43,10 @@ class closed_loop {
 
   const call_settings& settings_;
   const bool is_put_;
+  const bool starts_runs_;
   const std::uint64_t first_visit_;  ///< random, so that short runs do not repeat the same keys
   mutable std::mutex mutex_;
+  std::uint64_t next_run_;  ///< starts at the time in microseconds, above those of earlier loops
   std::vector<client_state> clients_;
   std::vector<std::uint64_t> numbers_;  ///< the last response by key; 0: none yet
   latency_histogram latencies_;

@@ -18,11 +18,15 @@ namespace {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 
+/// Spaces in a JSON body, which a number overwrites.
+constexpr std::size_t key_room = 20;
+
 /// A request is `before_key`, the key and `after_key`. The response has a number after `prefix`.
 struct request_form {
   std::string before_key;
   std::string after_key;
   std::string prefix;
+  bool has_key_in_body = false;  ///< `after_key` then ends with `key_room` and a brace
 };
 
 request_form form_of(const call_settings& settings) {
@@ -34,6 +38,10 @@ request_form form_of(const call_settings& settings) {
   const auto increment = "/increment" + with_body(R"({"by":1})");
   if (settings.operation == "call") return {"POST /actors/v1/bench/counter/", increment, ""};
   if (settings.operation == "restate") return {"POST /counter/", increment, ""};
+  if (settings.operation == "restate-run") {
+    const auto input = R"({"steps":)" + std::to_string(settings.steps) + R"(,"value":)";
+    return {"POST /chain/", "/run" + with_body(input + std::string(key_room, ' ') + "}"), "", true};
+  }
   if (settings.operation == "put") return {"PUT /kv/v1/", with_body("12345678"), R"({"version":)"};
   throw std::runtime_error(settings.operation + " does not work with --http");
 }
@@ -47,6 +55,10 @@ class http_caller {
     const auto key = loop_.begin(number_);
     if (!key) return;
     request_.assign(form_.before_key).append(std::to_string(*key)).append(form_.after_key);
+    if (form_.has_key_in_body) {
+      auto* const brace = &request_.back();
+      std::to_chars(brace - key_room, brace, *key);
+    }
     asio::write(socket_, asio::buffer(request_));  // the socket's buffer is empty, so it fits
     response_.emplace();
     read();

@@ -3,6 +3,7 @@
 #include <stdexcept>
 
 #include "bench/durable/bench_app.hpp"
+#include "bench/durable/chain_app.hpp"
 #include "bench/durable/closed_loop.hpp"
 #include "durable/protocol.hpp"
 #include "processors/key_value_messages.hpp"
@@ -38,6 +39,7 @@ class native_callers {
     const auto key = loop_.begin(caller);
     if (!key) return running_.count_down();
     if (settings_.operation == "put") return put(caller, std::to_string(*key));
+    if (settings_.starts_runs()) return start_run(caller, *key);
     const auto done = [this, caller](const outcome<std::uint64_t>& total) {
       total ? loop_.complete(caller, *total) : loop_.fail(total.error().message);
       send_next(caller);
@@ -45,6 +47,32 @@ class native_callers {
     const ref<counter> actor(through_, app_name, std::to_string(*key));
     if (settings_.operation == "call") return actor.call(increment{1}, {}, done);
     actor.call(forward{receiver_of(*key, settings_)}, {}, done);
+  }
+
+  void start_run(std::size_t caller, std::uint64_t key) {
+    const ref<chain> started(through_, chain_app_name, std::to_string(key));
+    const chain_input input{key, settings_.steps, settings_.operation == "sleep"};
+    started.call(input, {}, [this, caller, started, input](const outcome<void>& r) {
+      if (r && !input.sleeps) return await_result(caller, started);
+      r ? loop_.complete(caller, input.value + input.steps) : loop_.fail(r.error().message);
+      send_next(caller);
+    });
+  }
+
+  /// Does what ref::result() does, with a callback.
+  void await_result(std::size_t caller, const ref<chain>& started) {
+    using status = workflow::status_of<chain>;
+    const auto done = [this, caller](const outcome<status>& ended) {
+      if (ended && ended->result) {
+        loop_.complete(caller, *ended->result);
+      } else {
+        loop_.fail(ended ? ended->error : ended.error().message);
+      }
+      send_next(caller);
+    };
+    started.wait_until(
+        workflow::status{}, [](const status& now) { return now.phase != "running"; },
+        std::chrono::minutes{1}, done);
   }
 
   void put(std::size_t caller, const std::string& key) {
@@ -87,7 +115,7 @@ void check_messages(client& through, const call_settings& settings) {
 }  // namespace
 
 measurements call_native(const call_settings& settings) {
-  if (settings.operation == "restate") throw std::runtime_error("restate needs --http");
+  if (settings.operation.starts_with("restate")) throw std::runtime_error("restate needs --http");
   client_options options;
   options.endpoints = settings.endpoints;
   const auto through = client::connect(options);

@@ -16,11 +16,18 @@ struct call_settings {
   std::vector<std::string> endpoints;
   /// put: a key-value write. call: an increment. send: an increment that also sends a message,
   /// native only. restate: an increment of a Restate object, HTTP only.
+  /// run: a new run of a workflow, until its result arrives, native only. sleep: the start of a run
+  /// that sleeps, native only. restate-run: like run, on Restate, HTTP only.
   std::string operation = "call";
   std::size_t clients = 256;
   std::uint64_t keys = 100'000;
   double seconds = 5;
   bool fill = false;  ///< visit each key once instead; every other run needs that first
+  std::uint32_t steps = 3;  ///< of a workflow
+
+  [[nodiscard]] bool starts_runs() const {
+    return operation == "run" || operation == "sleep" || operation == "restate-run";
+  }
 };
 
 struct fault_settings {

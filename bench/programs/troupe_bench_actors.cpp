@@ -1,5 +1,5 @@
 // troupe-bench-actors: runs one measurement of durable actors and prints its results as JSON.
-// bench/actors combines them into comparisons.
+// bench/actors and bench/workflows combine them into comparisons.
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <utility>
@@ -17,8 +17,9 @@ int main(int argc, char** argv) try {
   auto* calls = app.add_subcommand("calls", "load running servers in a closed loop");
   calls->add_option("--endpoints", load.endpoints, "host:port,...")->delimiter(',')->required();
   calls->add_flag("--http", is_http, "use HTTP and the first endpoint");
-  calls->add_option("--operation", load.operation, "send: a call that also sends a message")
-      ->check(CLI::IsMember({"put", "call", "send", "restate"}));
+  calls->add_option("--operation", load.operation, "see bench/durable/scenarios.hpp")
+      ->check(CLI::IsMember({"put", "call", "send", "restate", "run", "sleep", "restate-run"}));
+  calls->add_option("--steps", load.steps, "of a workflow")->check(CLI::Range(0, 999));
   calls->add_option("--clients", load.clients, "requests in flight")->check(CLI::Range(1, 16'384));
   calls->add_option("--keys", load.keys, "actors or keys")->check(CLI::Range(1, 100'000'000));
   calls->add_option("--seconds", load.seconds, "duration")->check(CLI::Range(0.1, 3'600.0));

@@ -1,4 +1,5 @@
-// The counter object that `bench/actors restate` calls, served on the port in the first argument.
+// The counter of `bench/actors restate` and the workflow of `bench/workflows`, served on the port
+// in the first argument.
 import { createServer } from "node:http2";
 import { createRequire } from "node:module";
 import process from "node:process";
@@ -30,6 +31,18 @@ async function increment(context, message) {
   return total;
 }
 
+/**
+ * @param {{run: (name: string, step: () => number) => Promise<number>}} context
+ * @param {{value: number, steps: number}} input
+ * @returns {Promise<number>}
+ */
+async function run(context, input) {
+  let value = input.value;
+  for (let i = 0; i < input.steps; ++i) value = await context.run("add_one", () => value + 1);
+  return value;
+}
+
+const chain = restate.workflow({ name: "chain", handlers: { run } });
 const counter = restate.object({ name: "counter", handlers: { increment } });
-createServer(restate.createEndpointHandler({ services: [counter] }))
+createServer(restate.createEndpointHandler({ services: [counter, chain] }))
   .listen(Number(process.argv[2]), "127.0.0.1");

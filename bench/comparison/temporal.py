@@ -1,0 +1,43 @@
+"""temporal: Temporal's development server, and the Python SDK that loads it."""
+
+import pathlib
+import subprocess
+import sys
+
+from comparison import clusters, isolation
+
+SDK = "temporalio==1.38.0"
+LOAD = pathlib.Path(__file__).resolve().parent.parent / "temporal" / "chain.py"
+RATE_LIMITS = ("frontend.rps", "frontend.namespaceRPS", "history.rps", "matching.rps",
+               "history.transferProcessorMaxPollRPS")
+
+
+def has_sdk(installation: pathlib.Path) -> bool:
+    return any(installation.glob("lib/*/site-packages/temporalio"))
+
+
+def install_sdk(installation: pathlib.Path) -> None:
+    subprocess.run([sys.executable, "-m", "venv", installation], check=True)
+    subprocess.run([installation / "bin" / "pip", "install", SDK], stdout=sys.stderr, check=True)
+
+
+class Temporal(clusters.Cluster):
+    """One process with its database in memory, and without rate limits."""
+
+    nodes = (1,)  # type: ignore[assignment]
+
+    def __init__(self, program: str, installation: pathlib.Path, directory: pathlib.Path) -> None:
+        if not isolation.is_isolated():
+            raise SystemExit("Temporal runs only in a network namespace without other interfaces")
+        super().__init__(program, directory)
+        self.load_command = [installation / "bin" / "python", LOAD, self.peer_address(1)]
+
+    def command(self, node: int) -> list[object]:
+        return [self.programs, "server", "start-dev", "--headless", "--log-level", "error",
+                "--ip", clusters.LOOPBACK, "--port", self.peer_ports[node],
+                "--http-port", self.client_ports[node],
+                *(f"--dynamic-config-value={name}=1000000" for name in RATE_LIMITS)]
+
+    def is_ready(self, node: int) -> bool:
+        url = f"http://{self.client_address(node)}/api/v1/namespaces/default"
+        return clusters.answers(url) is not None
