@@ -13,7 +13,7 @@ from comparison import actor_scenarios, cluster_pool, clusters, restate, tempora
 from comparison.actor_scenarios import BUSY, Nodes, Results, Run, ratio
 
 # The first round tries each of these numbers of clients; the others use the best.
-CLIENTS = {"Troupe": (64, 256, 1_024), "Restate": (16, 64, 256), "Temporal": (4, 16, 64)}
+CLIENTS = {"Troupe": (64, 256, 1_024), "Restate": (64, 256, 1_024), "Temporal": (4, 16, 64)}
 RUNS = "/actors/v1/flows/chain"
 PAGE = 100
 FILL_CLIENTS = 1_024
@@ -74,7 +74,8 @@ def beside_peers(run: Run) -> None:
         busy, alone = {}, {}
         for name in order:
             with system_of(run, name) as cluster:
-                load(run, cluster, CLIENTS[name][1], seconds, 3)  # warms up
+                warm_up = 2 * seconds if name == "Restate" else seconds  # Node.js compiles first
+                load(run, cluster, CLIENTS[name][1], warm_up, 3)
                 if name not in best:
                     rates = {clients: load(run, cluster, clients, seconds / 2, 3)["per_second"]
                              for clients in CLIENTS[name]}
