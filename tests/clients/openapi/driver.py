@@ -4,7 +4,7 @@ import sys
 
 from shop_client import Client
 from shop_client.api.order import order_pay, order_place, order_poll_events, order_show
-from shop_client.api.stock import stock_restock, stock_show
+from shop_client.api.stock import stock_list_actors, stock_restock, stock_show
 from shop_client.models import Pay, Place, Restock, Show, Status, TroupeError
 
 ORDER = "2026/№ 1?"
@@ -20,6 +20,8 @@ def main(client):
                                                idempotency_key="delivery-1")
         expect(response.status_code, 200)
     expect(stock_show.sync("nut", client=client, body=Show()), 10)
+    expect(stock_list_actors.sync(client=client, prefix="n", states=True).to_dict(),
+           {"keys": ["nut"], "next": None, "states": [{"free": 10}]})
 
     placed = order_place.sync_detailed(ORDER, client=client, body=Place(item="nut", count=2))
     expect(placed.parsed, Status(phase="pending"))
