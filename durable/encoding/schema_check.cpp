@@ -138,11 +138,8 @@ class default_checker {
 
 void check_structs(const schema& in) {
   for (const auto& [name, fields] : in.structs) {
-    // A worker's message is the struct TYPE.HANDLER.
     const auto what = labelled("struct", name);
-    const auto dot = name.find('.');
-    require_wire_name(what, name.substr(0, dot));
-    if (dot != std::string::npos) require_wire_name(what, name.substr(dot + 1));
+    require_wire_name(what, name);
     if (name == error_struct_name) fail_schema(what, "has a reserved name");
     for (const auto& [field_name, field] : fields) {
       const auto field_what = labelled("field", field_name) + " of " + name;

@@ -433,7 +433,11 @@ void work_run::end_effect(effect_result result) {
   } else {
     dispatch(*response);
   }
-  const bool is_expected = result.is_cancelled || (is_answered && result.is_rejection);
+  // A workflow either handles an uncertain effect or is stuck, which is reported.
+  const bool is_expected =
+      result.is_cancelled ||
+      (is_answered &&
+       (result.is_rejection || active_.actors.at(result.effect.actor.type).is_workflow));
   if (result.failure.code != error_code::ok && !is_expected) {
     add_dead_letter(w_, std::move(result.effect), std::move(result.failure), !is_answered);
   }

@@ -47,6 +47,7 @@ class WorkflowCommandsTest(unittest.TestCase):
                          ["call", "effect", "signal", "sleep", "effect"])
         self.assertEqual(self.keys("--phase", "stuck"), [])
         wait_until(lambda: "workflow_stuck" not in self.findings(), "the end of the finding")
+        self.assertNotIn("dead_letters", self.findings())
 
     def test_runs_are_cancelled_and_listed_by_prefix_and_phase(self):
         for key in ("b1", "b2", "c1"):
