@@ -9,7 +9,8 @@ ROOT=$PWD
 BUILD=$(realpath "${1:-build/release}")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-install.XXXXXX")
 PREFIX=$WORK/prefix
-EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster shop bank lock"
+APPS="shop bank lock trips lobby"
+EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster $APPS"
 JOBS=${JOBS:-2}
 FAILED=0
 trap 'rm -rf "$WORK"' EXIT
@@ -150,11 +151,13 @@ check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
 check "counter_test" timeout 60 "$WORK/counter/build/counter_test"
 check "tags_test" timeout 60 "$WORK/tags/build/tags_test"
-for example in shop bank lock; do
+for example in $APPS; do
   check "the tests of $example" \
     ctest --test-dir "$WORK/$example/build" --no-tests=error --timeout 300 --output-on-failure
 done
 check "tags as a server" server_test tags/build/tags TagsTest
+check "lobby as a server" server_test lobby/build/lobby LobbyTest
+check "trips as a server" server_test trips/build/trips TripsTest
 check "counter, built with pkg-config" timeout 60 "$WORK/counter_pc"
 check "three_types" timeout 60 "$WORK/three_types/build/three_types"
 check "actor_processor" timeout 60 "$WORK/actor_processor/build/actor_processor"

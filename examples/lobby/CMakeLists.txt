@@ -1,0 +1,10 @@
+cmake_minimum_required(VERSION 3.25)
+project(lobby LANGUAGES CXX)
+find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
+add_executable(lobby main.cpp)
+target_link_libraries(lobby PRIVATE troupe::server_core)
+
+enable_testing()
+add_executable(explore_test explore_test.cpp)
+target_link_libraries(explore_test PRIVATE troupe::testing)
+add_test(NAME explore COMMAND explore_test)

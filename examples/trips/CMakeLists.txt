@@ -1,0 +1,11 @@
+cmake_minimum_required(VERSION 3.25)
+project(trips LANGUAGES CXX)
+find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
+find_package(CURL REQUIRED)
+add_executable(trips main.cpp)
+target_link_libraries(trips PRIVATE troupe::server_core CURL::libcurl)
+
+enable_testing()
+add_executable(explore_test explore_test.cpp)
+target_link_libraries(explore_test PRIVATE troupe::testing CURL::libcurl)
+add_test(NAME explore COMMAND explore_test)
