@@ -16,6 +16,7 @@ from waiting import wait_until
 
 CLONE_NEWNET = 0x40000000
 NOWHERE = "02:00:00:00:00:ff"  # no interface has it
+HUB_HOST = "10.77.2.254"  # where the nodes reach the clients' namespace
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -86,7 +87,7 @@ class Network:
             for bridge in ("peers", "clients"):
                 self.hub.ip("link", "add", bridge, "type", "bridge")
                 self.hub.ip("link", "set", bridge, "up")
-            self.hub.ip("address", "add", "10.77.2.254/24", "dev", "clients")
+            self.hub.ip("address", "add", HUB_HOST + "/24", "dev", "clients")
             for node_id in range(1, size + 1):
                 self._move_in(node_id)
         except BaseException:
