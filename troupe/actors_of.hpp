@@ -53,7 +53,9 @@ class actors_of {
 
  private:
   static outcome<page> decode(durable::actors_reply reply) {
-    page found{.keys = std::move(reply.keys), .next = std::move(reply.next)};
+    page found;
+    found.keys.swap(reply.keys);
+    found.next.swap(reply.next);
     for (const auto& bytes : reply.states) {
       auto state = durable::decode_value<Actor>(bytes);
       if (!state) return raft::unexpected(std::move(state).error());

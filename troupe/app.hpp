@@ -87,11 +87,11 @@ class app {
   /// Sends the actor this message once, when the first version with this start becomes active. Use
   /// it to set the first timer of a recurring job.
   template <class Actor, class Message>
-  app& start(std::string key, const Message& message) {
+  app& start(const std::string& key, const Message& message) {
     static_assert(durable::accepts<Actor, Message>,
                   "troupe: add this message to the receiver's `api` or `internal` list");
     add_start({.type = std::string(Actor::troupe_name()),
-               .key = std::move(key),
+               .key = key,
                .name = std::string(durable::handler_name<Actor, Message>),
                .message = {}},
               &durable::type_of<Message>, std::addressof(message));

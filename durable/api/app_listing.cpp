@@ -73,16 +73,16 @@ struct pending_list : std::enable_shared_from_this<pending_list> {
   std::function<void(outcome<actors_reply>)> done;
 };
 
-const type_info& without_optional(const type_info& type) {
-  return type.kind == type_kind::optional ? type.element() : type;
+const type_info& without_optional(const type_info* type) {
+  return type->kind == type_kind::optional ? type->element() : *type;
 }
 
 /// A time is encoded as a bare number, so a shard cannot notice that it has another unit.
 bool has_unit_of_field(const type_info& actor, const field_equals& condition) {
   for (const auto& field : actor.fields) {
     if (condition.type == nullptr || field.name != condition.field) continue;
-    const auto& stored = without_optional(field.type());
-    const auto& given = without_optional(*condition.type);
+    const auto& stored = without_optional(&field.type());
+    const auto& given = without_optional(condition.type);
     return stored.unit_num == given.unit_num && stored.unit_den == given.unit_den;
   }
   return true;

@@ -114,7 +114,7 @@ class schema_comparison {
     for (const auto& [position, name] : base.names) {
       const auto found = std::ranges::find(extended.names, name, &value_names::value_type::second);
       if (found == extended.names.end()) {
-        differs("alternative " + name + " of " + what, "present", "missing");
+        differs(("alternative " + name).append(" of ").append(what), "present", "missing");
       } else if (!compare_parts(what, base.element[static_cast<std::size_t>(position)],
                                 extended.element[static_cast<std::size_t>(found->first)])) {
         return false;

@@ -184,6 +184,7 @@ type_info describe() {
     return describe_integer<T>();
   } else if constexpr (std::is_enum_v<T>) {
     auto info = describe<std::underlying_type_t<T>>();
+    // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): only its type is used
     if constexpr (has_enum_names<T>) info.names = T()->*enum_names_tag();
     return info;
   } else if constexpr (std::is_same_v<T, double>) {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "durable/app_definition.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/shard/indexed_fields.hpp"
 #include "durable/shard/type_options.hpp"

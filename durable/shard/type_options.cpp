@@ -133,8 +133,9 @@ void adopt_type(shard_write& w, const schema& active, const std::string& name,
       {}, std::min(type.expiry_ms, calendar_ms_max), type.is_workflow, before.fill_from};
   bool is_changed = after.expiry_ms != before.expiry_ms || after.is_workflow != before.is_workflow;
   for (const auto& field : type.indexes) {
-    if (after.indexes.size() == actor_indexes_max || !indexable_field(active, type, field))
+    if (after.indexes.size() == actor_indexes_max || !indexable_field(active, type, field)) {
       continue;
+    }
     const auto kept = std::ranges::find(before.indexes, field, &field_index::field);
     const bool is_new = kept == before.indexes.end();
     after.indexes.push_back(is_new ? field_index{field, w.take_id()} : *kept);

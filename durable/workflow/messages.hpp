@@ -84,6 +84,7 @@ struct described_step : awaited_step {
   std::optional<std::string> result;     ///< JSON text
   std::string error;
   bool truncated = false;  ///< the arguments or the result are too long to be shown
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): lists the base's fields too
   TROUPE_NAMED_FIELDS(described_step, "troupe_run_step", "number", number, "kind", kind, "name",
                       name, "target", target, "due_ms", due_ms, "state", state, "started_ms",
                       started_ms, "ended_ms", ended_ms, "arguments", arguments, "result", result,

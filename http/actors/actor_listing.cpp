@@ -71,7 +71,7 @@ or_refusal<durable::actors_query> read_list_query(const durable::schema& active,
   for (const auto& [name, text] : all.all()) {
     if (is_list_parameter(name, all)) {
       if (text == all.find(name)) continue;
-      return malformed_part(name + ": has two values; for a field, write where." + name);
+      return malformed_part((name + ": has two values; for a field, write where.").append(name));
     }
     if (name.empty() && text.empty()) continue;
     if (is_unrelated(active, type, name)) continue;
@@ -86,8 +86,9 @@ or_refusal<durable::actors_query> read_list_query(const durable::schema& active,
 }
 
 response describe_keys(const durable::actors_reply& page) {
-  using json = nlohmann::ordered_json;
-  return json_answer({{"keys", page.keys}, {"next", page.next.empty() ? json() : json(page.next)}});
+  nlohmann::ordered_json next;
+  if (!page.next.empty()) next = page.next;
+  return json_answer({{"keys", page.keys}, {"next", std::move(next)}});
 }
 
 /// The page ends before a state that does not fit. One that fits no page is null.

@@ -11,6 +11,8 @@
 #include "examples/trips/agency.hpp"
 #include "examples/trips/trips_trial.hpp"
 
+// Each bug hides a function of the example.
+// NOLINTBEGIN(bugprone-derived-method-shadowing-base-method)
 namespace {
 
 namespace testing = troupe::testing;
@@ -187,3 +189,4 @@ TEST_CASE("the explorer finds a check and an act in separate messages") {
 TEST_CASE("the explorer finds a cleanup that forgets a request in flight") {
   require_found_in_lobby<pending_request::player, room>("pending-request", "silent players leave");
 }
+// NOLINTEND(bugprone-derived-method-shadowing-base-method)

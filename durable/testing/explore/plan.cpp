@@ -97,7 +97,7 @@ class line_reader {
   static Number number(std::string_view digits, Number highest) {
     Number value = 0;
     const auto* const end = digits.data() + digits.size();
-    const auto read = std::from_chars(digits.data(), end, value);
+    const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), value);
     if (read.ec != std::errc{} || read.ptr != end || value > highest) {
       reject(digits, "a number from 0 to " + std::to_string(highest));
     }
@@ -212,8 +212,9 @@ raft::expected<plan, error> parse_plan(std::string_view text) {
       return invalid("line " + std::to_string(number) + ": " + e.what());
     }
   }
-  if (position < 3)
+  if (position < 3) {
     return invalid("it must start with the lines troupe-plan, exploration and seed");
+  }
   return parsed;
 }
 

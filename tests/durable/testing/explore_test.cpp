@@ -122,8 +122,9 @@ void test_shop(trial& t, bool bank_ignores_repeats) {
   t.check("nuts add up", t.call<stock>("nut", peek{}).value() + sold == 8);
   std::set<std::string> placed;
   for (const auto& c : t.results<order, place>()) {
-    if (c.result)
+    if (c.result) {
       t.check("placed once", placed.insert(c.key).second && *c.result == c.message.count);
+    }
   }
   t.check("all were placed", placed.size() == t.actors<order>().size());
 }
@@ -339,7 +340,7 @@ TEST_CASE_METHOD(explorer_fixture, "dead letters and endless messages fail by de
 struct forgetful {
   std::int64_t listed = 0;
   std::int64_t unlisted = 0;
-  TROUPE_FIELDS(forgetful, listed)
+  TROUPE_FIELDS(forgetful, listed)  // NOLINT(*-deprecated-declarations): the planted mistake
   using api = list<beat>;
   void on(context& /*c*/, beat /*m*/) { listed = ++unlisted; }
 };

@@ -8,6 +8,8 @@
 #include "durable/encoding/row_type.hpp"
 #include "tests/durable/typed/samples.hpp"
 
+// An enum field whose default has no name is one of the cases.
+// NOLINTBEGIN(bugprone-invalid-enum-default-initialization)
 namespace typed_tests::field_types {
 
 using namespace std::string_literals;
@@ -309,3 +311,4 @@ TEST_CASE("a schema with an invalid option, name, type or default is rejected by
 }
 
 }  // namespace typed_tests::field_types
+// NOLINTEND(bugprone-invalid-enum-default-initialization)

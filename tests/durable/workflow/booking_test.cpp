@@ -62,6 +62,7 @@ struct booking {
 /// Takes its input by value, and has no signals and no result.
 struct audit {
   TROUPE_FIELDS(audit)
+  // NOLINTNEXTLINE(performance-unnecessary-value-param)
   static troupe::outcome<void> run(troupe::workflow& w, charge paid) {
     if (paid.cents == 0) return troupe::reject("nothing to audit");
     w.effect(paid).get();

@@ -286,7 +286,7 @@ TEST_CASE("now and random repeat in each replay, and differ between runs") {
 
 TEST_CASE("each line is logged once, although the function runs many times") {
   std::vector<std::string> lines;
-  const auto make_shard = [&](auto defined, auto on_commit, auto index) {
+  const auto make_shard = [&](const auto& defined, const auto& on_commit, auto index) {
     const auto collect = [&lines, on_commit](const durable::commit_summary& summary) {
       for (const auto& ran : summary.handlers) {
         lines.insert(lines.end(), ran.log.begin(), ran.log.end());
@@ -319,7 +319,7 @@ TEST_CASE("each line is logged once, although the function runs many times") {
 
 TEST_CASE("an actor can start, signal and cancel a run") {
   scripted_cluster c([](workflow& w, const job& input) {
-    const auto text = input.text + " " + w.signal<note>().get().text;
+    auto text = input.text + " " + w.signal<note>().get().text;
     try {
       w.sleep(1h).get();
     } catch (const cancelled&) {
