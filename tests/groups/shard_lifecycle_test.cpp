@@ -141,7 +141,8 @@ TEST_CASE("shard lifecycle: an old copy elects no leader with a voter that has m
   nodes.start(copied);
   nodes.stop(raft::node_id{3});
   for (auto& [id, n] : nodes.nodes()) REQUIRE(add_shop(*n, 1).code == error_code::ok);
-  REQUIRE(eventually([&] { return stored_shards(nodes.at(2)).size() == 1; }));
+  // Until its replica runs, node 2 would forward the proposal, perhaps to the stopped node.
+  REQUIRE(eventually([&] { return nodes.at(2).inside().groups->find("shop") != nullptr; }));
   REQUIRE(propose_to(nodes.at(2), "shop", "5").get());
 
   nodes.stop(copied);
