@@ -17,8 +17,11 @@ set(fuzz_target_sources
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
   ${root}/cluster/health/report_format.cpp
+  ${root}/durable/app_definition.cpp
   ${root}/durable/effects/effect_report.cpp
+  ${root}/durable/encoding/value_reader.cpp
   ${root}/durable/protocol.cpp
+  ${root}/durable/shard/schedule.cpp
   ${root}/durable/shard_report.cpp
   ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp

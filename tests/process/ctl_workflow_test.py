@@ -37,7 +37,7 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.workflow("signal", "a/1", "approve", '{"by":"ann"}')
         self.wait_shown("a/1", "phase: stuck")
         self.assertEqual(self.keys("--phase", "stuck"), ["a/1"])
-        self.assertIn("the carrier did not respond", self.workflow("list", "--prefix", "a/"))
+        self.assertIn("step 5 (effect dispatch)", self.workflow("list", "--prefix", "a/"))
         wait_until(lambda: "workflow_stuck" in self.findings(), "the finding")
 
         self.workflow("resume", "a/1")
