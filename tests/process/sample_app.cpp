@@ -86,7 +86,7 @@ struct depot {
   std::int64_t on(troupe::context& /*c*/, take /*m*/) { return ++taken; }
 };
 
-/// The fault "timeout" makes a run stuck until it is resumed, and "bug" makes it stuck for good.
+/// The fault "timeout" makes a run stuck until it is resumed, and "bug" makes it stuck permanently.
 struct shipment {
   TROUPE_FIELDS(shipment)
   using signals = troupe::list<approve>;
