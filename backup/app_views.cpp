@@ -61,9 +61,8 @@ class app_views::attempt {
     std::random_device random;
     view.name = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
     view.holders.resize(app.shard_count);
-    view.is_registered = std::ranges::any_of(cluster.nodes, [&](const auto& node) {
-      return node.second.description.supported.contains(app.name);
-    });
+    view.is_registered = std::ranges::any_of(
+        cluster.nodes, [&](const auto& node) { return node.second.has_app(app); });
     const auto reached = views.calls_.reached();
     for (std::uint32_t i = 0; i < app.shard_count; ++i) {
       auto& shard = shards_.emplace_back();

@@ -54,7 +54,7 @@ surviving_replica survivor_in(raft::node_id node, const nlohmann::json& r) {
       .is_running = r.at("running").get<bool>()};
   if (r.contains("app")) {
     replica.app = {r.at("app").get<std::string>(), r.at("shards").get<std::uint32_t>(),
-                   r.at("version").get<std::uint32_t>()};
+                   r.at("version").get<std::uint32_t>(), r.value("registration", std::uint64_t{0})};
   }
   return replica;
 }
@@ -162,6 +162,7 @@ call_result cluster_rescue::local_replicas() const {
     auto& shown = replicas.emplace_back(describe_survivor(g, g.id, true));
     if (const auto app = node_->inside().apps->find(g.app)) {
       shown.update({{"app", g.app}, {"shards", app->shard_count}, {"version", g.versions.active}});
+      if (app->registration != 0) shown["registration"] = app->registration;
     }
   }
   for (const auto& g : status.unregistered) {

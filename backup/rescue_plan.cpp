@@ -28,8 +28,7 @@ node_list voters_of_recreated(const placement::directory& state, const std::stri
                               const node_list& reached, std::size_t turn) {
   node_list able;
   for (const auto& [id, node] : state.nodes) {
-    if (placement::has(reached, id) && !node.is_draining &&
-        node.supports(app, state.apps.at(app).active_version)) {
+    if (placement::has(reached, id) && !node.is_draining && node.can_host(state.apps.at(app))) {
       able.push_back(id);
     }
   }

@@ -293,8 +293,8 @@ raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wante
   const bool is_placed = cluster->mode != placement::placement_mode::disabled;
   auto known = status_now();
   for (const auto& [id, group] : cluster->groups) {
-    const auto runs_app = [&app = group.app](const auto& node) {
-      return node.second.description.supported.contains(app);
+    const auto runs_app = [&cluster, &app = group.app](const auto& node) {
+      return node.second.has_app(cluster->apps.at(app));
     };
     if (is_placed && group.is_shard() && std::ranges::any_of(cluster->nodes, runs_app)) {
       known.groups.emplace_back().name = group.name;

@@ -19,6 +19,7 @@
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/planner_actor.hpp"
 #include "cluster/planning/replica_keeper.hpp"
+#include "cluster/planning/worker_app_rules.hpp"
 #include "groups/address.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -251,7 +252,10 @@ std::optional<groups::registry_actor> node::internals::registry() {
 
 error node::internals::add(groups::group_spec spec) {
   const std::lock_guard turn(adding_);
-  if (apps->find(spec.name)) {
+  if (const auto app = apps->find(spec.name)) {
+    if (app->registration != 0) {
+      return {error_code::duplicate_group, groups::describe_name_conflict(spec.name), {}};
+    }
     return {error_code::duplicate_group, "this node already has an app '" + spec.name + "'", {}};
   }
   if (monitors->declared(spec.id).highest == 0) monitors->declare(spec.id, {});  // had a stand-in
@@ -264,6 +268,7 @@ void node::internals::start_stand_in(const std::string& name) {
   // A program that has declared versions is about to add the group.
   const bool is_expected = monitors->declared(id).highest > 1;
   if (!codec::is_valid_group_name(name) || groups->find(id) || is_expected) return;
+  if (const auto app = apps->find(name); app && app->registration != 0) return;
   actors::log_info(
       "group {}: other nodes use it; storing its log until this program has its processor", name);
   monitors->declare(id, {0, 0});

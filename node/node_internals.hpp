@@ -23,6 +23,10 @@
 
 namespace troupe {
 
+namespace placement {
+struct app_record;
+}
+
 namespace groups {
 struct app_spec;
 class directory_keeper;
@@ -45,6 +49,9 @@ class node::internals : public groups::registry_options,
   /// Registers an app. The directory then decides which of its shards this node holds. Errors:
   /// invalid_argument, duplicate_group.
   error add_app(groups::app_spec app);
+  /// From now on the node runs the worker apps of the directory. Call it once, after the program
+  /// has added its own groups and apps.
+  void host_worker_apps(std::function<groups::app_spec(const placement::app_record&)> make);
   /// For a group that is being removed: its name may be founded again. Blocks; idempotent.
   error forget_group(raft::group_id group);
   void hand_over_leadership(std::chrono::milliseconds patience);
@@ -82,6 +89,8 @@ class node::internals : public groups::registry_options,
   void start_stand_in(const std::string& name);
   error add_to_registry(groups::group_spec spec);
   void start_replica_keeper();
+  void update_worker_apps();
+  void stop_for_name_conflict(const std::string& name);
   void start_shard(groups::group_spec spec);
   bool stop_shards(const std::set<raft::group_id>& ids);
   void start_registry();
@@ -114,6 +123,7 @@ class node::internals : public groups::registry_options,
   actors::loop_actor planner_{"planner", actors::loop_actor::runs::detached};
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
+  std::mutex updating_apps_;
   std::mutex guard_;   ///< of what follows, and of the specs
   std::optional<groups::registry_actor> registry_;
   bool stopping_ = false;

@@ -5,6 +5,8 @@
 #include <iterator>
 
 #include "cluster/planning/replica_keeper.hpp"
+#include "cluster/planning/shard_readiness.hpp"
+#include "cluster/planning/worker_app_rules.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
 
@@ -26,6 +28,9 @@ error node::internals::add_app(groups::app_spec app) {
     return {error_code::invalid_argument, "'" + name + "' is not a valid name for an app", {}};
   }
   const std::lock_guard turn(adding_);
+  if (const auto other = apps->find(name); other && other->registration != 0) {
+    return {error_code::duplicate_group, groups::describe_name_conflict(name), {}};
+  }
   if (groups->find(name) || apps->find(name)) {
     return {error_code::duplicate_group, "this node already has a group '" + name + "'", {}};
   }
@@ -36,6 +41,61 @@ error node::internals::add_app(groups::app_spec app) {
   return {};
 }
 
+void node::internals::host_worker_apps(groups::app_table::worker_app_maker make) {
+  apps->set_worker_app_maker(std::move(make));
+  update_worker_apps();  // now, so that the first request finds those that the node stores
+  replicas->app_added();
+}
+
+void node::internals::update_worker_apps() {
+  const auto make = apps->maker_of_worker_apps();
+  const std::lock_guard turn(updating_apps_);
+  std::map<raft::group_id, persistence::replica_record> shards;
+  for (const auto& [id, record] : log->replicas()) {
+    if (record->registration != 0 && record->is_live()) shards.emplace(id, *record);
+  }
+  std::map<std::string, placement::app_record> wanted;
+  cluster->read([&](const auto& state) { wanted = groups::worker_apps_to_run(state, shards); });
+  for (const auto& app : apps->all()) {
+    if (app->registration == 0 || wanted.contains(app->name)) continue;
+    apps->replace(app->name, nullptr);
+    app->stop();
+  }
+  for (const auto& [name, record] : wanted) {
+    if (groups::is_used_by_program(*this, name)) {
+      stop_for_name_conflict(name);
+      continue;
+    }
+    const auto former = apps->find(name);
+    if (!make || (former && former->registration == record.registration)) continue;
+    auto app = (*make)(record);
+    app.registration = record.registration;
+    if (former) {
+      apps->replace(name, std::make_shared<groups::app_spec>(std::move(app)));
+      former->stop();
+    } else {
+      apps->add(std::move(app));
+    }
+  }
+}
+
+/// Only after a linearizable read: the worker app may have been removed while this node was down.
+/// Until then the node is not ready.
+void node::internals::stop_for_name_conflict(const std::string& name) {
+  constexpr int exit_name_conflict = 3;  // as when the program adds it after the worker app
+  cluster->catch_up([weak = weak_from_this(), name](const error& why) {
+    const auto self = weak.lock();
+    // The node's own registration changes the directory, which repeats this check.
+    if (!self || why.code != error_code::ok) return;
+    bool is_taken = false;
+    self->cluster->read([&](const placement::directory& state) {
+      const auto* app = placement::lookup(state.apps, name);
+      is_taken = app != nullptr && app->has_workers();
+    });
+    if (is_taken) self->give_up(groups::describe_name_conflict(name), exit_name_conflict);
+  });
+}
+
 void node::internals::start_replica_keeper() {
   class host : public groups::replica_host {
    public:
@@ -44,9 +104,11 @@ void node::internals::start_replica_keeper() {
     void read_directory(const std::function<void(const placement::directory&)>& reader) override {
       node_.cluster->read(reader);
     }
+    void update_apps() override { node_.update_worker_apps(); }
     bool supports(const persistence::replica_record& shard) override {
       const auto app = node_.apps->find(shard.app);
-      return app && app->shard_count == shard.shard_count;
+      return app && app->shard_count == shard.shard_count &&
+             app->registration == shard.registration;
     }
     persistence::status raise_level() override {
       return node_.raise_level(codec::group_level::level_2);

@@ -66,6 +66,13 @@ phrase phrase_of(rejection_code code) {
       return {"cooldown", "GROUP was moved within the last 30 minutes"};
     case rejection_code::move_limit:
       return {"move_limit", "NODE has too many moves in progress; try again when one has finished"};
+    case rejection_code::too_many_worker_apps:
+      return {"too_many_worker_apps",
+              "a cluster can have at most 100 worker apps; remove one with `troupectl app remove`"};
+    case rejection_code::too_many_worker_shards:
+      return {"too_many_worker_shards",
+              "worker apps can have at most 4,096 shards together; use fewer shards, or remove an "
+              "app with `troupectl app remove`"};
   }
   return {};
 }

@@ -264,7 +264,10 @@ std::optional<failed_start> start(apps::server_assembly& server, std::optional<h
   if (failed.code != error_code::ok) return failed_start{apps::exit_environment, failed.message};
   web.emplace(running.io(), server.http_options, server.running, server.http);
   auto started = add_own_groups(running, own.groups);
-  if (started) running.finish_adding();
+  if (started) {
+    durable::host_worker_apps(running);
+    running.finish_adding();
+  }
   surveyor.start([&](const auto& made) { apps::describe_server(server, *web, made); });
   if (started) started = web->start();
   failed = started ? own.modules.start() : started.error();

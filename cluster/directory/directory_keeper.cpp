@@ -88,7 +88,8 @@ clock::time_point directory_keeper::step(clock::time_point now) {
   for (const auto& [id, outcome] : nodes.reaches(now)) {
     if (outcome > reach::responds) unreachable.push_back(id);
   }
-  const inputs current{nodes.groups_version(), apps_->all().size(), is_adding_(), unreachable};
+  const auto app_count = apps_->all().size() + (apps_->maker_of_worker_apps() ? 1 : 0);
+  const inputs current{nodes.groups_version(), app_count, is_adding_(), unreachable};
   if (std::exchange(seen_, current) != current) {
     is_dirty_ = true;
     check_at_ = now;
@@ -151,7 +152,9 @@ placement::node_description directory_keeper::describe_node() const {
     const auto versions = monitors_->declared(entry->id());
     own.supported[entry->name()] = {versions.lowest, versions.highest};
   }
+  if (apps_->maker_of_worker_apps()) own.supported[placement::worker_host_name] = {1, 1};
   for (const auto& app : apps_->all()) {
+    if (app->registration != 0) continue;
     own.supported[app->name] = app->versions;
     own.shard_counts[app->name] = app->shard_count;
   }

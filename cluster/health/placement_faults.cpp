@@ -44,11 +44,13 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
 placed_app placed_app_of(const placement::directory& state, const placement::app_record& app) {
   placed_app placed{.highest_version = app.active_version};
   for (const auto& [id, node] : state.nodes) {
-    const auto* range = placement::lookup(node.description.supported, app.name);
-    if (range == nullptr) continue;
+    if (!node.has_app(app)) continue;
     placed.hosts.push_back(id);
-    placed.highest_version = std::max(placed.highest_version, range->last);
+    if (const auto* range = placement::lookup(node.description.supported, app.name)) {
+      placed.highest_version = std::max(placed.highest_version, range->last);
+    }
   }
+  if (app.has_workers()) return placed;  // its versions do not depend on the nodes
   for (const auto& [id, node] : state.nodes) {
     // A node that has never run may have an older program.
     const bool blocks = node.has_registered() ? placement::has(placed.hosts, id) &&

@@ -14,7 +14,7 @@ namespace troupe::groups {
 replica_keeper::replica_keeper(caf::actor_system& system, shard_replicas::parts node,
                                std::shared_ptr<cluster_directory> cluster,
                                actors::fatal_handler fatal)
-    : cluster_(std::move(cluster)), fatal_(std::move(fatal)) {
+    : cluster_(std::move(cluster)), host_(node.host), fatal_(std::move(fatal)) {
   subscription_ = cluster_->subscribe([inbox = inbox_](const directory_change& change) {
     inbox.post([&](replica_events& events) {
       events.is_all_due = events.is_all_due || change.is_reloaded || change.has_nodes_or_apps;
@@ -27,6 +27,24 @@ replica_keeper::replica_keeper(caf::actor_system& system, shard_replicas::parts 
 
 void replica_keeper::app_added() {
   inbox_.post([](replica_events& events) { events.is_all_due = true; });
+}
+
+void replica_keeper::after_step(completion done) {
+  constexpr std::size_t waiting_max = 1'024;
+  const auto waiter = std::make_shared<actors::promise>(
+      std::move(done), error{error_code::shutting_down, "the node is stopping", {}});
+  const bool is_accepted = inbox_.post([&](replica_events& events) {
+    if (events.waiting.size() >= waiting_max) return false;
+    events.waiting.push_back(waiter);
+    return true;
+  });
+  if (is_accepted || loop_.is_stopped()) return;
+  waiter->fail(error_code::overloaded, "too many registrations are in progress; try again");
+}
+
+void replica_keeper::stop() {
+  loop_.stop_and_wait();
+  static_cast<void>(inbox_.take());  // fails those that wait
 }
 
 std::vector<unaccounted_replica> replica_keeper::unaccounted() const {
@@ -53,7 +71,10 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
 
   bool is_done = false;
   actors::contained("the replica keeper", [&] {
-    if (is_all_due_) due.merge(replicas.all());
+    if (is_all_due_) {
+      host_.lock()->update_apps();  // `replicas` owns the host
+      due.merge(replicas.all());
+    }
     const bool has_work = std::exchange(is_all_due_, false) || !due.empty() || !current.empty();
     is_done = !has_work || settle(replicas, due, current);
     read_directory();
@@ -63,6 +84,7 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
     to_retry_.merge(current);
   }
   if (!is_done || !to_retry_.empty()) retry_at_ = std::min(retry_at_, now + retry_pause);
+  for (const auto& waiter : events.waiting) waiter->answer(response{});
   return retry_at_;
 }
 

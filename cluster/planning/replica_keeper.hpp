@@ -4,7 +4,8 @@
 //
 // Thread-safe; only stop() blocks.
 //
-//   bound    one queued id per group; one linearizable read at a time, for all shards that need it
+//   bound    one queued id per group; one linearizable read at a time, for all shards that need it;
+//            1,024 callers of after_step()
 //   fails    reads, confirmations and writes that lack space are repeated after a pause; any other
 //            disk error stops the node
 #pragma once
@@ -16,6 +17,7 @@
 
 #include "actors/fatal.hpp"
 #include "actors/loop_actor.hpp"
+#include "actors/result.hpp"
 #include "cluster/planning/shard_replicas.hpp"
 #include "groups/directory/cluster_directory.hpp"
 
@@ -26,6 +28,7 @@ struct replica_events {
   group_ids due;
   std::optional<bool> has_read;  ///< whether the read that was in flight has succeeded
   group_ids confirmed;           ///< with any result
+  std::vector<actors::promise_ptr> waiting;
 };
 
 class replica_keeper {
@@ -35,9 +38,12 @@ class replica_keeper {
 
   /// The program has registered another app.
   void app_added();
+  /// Calls `done` on the keeper's thread, after a step that begins after this call. Errors:
+  /// overloaded, shutting_down.
+  void after_step(completion done);
   [[nodiscard]] std::vector<unaccounted_replica> unaccounted() const;
   /// Waits for the step in progress, and releases the stores. Idempotent.
-  void stop() { loop_.stop_and_wait(); }
+  void stop();
 
  private:
   using time_point = actors::loop_actor::time_point;
@@ -49,6 +55,7 @@ class replica_keeper {
   void confirm(const placement::confirm_deletion& deleted);
 
   std::shared_ptr<cluster_directory> cluster_;
+  std::weak_ptr<replica_host> host_;
   actors::fatal_handler fatal_;
   std::shared_ptr<void> subscription_;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/planning/worker_app_rules.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/requests/level_check.hpp"
 #include "groups/tables/app_table.hpp"
@@ -49,8 +50,19 @@ bool expects_directory(const node_parts& node, const std::vector<group_entry_ptr
 
 void list_missing_apps(const node_parts& node, const placement::directory& state,
                        bool is_directory_expected, std::vector<std::string>& missing) {
+  for (const auto& [name, app] : state.apps) {
+    if (!app.has_workers()) continue;
+    const auto hosted = node.apps->find(name);
+    if (is_used_by_program(node, name)) {
+      missing.push_back(name + ": " + describe_name_conflict(name));
+    } else if (node.apps->maker_of_worker_apps() &&
+               (!hosted || hosted->registration != app.registration)) {
+      missing.push_back(name + ": starting");
+    }
+  }
   for (const auto& app : node.apps->all()) {
     const auto* created = placement::lookup(state.apps, app->name);
+    if (app->registration != 0 || (created != nullptr && created->has_workers())) continue;
     if (created == nullptr && is_directory_expected &&
         can_be_created(state, *node.facts, app->name)) {
       missing.push_back(app->name + ": waits to be created");
@@ -74,6 +86,12 @@ void list_missing_shards(const node_parts& node, const placement::directory& sta
 }
 
 }  // namespace
+
+bool is_used_by_program(const node_parts& node, const std::string& name) {
+  if (const auto app = node.apps->find(name)) return app->registration == 0;
+  const auto group = node.groups->find(name);
+  return group && !group->is_shard() && !group->is_stand_in();
+}
 
 readiness_scope scope_of_readiness(const node_parts& node,
                                    const std::vector<unaccounted_replica>& unaccounted) {

@@ -14,6 +14,9 @@ struct readiness_scope {
   std::vector<std::string> missing;       ///< reasons: apps and shards that do not run here yet
 };
 
+/// Whether this node's program has added an app or a group with this name.
+bool is_used_by_program(const node_parts& node, const std::string& name);
+
 readiness_scope scope_of_readiness(const node_parts& node,
                                    const std::vector<unaccounted_replica>& unaccounted);
 

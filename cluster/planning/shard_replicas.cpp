@@ -42,6 +42,7 @@ std::optional<replica_record> first_record_of(const placement::directory& state,
   replica_record record;
   record.app = app->name;
   record.shard_count = app->shard_count;
+  record.registration = app->registration;
   if (const auto& name = group->name; name.size() > app->name.size()) {
     std::from_chars(name.data() + app->name.size() + 1, name.data() + name.size(), record.shard);
   }

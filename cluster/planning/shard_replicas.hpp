@@ -42,7 +42,9 @@ class replica_host {
 
   /// The node's replica of the directory, which may be arbitrarily old.
   virtual void read_directory(const std::function<void(const placement::directory&)>& reader) = 0;
-  /// Whether the program has registered the app, with the same shard count.
+  /// Adds and drops worker apps. The replica keeper calls it before it settles all shards.
+  virtual void update_apps() {}
+  /// Whether the node has the app, with the same shard count and registration.
   [[nodiscard]] virtual bool supports(const persistence::replica_record& shard) = 0;
   /// Called before a replica record is written.
   virtual persistence::status raise_level() = 0;

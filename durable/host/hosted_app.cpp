@@ -411,7 +411,41 @@ void serve_app_reports(node::internals& parts) {
   parts.others->serve(std::string(app_part), std::move(respond));
 }
 
+groups::app_spec spec_of_app(const std::shared_ptr<const app_definition>& app,
+                             node::internals& parts, host_services services) {
+  const auto host = std::make_shared<app_on_node>(app, std::move(services));
+  auto make_replica = [host, &parts](std::uint32_t index, raft::group_id id) {
+    const auto shard = host->start_shard(index, parts.system());
+    return groups::group_spec{
+        .name = shard->group_name(),
+        .id = id,
+        .make_processor = groups::host_maker(shard->shard_processor(), parts.queries),
+        .followers_may_lag = true,  // see docs/internals/actor-host.md
+        .gate = shard};
+  };
+  serve_app_reports(parts);
+  return {.name = app->name,
+          .shard_count = app->shard_count,
+          .versions = {app->oldest_version, app->version},
+          .make_replica = std::move(make_replica),
+          .host = host,
+          .drain = [host] { host->release_polls(); },
+          .stop = [host] { host->stop(); },
+          .may_wait = is_waiting_poll};
+}
+
 }  // namespace
+
+void host_worker_apps(node& on) {
+  auto& parts = on.inside();
+  parts.host_worker_apps([&parts, services = host_services::of(on)](const auto& registered) {
+    auto app = std::make_shared<app_definition>();
+    app->name = registered.name;
+    app->shard_count = registered.shard_count;
+    app->has_workers = true;
+    return spec_of_app(app, parts, services);
+  });
+}
 
 std::shared_ptr<hosted_app> find_app(node& on, const std::string& name) {
   return host_in(on.inside().apps->find(name));
@@ -432,29 +466,9 @@ namespace troupe {
 error node::add(const app& added) {
   const auto definition = added.definition();
   if (!definition) return definition.error();
-  const auto& defined = **definition;
-  durable::log_warnings(defined);
-  auto& parts = *internals_;
-  const auto host =
-      std::make_shared<durable::app_on_node>(*definition, durable::host_services::of(*this));
-  auto make_replica = [host, &parts](std::uint32_t index, raft::group_id id) {
-    const auto shard = host->start_shard(index, parts.system());
-    return groups::group_spec{
-        .name = shard->group_name(),
-        .id = id,
-        .make_processor = groups::host_maker(shard->shard_processor(), parts.queries),
-        .followers_may_lag = true,  // see docs/internals/actor-host.md
-        .gate = shard};
-  };
-  durable::serve_app_reports(parts);
-  return parts.add_app({.name = defined.name,
-                        .shard_count = defined.shard_count,
-                        .versions = {defined.oldest_version, defined.version},
-                        .make_replica = std::move(make_replica),
-                        .host = host,
-                        .drain = [host] { host->release_polls(); },
-                        .stop = [host] { host->stop(); },
-                        .may_wait = durable::is_waiting_poll});
+  durable::log_warnings(**definition);
+  return internals_->add_app(
+      durable::spec_of_app(*definition, *internals_, durable::host_services::of(*this)));
 }
 
 }  // namespace troupe

@@ -34,6 +34,12 @@ bool follows_rescue(const placement::log_clock& last, raft::term term) {
   return term.value() >= last.position.term.value() + raft::rescue_term_leap;
 }
 
+bool needs_level_3(const placement::command& asked) {
+  if (const auto* created = std::get_if<placement::create_app>(&asked)) return created->has_workers;
+  const auto* adopted = std::get_if<placement::adopt_group>(&asked);
+  return adopted != nullptr && adopted->app && adopted->app->has_workers();
+}
+
 class directory_processor final : public processor {
  public:
   explicit directory_processor(std::shared_ptr<directory_view> view) : view_(std::move(view)) {}
@@ -47,6 +53,9 @@ class directory_processor final : public processor {
     if (entry.index <= std::exchange(applied_, entry.index)) discard_batch();
     const auto decoded = placement::decode_entry(entry.data.view());
     if (!decoded) return reply::refused(decoded.error().what);
+    if (entry.level < codec::group_level::level_3 && needs_level_3(decoded->command)) {
+      return reply::refused("the directory is not at feature level 3 yet");
+    }
 
     // Restored only once it matches the batch again, so an exception leaves no partial state.
     auto working = working_ ? std::move(working_) : load_directory(batch);

@@ -1,6 +1,6 @@
-// app_table: the apps that this program has added, and how to make a replica of one of their
-// shards. The directory decides which shards this node holds. Independent of what an app is.
-// Thread-safe.
+// app_table: the apps that this program has added or workers have registered, and how to make a
+// replica of one of their shards. The directory decides which shards this node holds. Independent
+// of what an app is. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -32,6 +32,7 @@ struct app_spec {
   std::function<void()> stop = [] {};
   /// Whether a shard's gate may hold this query for a long time.
   std::function<bool(std::string_view query)> may_wait = [](std::string_view) { return false; };
+  std::uint64_t registration = 0;  ///< see placement::app_record
 };
 
 using app_spec_ptr = std::shared_ptr<const app_spec>;
@@ -48,6 +49,14 @@ class app_table {
     apps_.store(std::move(changed));
     return is_new;
   }
+  /// Replaces the app of that name in one step, or with null removes it.
+  void replace(const std::string& name, app_spec_ptr app) {
+    const std::lock_guard lock(writing_);
+    auto changed = std::make_shared<by_name>(*apps_.load());
+    changed->erase(name);
+    if (app) changed->emplace(name, std::move(app));
+    apps_.store(std::move(changed));
+  }
   [[nodiscard]] app_spec_ptr find(std::string_view name) const {
     const auto apps = apps_.load();
     const auto found = apps->find(name);
@@ -62,9 +71,19 @@ class app_table {
     return listed;
   }
 
+  using worker_app_maker = std::function<app_spec(const placement::app_record&)>;
+  void set_worker_app_maker(worker_app_maker make) {
+    make_worker_app_.store(std::make_shared<const worker_app_maker>(std::move(make)));
+  }
+  /// Null unless the program runs worker apps.
+  [[nodiscard]] std::shared_ptr<const worker_app_maker> maker_of_worker_apps() const {
+    return make_worker_app_.load();
+  }
+
  private:
   using by_name = std::map<std::string, app_spec_ptr, std::less<>>;
 
+  std::atomic<std::shared_ptr<const worker_app_maker>> make_worker_app_;
   std::mutex writing_;
   /// Replaced as a whole, because every request to an actor reads it.
   std::atomic<std::shared_ptr<const by_name>> apps_{std::make_shared<const by_name>()};

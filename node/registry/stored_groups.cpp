@@ -119,6 +119,7 @@ void stored_groups::finish_adding() {
     if (!is_adding_) return;
     std::erase_if(unclaimed, [this](raft::group_id id) {
       const auto shard = log_.replica(id);
+      if (shard && shard->registration != 0) return true;  // no program registers a worker app
       return registered_.contains(shard ? codec::group_id_of(shard->app) : id);
     });
   }

@@ -34,7 +34,26 @@ outcome check_new_group(const directory& state, const std::string& name, const n
 }
 
 app_record record_of(const create_app& asked) {
-  return {asked.name, static_cast<std::uint32_t>(asked.shards.size()), asked.version};
+  return {asked.name, static_cast<std::uint32_t>(asked.shards.size()), asked.version,
+          asked.has_workers ? asked.shards.front().id.value() : 0};
+}
+
+outcome check_worker_app(const directory& state, const create_app& asked) {
+  for (const auto& [id, node] : state.nodes) {
+    if (node.description.supported.contains(asked.name)) {
+      return reject(rejection_code::still_registered, id);
+    }
+  }
+  std::size_t apps = 1;
+  std::size_t shards = asked.shards.size();
+  for (const auto& [name, app] : state.apps) {
+    if (!app.has_workers()) continue;
+    ++apps;
+    shards += app.shard_count;
+  }
+  if (apps > worker_apps_max) return reject(rejection_code::too_many_worker_apps);
+  if (shards > worker_shards_max) return reject(rejection_code::too_many_worker_shards);
+  return {};
 }
 
 /// While placement is disabled, the voters are not chosen, so a majority of them is enough.
@@ -127,6 +146,9 @@ outcome apply(directory& state, const entry_stamp& entry, const create_app& aske
     return reject(rejection_code::name_in_use);
   }
   if (state.groups.size() + count > groups_max) return reject(rejection_code::too_many_groups);
+  if (asked.has_workers) {
+    if (auto valid = check_worker_app(state, asked); !valid) return valid;
+  }
   if (auto valid = check_shards(state, asked); !valid) return valid;
 
   state.apps[asked.name] = record_of(asked);
@@ -158,6 +180,10 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
     if (auto valid = check_new_group(state, asked.name, {asked.id, peers.voters}); !valid) {
       return valid;
     }
+    const auto* known = asked.app ? lookup(state.apps, asked.app->name) : nullptr;
+    if (known != nullptr && known->registration != asked.app->registration) {
+      return reject(rejection_code::name_in_use);
+    }
     if (asked.app) state.apps.try_emplace(asked.app->name, *asked.app);
     group = &insert_group(state, asked.id, asked.name, asked.app ? asked.app->name : "");
   } else if (group->name != asked.name) {
@@ -183,8 +209,11 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const activate_ver
 }
 
 outcome apply(directory& state, const entry_stamp& entry, const remove_app& asked) {
-  if (!state.apps.contains(asked.name)) return reject(rejection_code::unknown_app);
-  if (auto unregistered = check_unregistered(state, asked.name); !unregistered) return unregistered;
+  const auto* app = lookup(state.apps, asked.name);
+  if (app == nullptr) return reject(rejection_code::unknown_app);
+  if (auto unused = check_unregistered(state, asked.name); !unused && !app->has_workers()) {
+    return unused;
+  }
   std::vector<group_id> shards;
   for (const auto& [id, group] : state.groups) {
     if (group.app == asked.name) shards.push_back(id);

@@ -44,11 +44,13 @@ struct new_group {
   node_list voters;
 };
 
-/// The shards are named by codec::shard_group_name().
+/// The shards are named by codec::shard_group_name(). No node may declare the name of a worker
+/// app, even one that is down.
 struct create_app {
   std::string name;
   std::uint32_t version = 0;
   std::vector<new_group> shards;
+  bool has_workers = false;  ///< from feature level 3
 };
 
 /// A group that is on every node.
@@ -72,7 +74,7 @@ struct activate_version {
   std::uint32_t version = 0;
 };
 
-/// No node that is up may still register the app.
+/// No node that is up may still register the app, unless it is a worker app.
 struct remove_app {
   std::string name;
 };

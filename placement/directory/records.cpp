@@ -10,7 +10,14 @@ bool node_record::supports(const std::string& app, std::uint32_t version) const 
   return range != nullptr && range->first <= version && version <= range->last;
 }
 
+bool node_record::has_app(const app_record& app) const {
+  const bool is_declared = description.supported.contains(app.name);
+  if (!app.has_workers()) return is_declared;
+  return !is_declared && description.supported.contains(worker_host_name);
+}
+
 bool node_record::can_host(const app_record& app) const {
+  if (app.has_workers()) return has_app(app);
   const auto* count = lookup(description.shard_counts, app.name);
   return supports(app.name, app.active_version) && (count == nullptr || *count == app.shard_count);
 }

@@ -26,6 +26,11 @@ using node_list = std::vector<node_id>;
 inline constexpr std::size_t nodes_max = 25;
 inline constexpr std::size_t groups_max = 10'000;
 inline constexpr std::size_t shards_max = 256;
+inline constexpr std::size_t worker_apps_max = 100;
+inline constexpr std::size_t worker_shards_max = 4'096;  ///< of all worker apps together
+
+/// In `supported` of a node whose program runs worker apps. No app or processor has such a name.
+inline constexpr const char* worker_host_name = "#workers";
 
 inline constexpr group_id directory_group{1};
 
@@ -66,6 +71,10 @@ struct app_record {
   std::string name;
   std::uint32_t shard_count = 1;
   std::uint32_t active_version = 0;
+  /// Of a worker app: the id that its first shard was created with. Zero for an app of a program.
+  std::uint64_t registration = 0;
+
+  [[nodiscard]] bool has_workers() const { return registration != 0; }
   friend bool operator==(const app_record&, const app_record&) = default;
 };
 
@@ -82,7 +91,9 @@ struct node_record {
   /// False for a placeholder: a member of the cluster that has not described itself yet.
   [[nodiscard]] bool has_registered() const { return description.storage_id != 0; }
   [[nodiscard]] bool supports(const std::string& app, std::uint32_t version) const;
-  /// Whether it supports the active version, and declares no other shard count.
+  /// Whether its program runs the app, in any version.
+  [[nodiscard]] bool has_app(const app_record& app) const;
+  /// Whether it also supports the active version, and declares no other shard count.
   [[nodiscard]] bool can_host(const app_record& app) const;
   friend bool operator==(const node_record&, const node_record&) = default;
 };

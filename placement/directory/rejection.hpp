@@ -35,6 +35,8 @@ enum class rejection_code : std::uint8_t {
   not_converged,  ///< no balancing of a group that has not reached its placement
   cooldown,
   move_limit,
+  too_many_worker_apps,
+  too_many_worker_shards,
 };
 
 struct rejection {

@@ -35,6 +35,7 @@ void fields(auto& f, codec::is<create_app> auto& m) {
   f("name", m.name, name_rule);
   f("version", m.version);
   f("shards", m.shards, as::list{shards_max, "shard", as::tuple{2}});
+  f("has_workers", m.has_workers, trailing_rule{});
 }
 
 void fields(auto& f, codec::is<create_group> auto& m) {
@@ -42,11 +43,22 @@ void fields(auto& f, codec::is<create_group> auto& m) {
   f("group", m.group);
 }
 
+struct adopted_app_rule {
+  static void write(codec::field_writer& w, const app_record& app) {
+    as::tuple{app.has_workers() ? 4U : 3U}.write(w, app);
+  }
+  static void read(codec::field_reader& r, std::string_view field, app_record& app) {
+    const auto count = r.array(field, 4);
+    fields(r, app);
+    if (count != (app.has_workers() ? 4U : 3U)) r.fail(field, "has the wrong number of elements");
+  }
+};
+
 void fields(auto& f, codec::is<adopt_group> auto& m) {
   f("id", m.id);
   f("name", m.name, name_rule);
   f("peers", m.peers, configuration_rule{});
-  f("app", m.app, as::optional{as::tuple{3}});
+  f("app", m.app, as::optional{adopted_app_rule{}});
 }
 
 void fields(auto& f, codec::is<activate_version> auto& m) {
@@ -105,7 +117,7 @@ void fields(auto& f, codec::is<recreate_shard> auto& m) {
 }
 
 void fields(auto& f, codec::is<rejection> auto& m) {
-  f("code", m.code, up_to(rejection_code::move_limit));
+  f("code", m.code, up_to(rejection_code::too_many_worker_shards));
   f("node", m.node);
   f("group", m.group);
 }

@@ -74,6 +74,20 @@ struct configuration_rule {
   }
 };
 
+/// The last value of an entry or row, left out if it is zero or false. Feature level 3 adds these.
+struct trailing_rule {
+  template <class T>
+  static void write(codec::field_writer& w, const T& value) {
+    if (value != T{}) w({}, value);
+  }
+  template <class T>
+  static void read(codec::field_reader& r, std::string_view field, T& value) {
+    if (r.bytes_left() == 0) return;
+    r(field, value);
+    if (value == T{}) r.fail(field, "must be left out");
+  }
+};
+
 template <class Enum>
 constexpr as::at_most up_to(Enum last) {
   return {static_cast<std::uint64_t>(last)};
@@ -96,6 +110,7 @@ void fields(auto& f, codec::is<app_record> auto& m) {
   f("name", m.name, name_rule);
   f("shard_count", m.shard_count);
   f("active_version", m.active_version);
+  f("registration", m.registration, trailing_rule{});
 }
 
 /// One array that holds the fields of all `parts`.

@@ -89,6 +89,7 @@ app_plan plan_apps(const directory& state) {
   }
   for (const auto& [name, declared] : apps) {
     const auto* app = lookup(state.apps, name);
+    if (app != nullptr && app->has_workers()) continue;  // the nodes that declare it stop
     const auto shard_count = app != nullptr ? app->shard_count : most_declared(declared);
     for (const auto& [node, count] : declared) {
       if (count == shard_count) continue;
