@@ -19,6 +19,7 @@ struct replica_record {
   std::optional<placement::generation> created;
   raft::configuration initial;  ///< empty: the replica waits to be added
   std::optional<placement::tombstone> tombstone;
+  std::uint64_t registration = 0;  ///< see placement::app_record
 
   [[nodiscard]] std::string name() const {
     return codec::shard_group_name(app, shard, shard_count);

@@ -16,6 +16,7 @@ constexpr std::size_t size_bytes = sizeof(std::uint32_t);
 
 constexpr std::uint32_t created_flag = 1;
 constexpr std::uint32_t tombstone_flag = 2;
+constexpr std::uint32_t registration_flag = 4;
 /// Flags, three positions, term and vote, shard, shard count and the size of the app's name.
 constexpr std::size_t replica_head_bytes = 8 * integer_bytes + 4 * size_bytes;
 
@@ -64,8 +65,9 @@ void append_point(log_record kind, raft::group_id group, const raft::snapshot_po
 
 void append_replica(raft::group_id group, const replica_record& record, std::string& body) {
   append_kind(log_record::replica, group, body);
-  append_big_endian(
-      body, (record.created ? created_flag : 0U) | (record.tombstone ? tombstone_flag : 0U));
+  append_big_endian(body, (record.created ? created_flag : 0U) |
+                              (record.tombstone ? tombstone_flag : 0U) |
+                              (record.registration != 0 ? registration_flag : 0U));
   append_position(record.created.value_or(placement::generation{}), body);
   const auto tombstone = record.tombstone.value_or(placement::tombstone{});
   append_position(tombstone.order, body);
@@ -76,6 +78,7 @@ void append_replica(raft::group_id group, const replica_record& record, std::str
   append_big_endian(body, record.shard_count);
   append_sized(record.app, body);
   append_sized(codec::encode_configuration(record.initial), body);
+  if (record.registration != 0) append_big_endian(body, record.registration);
 }
 
 void append_run(log_record kind, raft::group_id group, raft::log_index first, raft::term term,
@@ -144,10 +147,15 @@ bool log_record_reader::read_replica(log_record_view& to) {
   record.shard = small_number();
   record.shard_count = small_number();
   const auto app_bytes = small_number();
-  if (flags > (created_flag | tombstone_flag) || !holds(app_bytes)) return false;
+  if (flags > (created_flag | tombstone_flag | registration_flag) || !holds(app_bytes))
+    return false;
   record.app = body_.substr(at_, app_bytes);
   at_ += app_bytes;
   if (!read_peers(record.initial)) return false;
+  if ((flags & registration_flag) != 0) {
+    record.registration = holds(integer_bytes) ? number() : 0;
+    if (record.registration == 0) return false;
+  }
   to.replica = std::make_shared<const replica_record>(std::move(record));
   return true;
 }
