@@ -1,0 +1,142 @@
+// Declares an actor type: its state and messages, without code. Workers and clients share it.
+
+import * as z from "zod";
+import { Codec } from "./values/codec.js";
+import { NAME } from "./values/formats.js";
+
+export interface MessageDeclaration {
+  /** By default there are none. */
+  readonly params?: z.ZodObject;
+  /** By default there is none. */
+  readonly result?: z.ZodType;
+}
+
+type Messages = Readonly<Record<string, MessageDeclaration>>;
+
+export interface ActorDeclaration {
+  /** The stored fields. One without a default starts as 0, "", false or empty. */
+  readonly state?: z.ZodObject;
+  /** What `c.publish` takes and watchers receive. */
+  readonly event?: z.ZodType;
+  /** Messages that clients and actors may send. */
+  readonly api?: Messages;
+  /** Messages that only actors and timers may send. */
+  readonly internal?: Messages;
+  /** Messages from clients that change nothing. */
+  readonly queries?: Messages;
+  /** The handlers for responses to `c.request`, each with the type of the value. */
+  readonly responses?: Readonly<Record<string, z.ZodType>>;
+  /** Up to four fields of the state by which actors can be listed. */
+  readonly indexes?: readonly string[];
+  /** An actor is deleted after this idle time. */
+  readonly expiryMs?: number;
+}
+
+export type Kind = "api" | "internal" | "queries";
+
+export interface Message {
+  readonly kind: Kind;
+  readonly params: Codec;
+  readonly result: Codec;
+}
+
+type Empty = Record<never, never>;
+type Part<D, K extends string> = D extends Record<K, infer P> ? P : Empty;
+type Declared<D, N> = (Part<D, "api"> & Part<D, "internal"> & Part<D, "queries">) extends infer All
+  ? N extends keyof All ? All[N] : never
+  : never;
+
+/** The names of an actor's messages of these kinds. */
+export type Names<D, K extends Kind | "responses"> =
+  K extends string ? keyof Part<D, K> & string : never;
+/** A message as its sender writes it: fields with defaults are optional. */
+export type ParamsIn<D, N> =
+  Declared<D, N> extends { params: infer S } ? z.input<S> : Record<string, never>;
+/** A message as its handler gets it. */
+export type ParamsOut<D, N> = Declared<D, N> extends { params: infer S } ? z.output<S> : Empty;
+/** What a handler returns. */
+export type ResultIn<D, N> = Declared<D, N> extends { result: infer S } ? z.input<S> : void;
+/** What a caller gets. */
+export type ResultOut<D, N> = Declared<D, N> extends { result: infer S } ? Value<S> : null;
+export type Value<S> = S extends z.ZodVoid ? null : z.output<S>;
+export type ResponseValue<D, N> = N extends keyof Part<D, "responses">
+  ? Value<Part<D, "responses">[N]>
+  : never;
+export type State<D> = D extends { state: infer S } ? z.output<S> : Empty;
+export type EventIn<D> = D extends { event: infer S } ? z.input<S> : never;
+export type EventOut<D> = D extends { event: infer S } ? z.output<S> : never;
+/** The params, which may be left out if none is required, and then further arguments. */
+export type Args<D, N, Rest extends unknown[] = []> = Empty extends ParamsIn<D, N>
+  ? [params?: ParamsIn<D, N>, ...Rest]
+  : [params: ParamsIn<D, N>, ...Rest];
+
+const PARTS = ["state", "event", "api", "internal", "queries", "responses", "indexes", "expiryMs"];
+
+export function checkName(name: string, what: string): void {
+  if (typeof name === "string" && NAME.test(name)) return;
+  throw new TypeError(`"${name}" cannot name ${what}: use up to 64 letters, digits and _`);
+}
+
+/** Inferred types let a misspelled option through, so it is checked at run time. */
+export function checkOptions(options: object, known: readonly string[], where: string): void {
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  throw new TypeError(`${where}: "${unknown}" is unknown; use ${known.join(", ")}`);
+}
+
+function structCodec(schema: z.ZodObject | undefined, path: string): Codec {
+  const codec = new Codec(schema ?? z.object({}), path);
+  if (!codec.isStruct) throw new TypeError(`${path} must be a z.object({ ... })`);
+  return codec;
+}
+
+/** An actor type. Create one with `actor`. */
+export class Actor<D extends ActorDeclaration = ActorDeclaration> {
+  /** @internal */ readonly state: Codec;
+  /** @internal */ readonly event: Codec;
+  /** @internal */ readonly messages = new Map<string, Message>();
+  /** @internal */ readonly responses = new Map<string, Codec>();
+
+  constructor(readonly name: string, readonly declaration: D) {
+    checkName(name, "an actor type");
+    checkOptions(declaration, PARTS, name);
+    this.state = structCodec(declaration.state, name);
+    this.event = new Codec(declaration.event ?? z.void(), `${name}.event`);
+    for (const kind of ["api", "internal", "queries"] as const) {
+      for (const [handler, message] of Object.entries(declaration[kind] ?? {})) {
+        const path = this.#claim(handler);
+        checkOptions(message, ["params", "result"], path);
+        const params = structCodec(message.params, path);
+        const result = new Codec(message.result ?? z.void(), `${path}.result`);
+        this.messages.set(handler, { kind, params, result });
+      }
+    }
+    for (const [handler, value] of Object.entries(declaration.responses ?? {})) {
+      this.responses.set(handler, new Codec(value, this.#claim(handler)));
+    }
+  }
+
+  /** @internal Finds a message of one of these kinds, or throws. */
+  message(name: string, ...kinds: Kind[]): Message {
+    const found = this.messages.get(name);
+    if (found && kinds.includes(found.kind)) return found;
+    throw new TypeError(`${this.name} has no "${name}" in ${kinds.join(" or ")}`);
+  }
+
+  #claim(handler: string): string {
+    checkName(handler, `a handler of ${this.name}`);
+    if (this.messages.has(handler)) throw new TypeError(`${this.name} declares "${handler}" twice`);
+    return `${this.name}.${handler}`;
+  }
+}
+
+/**
+ * Declares an actor type. `app.actor` adds its handlers, and `client.ref` calls it. To call a
+ * C++ actor, declare the messages that you use.
+ */
+export function actor<const D extends ActorDeclaration>(
+  name: string,
+  declaration: D & { readonly indexes?: readonly (keyof State<D>)[] },
+): Actor<D> {
+  return new Actor<D>(name, declaration);
+}

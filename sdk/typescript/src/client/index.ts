@@ -1,0 +1,10 @@
+// "troupe/client": declarations and the client. It needs only Zod and fetch, so browsers run it.
+
+export { actor, type Actor, type ActorDeclaration, type MessageDeclaration } from "../actor.js";
+export type { ConnectionOptions } from "../connection.js";
+export { InvalidValue, TroupeError } from "../errors.js";
+export { double, retired } from "../values/formats.js";
+export { workflow, type Status, type Workflow, type WorkflowDeclaration } from "../workflow.js";
+export { Client, type ClientOptions, type ListOptions } from "./client.js";
+export type { ActorRef, CallOptions, Observed, WatchOptions, WorkflowRef } from "./ref.js";
+export type { RequestOptions } from "./transport.js";

@@ -1,0 +1,226 @@
+// Handles to one actor or one workflow run.
+
+import type * as z from "zod";
+import type { Actor, ActorDeclaration, Args, EventOut, Names, ResultOut } from "../actor.js";
+import { TroupeError } from "../errors.js";
+import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
+import { pause, type Reply, type RequestOptions, type Transport } from "./transport.js";
+
+export interface CallOptions extends RequestOptions {
+  /** Calls with the same key take effect once. By default each call has a new one. */
+  idempotencyKey?: string;
+  /** A W3C trace context. */
+  traceparent?: string;
+}
+
+export interface WatchOptions {
+  /** From `read` or an event. Default: the moment at which the iteration starts. */
+  cursor?: string;
+  /** Ends the iteration. */
+  signal?: AbortSignal;
+}
+
+/** A value, and the position in the actor's events from which to watch for later changes. */
+export interface Observed<T> {
+  value: T;
+  cursor: string;
+}
+
+const POLL_MS = 10_000;
+
+function newKey(): string {
+  const { crypto } = globalThis as { crypto?: { getRandomValues(into: Uint32Array): Uint32Array } };
+  // Node.js 18 has no global `crypto`. A key must be unique, but is no secret.
+  const words = crypto?.getRandomValues(new Uint32Array(4)) ??
+    Uint32Array.from({ length: 4 }, () => Math.random() * 2 ** 32);
+  return Array.from(words, (word) => word.toString(16).padStart(8, "0")).join("");
+}
+
+/** A header carries bytes, so other text is sent as its UTF-8. */
+function headerValue(text: string, name: string): string {
+  if (text === "" || text !== text.trim() || /\p{Cc}/u.test(text)) {
+    throw new TypeError(`${name} is empty, or has control characters or spaces at its ends`);
+  }
+  return String.fromCharCode(...new TextEncoder().encode(text));
+}
+
+export class ActorRef<D extends ActorDeclaration> {
+  readonly #transport: Transport;
+  readonly #path: string;
+  readonly #query: Record<string, string>;
+
+  /** @internal */
+  constructor(transport: Transport, base: string, readonly type: Actor<D>, readonly key: string) {
+    if (typeof key !== "string" || key === "") {
+      throw new TypeError(`the key of a ${type.name} must be a string that is not empty`);
+    }
+    // URL parsers remove these from a path.
+    const isDots = key === "." || key === "..";
+    this.#transport = transport;
+    this.#path = `${base}/${type.name}/${isDots ? "-" : encodeURIComponent(key)}`;
+    this.#query = isDots ? { key } : {};
+  }
+
+  /** Runs a command or query, and returns its result. A rejection has the code `refused`. */
+  call<N extends Names<D, "api" | "queries">>(
+    name: N, ...args: Args<D, N, [options?: CallOptions]>
+  ): Promise<ResultOut<D, N>>;
+  async call(name: string, params?: unknown, options?: CallOptions): Promise<unknown> {
+    return (await this.request(name, params, options)).value;
+  }
+
+  /** Returns once the command is stored, without waiting for its handler. */
+  send<N extends Names<D, "api">>(
+    name: N, ...args: Args<D, N, [options?: CallOptions]>
+  ): Promise<void>;
+  async send(name: string, params?: unknown, options: CallOptions = {}): Promise<void> {
+    this.type.message(name, "api");
+    await this.#post(name, params, options, { Prefer: "respond-async" });
+  }
+
+  /** Runs a query, and also returns the cursor from which `watch` misses no event. */
+  read<N extends Names<D, "queries">>(
+    name: N, ...args: Args<D, N, [options?: RequestOptions]>
+  ): Promise<Observed<ResultOut<D, N>>>;
+  read(name: string, params?: unknown, options?: RequestOptions): Promise<Observed<unknown>> {
+    return this.request(name, params, options);
+  }
+
+  /** Yields every event in order, also across failovers, or throws `cursor_expired`. */
+  async *watch({ cursor, signal }: WatchOptions = {}): AsyncGenerator<Observed<EventOut<D>>, void> {
+    for (;;) {
+      let page: { cursor: string; events: Observed<unknown>[] };
+      try {
+        const query = { ...this.#query, wait_ms: String(POLL_MS) };
+        const reply = await this.#transport.send({
+          path: `${this.#path}/events`,
+          query: cursor === undefined ? query : { ...query, cursor },
+          waitMs: POLL_MS,
+          timeoutMs: Infinity,
+          signal,
+        });
+        page = reply.json as typeof page;
+      } catch (error) {
+        if (signal?.aborted) return;
+        throw error;
+      }
+      for (const event of page.events) {
+        if (signal?.aborted) return;
+        yield { value: this.type.event.decode(event.value) as EventOut<D>, cursor: event.cursor };
+      }
+      cursor = page.cursor;
+    }
+  }
+
+  /** Repeats a query until its result is accepted. May miss a brief state. */
+  waitUntil<N extends Names<D, "queries">>(
+    name: N,
+    accept: (value: ResultOut<D, N>) => boolean,
+    ...args: Args<D, N, [options?: RequestOptions]>
+  ): Promise<ResultOut<D, N>>;
+  async waitUntil(
+    name: string,
+    accept: (value: never) => boolean,
+    params?: unknown,
+    { timeoutMs = this.#transport.timeoutMs, signal }: RequestOptions = {},
+  ): Promise<unknown> {
+    this.type.message(name, "queries");
+    const deadline = performance.now() + timeoutMs;
+    for (let pauseMs = 10, leftMs = timeoutMs; leftMs > 0; pauseMs = Math.min(2 * pauseMs, 500)) {
+      const { value } = await this.request(name, params, { timeoutMs: leftMs, signal });
+      if (accept(value as never)) return value;
+      await pause(Math.min(pauseMs, deadline - performance.now()), signal);
+      leftMs = deadline - performance.now();
+    }
+    throw this.timedOut(`gave no accepted ${name}`, timeoutMs);
+  }
+
+  /** @internal */
+  protected timedOut(what: string, timeoutMs: number): TroupeError {
+    const actor = `${this.type.name}/${this.key}`;
+    return new TroupeError("read_timed_out", `${actor} ${what} within ${timeoutMs} ms`);
+  }
+
+  /** @internal */
+  protected async request(
+    name: string, params: unknown, options: CallOptions = {},
+  ): Promise<Observed<unknown>> {
+    const { json, cursor } = await this.#post(name, params, options, {});
+    return { value: this.type.message(name, "api", "queries").result.decode(json), cursor };
+  }
+
+  #post(
+    name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
+  ): Promise<Reply> {
+    const { idempotencyKey, traceparent, timeoutMs, signal } = options;
+    const message = this.type.message(name, "api", "queries");
+    const isCommand = message.kind === "api";
+    if (isCommand) {
+      headers["Idempotency-Key"] = headerValue(idempotencyKey ?? newKey(), "idempotencyKey");
+    }
+    if (traceparent !== undefined) headers.traceparent = headerValue(traceparent, "traceparent");
+    const body = message.params.encode(params ?? {});
+    const path = `${this.#path}/${name}`;
+    return this.#transport.send(
+      { path, query: this.#query, body, headers, isCommand, timeoutMs, signal });
+  }
+}
+
+export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
+  /** Starts the run. A repeat with the same input changes nothing. */
+  async start(input: InputIn<W>, options?: CallOptions): Promise<void> {
+    await this.request("start", input, options);
+  }
+
+  async signal<N extends keyof Signals<W> & string>(
+    name: N, value: z.input<Signals<W>[N]>, options?: CallOptions,
+  ): Promise<void> {
+    await this.request(name, value, options);
+  }
+
+  async cancel(options?: CallOptions): Promise<void> {
+    await this.request("cancel", {}, options);
+  }
+
+  /** Tries a stuck run again. */
+  async resume(options?: CallOptions): Promise<void> {
+    await this.request("resume", {}, options);
+  }
+
+  async status(options?: RequestOptions): Promise<Status<W>> {
+    return (await this.request("status", {}, options)).value as Status<W>;
+  }
+
+  /**
+   * Waits until the run has ended, by default without a timeout. A failed run throws `refused`
+   * with its error.
+   */
+  async result({ timeoutMs = Infinity, signal }: RequestOptions = {}): Promise<OutcomeOut<W>> {
+    const deadline = performance.now() + timeoutMs;
+    for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - performance.now()) {
+      const { value, cursor } = await this.request("status", {}, { timeoutMs: leftMs, signal });
+      const status = value as Status<W>;
+      // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
+      if (status.phase === "completed") return status.result as OutcomeOut<W>;
+      if (status.phase === "failed") throw new TroupeError("refused", status.error);
+      await this.#nextEvent(cursor, Math.min(deadline - performance.now(), 6 * POLL_MS), signal);
+    }
+    throw this.timedOut("did not end", timeoutMs);
+  }
+
+  async #nextEvent(cursor: string, waitMs: number, signal?: AbortSignal): Promise<void> {
+    const done = new AbortController();
+    const abort = (): void => done.abort();
+    const timer = setTimeout(abort, waitMs);
+    signal?.addEventListener("abort", abort);
+    try {
+      signal?.throwIfAborted();
+      await this.watch({ cursor, signal: done.signal }).next();
+    } catch (error) {
+      if (!(error instanceof TroupeError && error.code === "cursor_expired")) throw error;
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+    }
+  }
+}

@@ -1,0 +1,149 @@
+// Sends a client's request until a node responds or the time is up.
+
+import { Credentials, endpointsOf, errorOf, type ConnectionOptions } from "../connection.js";
+import { messageOf, TroupeError } from "../errors.js";
+import { parseJson } from "../values/json.js";
+
+export interface RequestOptions {
+  /** How long to try. The default is the client's. */
+  timeoutMs?: number;
+  /** Stops waiting. A command may still run. */
+  signal?: AbortSignal;
+}
+
+export interface Request extends RequestOptions {
+  path: string;
+  query: Record<string, string>;
+  /** Makes it a POST. */
+  body?: string;
+  headers?: Record<string, string>;
+  /** It changes something, so `headers` must have an idempotency key. */
+  isCommand?: boolean;
+  /** How long the node may hold a poll. */
+  waitMs?: number;
+}
+
+export interface Reply {
+  json: unknown;
+  cursor: string;
+}
+
+const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down", "unreachable",
+  "read_timed_out", "disk_full", "outcome_unknown"]);
+/** The codes that also say what became of earlier attempts. */
+const DECISIVE = new Set(["refused", "invalid_argument", "too_large", "outcome_unknown"]);
+/** Short at first, to leave a frozen node soon. It doubles, so that slow queries can finish. */
+const FIRST_ATTEMPT_MS = 2000;
+const ATTEMPT_MS_MAX = 60_000;
+/** The node's own timeout should come first, since its error says more. */
+const NETWORK_ALLOWANCE_MS = 500;
+
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal?.addEventListener("abort", end);
+  });
+}
+
+function wasNotSent(error: unknown): boolean {
+  const code = (error as { cause?: { code?: string } }).cause?.code ?? "";
+  return /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$|CERT|SIGNATURE/.test(code);
+}
+
+export class Transport {
+  readonly #endpoints: string[];
+  readonly #credentials: Credentials;
+  #current = 0;
+
+  constructor(options: ConnectionOptions, readonly timeoutMs: number) {
+    this.#endpoints = endpointsOf(options);
+    this.#credentials = new Credentials(options);
+  }
+
+  async send(request: Request): Promise<Reply> {
+    const timeoutMs = request.timeoutMs ?? this.timeoutMs;
+    if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be above 0, not ${timeoutMs}`);
+    const deadline = performance.now() + timeoutMs;
+    let attemptMs = FIRST_ATTEMPT_MS;
+    let mayHaveRun = false;
+    let hasRenewed = false;
+    for (let failures = 0; ; failures++) {
+      request.signal?.throwIfAborted();
+      const index = this.#current;
+      const endpoint = this.#endpoints[index] ?? "";
+      const began = performance.now();
+      let token: string | undefined;
+      let failure: TroupeError;
+      try {
+        token = await this.#credentials.obtain(endpoint);
+        const leftMs = Math.max(1, Math.ceil(Math.min(attemptMs, deadline - began)));
+        return await attempt(endpoint, token, request, leftMs);
+      } catch (error) {
+        request.signal?.throwIfAborted();
+        const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
+        failure = error instanceof TroupeError ? error : new TroupeError(
+          isUnknown ? "outcome_unknown" : "unreachable",
+          `${endpoint}: ${messageOf(error)}`, { cause: error });
+      }
+      if (failure.code === "forbidden" && token !== undefined && !hasRenewed) {
+        hasRenewed = true;
+        if (this.#credentials.discard(token)) continue;
+      }
+      mayHaveRun ||= failure.code === "outcome_unknown" && request.isCommand === true;
+      if (RETRIED.has(failure.code)) {
+        this.#current = (index + 1) % this.#endpoints.length;
+        if (performance.now() - began >= attemptMs) {
+          attemptMs = Math.min(2 * attemptMs, ATTEMPT_MS_MAX);
+        }
+        const rounds = Math.floor((failures + 1) / this.#endpoints.length);
+        const pauseMs = Math.min(500, 20 * (2 ** rounds - 1)) * (0.5 + Math.random() / 2);
+        if (performance.now() + pauseMs < deadline) {
+          await pause(pauseMs, request.signal);
+          continue;
+        }
+      }
+      if (mayHaveRun && !DECISIVE.has(failure.code)) {
+        const message = `the call may have been applied; its last attempt: ${failure.message}`;
+        throw new TroupeError("outcome_unknown", message, { cause: failure });
+      }
+      throw failure;
+    }
+  }
+}
+
+async function attempt(
+  endpoint: string,
+  token: string,
+  request: Request,
+  timeoutMs: number,
+): Promise<Reply> {
+  const query = new URLSearchParams({ ...request.query, timeout_ms: String(timeoutMs) });
+  const headers = { ...request.headers };
+  if (token) headers.Authorization = `Bearer ${token}`;
+  if (request.body !== undefined) headers["Content-Type"] = "application/json";
+  const controller = new AbortController();
+  const abort = (): void => controller.abort(new Error("no response in time"));
+  const timer = setTimeout(abort, timeoutMs + (request.waitMs ?? 0) + NETWORK_ALLOWANCE_MS);
+  request.signal?.addEventListener("abort", abort);
+  try {
+    const url = `${endpoint}${request.path}?${query.toString().replaceAll("+", "%20")}`;
+    const response = await fetch(url, {
+      method: request.body === undefined ? "GET" : "POST",
+      headers,
+      body: request.body,
+      signal: controller.signal,
+    });
+    const text = await response.text();
+    if (!response.ok) throw errorOf(response.status, text);
+    const cursor = response.headers.get("Troupe-Cursor") ?? "";
+    return { json: text ? parseJson(text) : null, cursor };
+  } finally {
+    clearTimeout(timer);
+    request.signal?.removeEventListener("abort", abort);
+  }
+}

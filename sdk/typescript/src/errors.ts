@@ -1,0 +1,69 @@
+// The errors that users throw or catch.
+
+/** An error from the cluster. `code` is one of those in docs/reference/errors.md. */
+export class TroupeError extends Error {
+  override name = "TroupeError";
+  /** Set if a watch failed at an event that is too large: the cursor after that event. */
+  cursor?: string;
+
+  constructor(readonly code: string, message: string, options?: ErrorOptions) {
+    super(message, options);
+  }
+}
+
+/** Rejects a message and discards the handler's changes. In `w.run`, fails the step at once. */
+export class Reject extends Error {
+  override name = "Reject";
+}
+
+/** A rejection that callers get with another code than `refused`. */
+export class CodedReject extends Reject {
+  constructor(readonly code: "invalid_argument" | "too_large", message: string) {
+    super(message);
+  }
+}
+
+/** Discards the handler's changes, and runs it again after a pause. Later messages wait. */
+export class Retry extends Error {
+  override name = "Retry";
+
+  constructor(readonly afterMs = 1000) {
+    super(`retry after ${afterMs} ms`);
+    if (!(afterMs >= 0 && afterMs <= 86_400_000)) {
+      throw new RangeError(`the pause of a Retry must be from 0 ms to 24 hours, not ${afterMs}`);
+    }
+  }
+}
+
+/** A value does not match its schema. The message names the field. */
+export class InvalidValue extends TypeError {
+  override name = "InvalidValue";
+
+  constructor(readonly problem: string, readonly path: readonly PropertyKey[] = []) {
+    super(path.length > 0 ? `${path.map(String).join(".")}: ${problem}` : problem);
+  }
+}
+
+/** A workflow's step was rejected. If nothing catches this, the run has failed. */
+export class StepFailed extends Error {
+  override name = "StepFailed";
+}
+
+/** The run was cancelled while it waited for a sleep, a signal or a child. */
+export class Cancelled extends StepFailed {
+  override name = "Cancelled";
+
+  constructor() {
+    super("the run was cancelled");
+  }
+}
+
+/** The retries of a step ended, so it may or may not have run. If uncaught, the run is stuck. */
+export class StepUncertain extends Error {
+  override name = "StepUncertain";
+}
+
+export function messageOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+}

@@ -1,0 +1,150 @@
+// Real nodes and workers on free loopback ports, with data in a temporary directory.
+
+import { randomInt } from "node:crypto";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Client, type ClientOptions } from "../client/client.js";
+import { TestProcess } from "./process.js";
+
+export interface TestClusterOptions {
+  /** Default: 3. */
+  nodes?: number;
+  /** The server program. Default: the variable TROUPED, or `trouped` on the PATH. */
+  trouped?: string;
+  /** Further flags for every node. */
+  flags?: readonly string[];
+  /** How long a node or worker may take to become ready. Default: 30,000. */
+  timeoutMs?: number;
+}
+
+/** A node also listens this far above its HTTP port, for gRPC. */
+const GRPC_OFFSET = 1000;
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer().on("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  });
+}
+
+/** Below the range of outgoing connections, so that a killed node finds its port free again. */
+async function freePort(taken: Set<number>): Promise<number> {
+  for (let attempts = 0; attempts < 1000; attempts++) {
+    const port = randomInt(10_000, 16_000);
+    const both = [port, port + GRPC_OFFSET];
+    if (both.some((one) => taken.has(one))) continue;
+    for (const one of both) taken.add(one);
+    if ((await Promise.all(both.map(isFree))).every(Boolean)) return port;
+  }
+  throw new Error("found no free port from 10,000 to 16,000");
+}
+
+async function isReady(endpoint: string): Promise<boolean> {
+  try {
+    const response = await fetch(`${endpoint}/health/ready`, { signal: AbortSignal.timeout(2000) });
+    await response.text();
+    return response.ok;
+  } catch {
+    return false;
+  }
+}
+
+/** Without the settings that are meant for a real cluster. */
+function neutralEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^TROUPE_/.test(name)));
+}
+
+export class TestCluster {
+  readonly nodes: TestProcess[] = [];
+  /** The URL of each node. */
+  readonly endpoints: string[] = [];
+  readonly #workers: TestProcess[] = [];
+  readonly #directory: string;
+  readonly #timeoutMs: number;
+
+  private constructor(directory: string, timeoutMs: number) {
+    this.#directory = directory;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Resolves when every node is ready. */
+  static async start(options: TestClusterOptions = {}): Promise<TestCluster> {
+    const { nodes = 3, flags = [], timeoutMs = 30_000 } = options;
+    const { trouped = process.env.TROUPED || "trouped" } = options;
+    if (!Number.isInteger(nodes) || nodes < 1 || nodes > 9) {
+      throw new RangeError(`nodes must be from 1 to 9, not ${nodes}`);
+    }
+    const taken = new Set<number>();
+    const ids = Array.from({ length: nodes }, (_, index) => index + 1);
+    const members = await Promise.all(ids.map(async (id) =>
+      `${id}=127.0.0.1:${await freePort(taken)}`));
+    const cluster = new TestCluster(await mkdtemp(join(tmpdir(), "troupe-")), timeoutMs);
+    try {
+      for (const id of ids) {
+        const address = `127.0.0.1:${await freePort(taken)}`;
+        cluster.endpoints.push(`http://${address}`);
+        cluster.nodes.push(new TestProcess({
+          name: `node ${id} (${trouped}; set TROUPED to use another program)`,
+          command: trouped,
+          args: ["--node-id", String(id), "--members", members.join(), "--http", address,
+            "--data-dir", join(cluster.#directory, `node-${id}`), ...flags],
+          env: neutralEnvironment(),
+          timeoutMs,
+          isReady: () => isReady(`http://${address}`),
+        }));
+      }
+      await Promise.all(cluster.nodes.map((node) => node.restart()));
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
+    return cluster;
+  }
+
+  /**
+   * Runs a script that calls `app.run()`, and resolves when it has registered its app. `execArgv`
+   * are flags for Node.js, such as `["--import", "tsx"]`.
+   */
+  async startWorker(
+    script: string | URL,
+    { env = {}, execArgv = [] }: { env?: NodeJS.ProcessEnv; execArgv?: readonly string[] } = {},
+  ): Promise<TestProcess> {
+    const path = script instanceof URL ? fileURLToPath(script) : script;
+    const readyFile = join(this.#directory, `worker-${this.#workers.length}.ready`);
+    const worker = new TestProcess({
+      name: `the worker ${path}`,
+      command: process.execPath,
+      args: ["--enable-source-maps", ...execArgv, path],
+      env: {
+        ...neutralEnvironment(),
+        TROUPE_ENDPOINTS: this.endpoints.join(),
+        TROUPE_READY_FILE: readyFile,
+        ...env,
+      },
+      timeoutMs: this.#timeoutMs,
+      // Removing the file makes a restart wait for a new one.
+      isReady: () => rm(readyFile).then(() => true, () => false),
+    });
+    this.#workers.push(worker);
+    await worker.restart();
+    return worker;
+  }
+
+  client(app: string, options: ClientOptions = {}): Client {
+    const token = options.account ? undefined : "";
+    return new Client(app, { endpoints: this.endpoints, token, ...options });
+  }
+
+  /** Kills all nodes and workers, and deletes their data. */
+  async stop(): Promise<void> {
+    await Promise.all([...this.#workers, ...this.nodes].map((one) => one.kill()));
+    await rm(this.#directory, { recursive: true, force: true });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+}

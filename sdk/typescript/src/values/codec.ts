@@ -1,0 +1,76 @@
+// Validates values with their Zod schema, and converts them to and from JSON.
+
+import * as z from "zod";
+import { InvalidValue } from "../errors.js";
+import { FormatBuilder, type WireFields } from "./formats.js";
+import { inside, parseJson } from "./json.js";
+import type { Format, WireType } from "./scalars.js";
+
+/** Its methods throw InvalidValue, with a path that starts at `path`. */
+export class Codec {
+  readonly type: WireType;
+  /** The structs in the type. If it is a struct itself, that is the last one. */
+  readonly structs: readonly [name: string, fields: WireFields][];
+  readonly #schema: z.ZodType;
+  readonly #format: Format;
+
+  constructor(schema: z.ZodType, readonly path: string) {
+    if (!(schema instanceof z.core.$ZodType)) {
+      throw new TypeError(`${path} must be a Zod 4 schema, such as z.object({ ... })`);
+    }
+    const builder = new FormatBuilder();
+    this.#format = builder.build(schema, path);
+    this.type = this.#format.type;
+    this.structs = builder.structs;
+    // Zod would drop a misspelled field silently.
+    this.#schema = schema instanceof z.ZodObject && this.isStruct ? schema.strict() : schema;
+  }
+
+  get isStruct(): boolean {
+    return typeof this.type === "object" && "struct" in this.type;
+  }
+
+  /** The JSON text of a value that was never set. */
+  zero(): string {
+    return this.#format.zero();
+  }
+
+  /** Validates a value, and returns its JSON text. */
+  encode(value: unknown): string {
+    return this.type === "void" ? "null" : this.write(this.#validate(value));
+  }
+
+  /** Converts and validates parsed JSON. */
+  decode(json: unknown): unknown {
+    return this.type === "void" ? null : this.#validate(this.read(json));
+  }
+
+  decodeText(text: string): unknown {
+    return this.decode(parseJson(text));
+  }
+
+  /** `decode` without validation, for stored values: a stricter rule must not lock them away. */
+  read(json: unknown): unknown {
+    try {
+      return this.#format.read(json);
+    } catch (error) {
+      throw inside(this.path, error);
+    }
+  }
+
+  /** `encode` without validation, for a value from `read`. */
+  write(value: unknown): string {
+    try {
+      return this.#format.write(value, 0);
+    } catch (error) {
+      throw inside(this.path, error);
+    }
+  }
+
+  #validate(value: unknown): unknown {
+    const parsed = this.#schema.safeParse(value);
+    if (parsed.success) return parsed.data;
+    const issue = parsed.error.issues[0];
+    throw new InvalidValue(issue?.message ?? "is invalid", [this.path, ...(issue?.path ?? [])]);
+  }
+}

@@ -1,0 +1,251 @@
+// Derives wire types and JSON formats from Zod schemas.
+
+import * as z from "zod";
+import { deeper, inside, writeArray, writeMembers } from "./json.js";
+import * as scalars from "./scalars.js";
+import type { Format, WireType } from "./scalars.js";
+
+export interface WireField {
+  type: WireType;
+  /** JSON text. */
+  default?: string;
+  required: boolean;
+  retired: boolean;
+}
+
+export type WireFields = Record<string, WireField>;
+
+type Schema = z.core.$ZodType;
+
+export const NAME = /^[A-Za-z_]\w{0,63}$/;
+
+const retiredSchemas = new WeakMap<Schema, Schema>();
+const doubles = new WeakSet<object>();
+
+/** Marks a field that a new version no longer uses. Fields cannot be removed. */
+export function retired(former: z.ZodType): z.ZodOptional<z.ZodUndefined> {
+  const marker = z.undefined().optional();
+  retiredSchemas.set(marker, former);
+  return marker;
+}
+
+/** A number that may also be NaN or infinite, which `z.number()` rejects. */
+export function double(): z.ZodCustom<number, number> {
+  const isNumber = (value: unknown): boolean => typeof value === "number";
+  doubles.add(isNumber);
+  return z.custom<number>(isNumber, "expected a number");
+}
+
+function definitionOf(schema: Schema): z.core.$ZodTypes["_zod"]["def"] {
+  return (schema as z.core.$ZodTypes)._zod.def;
+}
+
+/** A name of at most 64 characters that depends only on the place of a struct. */
+function structName(path: string): string {
+  const name = path.replaceAll(".", "_");
+  if (name.length <= 64) return name;
+  let hash = 0;
+  for (const character of name) hash = (Math.imul(hash, 31) + character.charCodeAt(0)) >>> 0;
+  return `${name.slice(0, 55)}_${hash.toString(16)}`;
+}
+
+function formatName(schema: Schema): string | undefined {
+  const def = schema._zod.def;
+  const formats = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
+  return formats.map((one) => (one as { format?: string }).format).filter(Boolean).at(-1);
+}
+
+function choiceOf(values: unknown[], isEnum: boolean): Format {
+  if (values.every((value) => typeof value === "string")) {
+    const hasNames = isEnum && values.every((value) => NAME.test(value));
+    return hasNames ? scalars.enumeration(values) : scalars.STRING;
+  }
+  return values.every(Number.isInteger) ? scalars.integer("int64") : scalars.JSON_VALUE;
+}
+
+function isObject(json: unknown): json is Record<string, unknown> {
+  return typeof json === "object" && json !== null && !Array.isArray(json);
+}
+
+function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
+  try {
+    return format.read(json);
+  } catch (error) {
+    throw inside(key, error);
+  }
+}
+
+function optionalOf(inner: Format, absent: null | undefined): Format {
+  const isOptional = typeof inner.type === "object" && "optional" in inner.type;
+  return {
+    type: isOptional || inner.type === "json" ? inner.type : { optional: inner.type },
+    zero: () => "null",
+    read: (json) => (json === null ? absent : inner.read(json)),
+    write: (value, depth) =>
+      value === null || value === undefined ? "null" : inner.write(value, depth),
+  };
+}
+
+function listOf(element: Format): Format {
+  return {
+    type: { list: element.type },
+    zero: () => "[]",
+    read: (json) =>
+      Array.isArray(json) ? json.map((one, index) => readMember(index, element, one)) : json,
+    write: (value, depth) => writeArray(value as unknown[], depth, element.write),
+  };
+}
+
+function mapOf(element: Format): Format {
+  return {
+    type: { map: element.type },
+    zero: () => "{}",
+    read: (json) => {
+      if (!isObject(json)) return json;
+      const entries = Object.entries(json);
+      return Object.fromEntries(entries.map(([key, one]) => [key, readMember(key, element, one)]));
+    },
+    write: (value, depth) => writeMembers(value as object, depth, element.write),
+  };
+}
+
+interface Member {
+  name: string;
+  format: Format;
+  default: string | undefined;
+}
+
+function structOf(name: string, members: readonly Member[]): Format {
+  return {
+    type: { struct: name },
+    zero: () =>
+      `{${members.map((one) => `"${one.name}":${one.default ?? one.format.zero()}`).join()}}`,
+    read: (json) => {
+      if (!isObject(json)) return json;
+      const value: Record<string, unknown> = {};
+      for (const { name, format } of members) {
+        const member = readMember(name, format, json[name]);
+        if (member !== undefined) value[name] = member;
+      }
+      return value;
+    },
+    write: (value, depth) => {
+      const below = deeper(depth);
+      let text = "";
+      for (const { name, format } of members) {
+        try {
+          const member = format.write((value as Record<string, unknown>)[name], below);
+          text += `${text && ","}"${name}":${member}`;
+        } catch (error) {
+          throw inside(name, error);
+        }
+      }
+      return `{${text}}`;
+    },
+  };
+}
+
+/** Converts one schema, and collects the structs in it. */
+export class FormatBuilder {
+  readonly structs: [name: string, fields: WireFields][] = [];
+  /** The objects around the current schema, which it may refer to. */
+  readonly #open = new Map<Schema, Format>();
+
+  /** `path` says where the schema is, such as "Seat.hold.guest". */
+  build(schema: Schema, path: string): Format {
+    const def = definitionOf(schema);
+    switch (def.type) {
+      case "void":
+        return scalars.NOTHING;
+      case "boolean":
+        return scalars.BOOLEAN;
+      case "string":
+      case "template_literal":
+        return scalars.STRING;
+      case "number": {
+        const format = formatName(schema);
+        if (format === "int32" || format === "uint32") return scalars.integer(format);
+        return format === "safeint" ? scalars.integer("int64") : scalars.DOUBLE;
+      }
+      case "bigint":
+        return scalars.bigInteger(formatName(schema) === "uint64" ? "uint64" : "int64");
+      case "date":
+        return scalars.TIME;
+      case "enum":
+      case "literal":
+        return choiceOf([...(schema._zod.values ?? [])], def.type === "enum");
+      case "optional":
+      case "nullable": {
+        const absent = z.safeParse(schema, null).success ? null : undefined;
+        return optionalOf(this.build(def.innerType, path), absent);
+      }
+      case "default":
+      case "prefault":
+      case "nonoptional":
+      case "readonly":
+      case "catch":
+        return this.build(def.innerType, path);
+      case "lazy":
+        return this.build((schema as z.core.$ZodLazy)._zod.innerType, path);
+      case "array":
+        return listOf(this.build(def.element, path));
+      case "record":
+        return mapOf(this.build(def.valueType, path));
+      case "object":
+        // Members beyond the shape would be lost in a struct.
+        if (def.catchall && definitionOf(def.catchall).type !== "never") return scalars.JSON_VALUE;
+        return this.#open.get(schema) ?? this.#struct(schema, def.shape, path);
+      case "union":
+      case "intersection":
+      case "tuple":
+      case "unknown":
+      case "any":
+        return scalars.JSON_VALUE;
+      case "custom":
+        if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
+        if (doubles.has(def.fn)) return scalars.DOUBLE;
+    }
+    throw new TypeError(`${path}: a Zod "${def.type}" cannot be stored; ` +
+      'see "Values" in docs/reference/typescript.md');
+  }
+
+  #struct(schema: Schema, shape: z.core.$ZodShape, path: string): Format {
+    const name = z.globalRegistry.get(schema)?.id ?? structName(path);
+    const members: Member[] = [];
+    const fields: WireFields = {};
+    const struct = structOf(name, members);
+    const defaults: (() => void)[] = [];
+    this.#open.set(schema, struct);
+    for (const [key, declared] of Object.entries(shape)) {
+      if (!NAME.test(key) || key in Object.prototype) {
+        throw new TypeError(`${path}: "${key}" cannot name a field; use letters, digits and _, ` +
+          "and no member of Object.prototype");
+      }
+      const former = retiredSchemas.get(declared);
+      const format = this.build(former ?? declared, `${path}.${key}`);
+      const member: Member = { name: key, format, default: undefined };
+      if (!former) members.push(member);
+      defaults.push(() => {
+        member.default = defaultOf(former ?? declared, format, `${path}.${key}`);
+        const required = member.default === undefined;
+        fields[key] = { type: format.type, default: member.default, required, retired: !!former };
+      });
+    }
+    // A default may contain this struct, so all members must be known first.
+    for (const settle of defaults) settle();
+    this.#open.delete(schema);
+    this.structs.push([name, fields]);
+    return struct;
+  }
+}
+
+function defaultOf(schema: Schema, format: Format, path: string): string | undefined {
+  const [first, second] = [0, 1].map(() => {
+    const parsed = z.safeParse(schema, undefined);
+    return parsed.success ? format.write(parsed.data, 0) : undefined;
+  });
+  if (first !== second) {
+    throw new TypeError(`${path}: a default must be a constant, because the cluster stores it`);
+  }
+  return first;
+}

@@ -1,0 +1,107 @@
+// JSON text that loses nothing: no rounded integers, and no values that JSON.stringify would alter.
+
+import { InvalidValue } from "../errors.js";
+
+const DEPTH_MAX = 32;
+const LONG_NUMBER = /(?:^|[:,[\s])-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const SURROGATE = /\p{Surrogate}/gu;
+
+/** Like JSON.parse, but an integer that a number cannot hold becomes a bigint. */
+export function parseJson(text: string): unknown {
+  if (!LONG_NUMBER.test(text)) return JSON.parse(text);
+  // Before Node.js 21, a reviver cannot see a number's digits, so they travel in a marked string.
+  const mark = `bigint${Math.random()}:`;
+  const marked = text.replace(STRING_OR_NUMBER, (token) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token);
+  return JSON.parse(marked, (_, value: unknown) =>
+    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value);
+}
+
+/** An upper bound of the number of values in JSON text. */
+export function countValues(text: string): number {
+  return text.replace(STRING_OR_NUMBER, "").replace(/[^,[{]/g, "").length + 1;
+}
+
+export function writeString(value: string): string {
+  const text = JSON.stringify(value);
+  if (text.includes("\\ud") && value.search(SURROGATE) >= 0) {
+    throw new InvalidValue("a string has an unpaired surrogate, which UTF-8 cannot store");
+  }
+  return text;
+}
+
+/** A double. Large ones get an exponent, so that no reader takes them for exact integers. */
+export function writeNumber(value: number): string {
+  if (Object.is(value, -0)) return "-0.0";
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
+}
+
+/** Cuts a message to 4,096 bytes of valid UTF-8. */
+export function shorten(message: string): string {
+  const bytes = new TextEncoder().encode(message.slice(0, 4096));
+  return new TextDecoder().decode(bytes.subarray(0, 4096), { stream: true });
+}
+
+/** Adds a field or index to the path of an error that passes through a container. */
+export function inside(key: PropertyKey, error: unknown): unknown {
+  return error instanceof InvalidValue
+    ? new InvalidValue(error.problem, [key, ...error.path])
+    : error;
+}
+
+type Write = (value: unknown, depth: number) => string;
+
+export function deeper(depth: number): number {
+  if (depth >= DEPTH_MAX) throw new InvalidValue(`has more than ${DEPTH_MAX} levels`);
+  return depth + 1;
+}
+
+export function writeArray(values: readonly unknown[], depth: number, write: Write): string {
+  const below = deeper(depth);
+  let text = "";
+  let index = 0;
+  try {
+    for (; index < values.length; index++) text += (index ? "," : "") + write(values[index], below);
+  } catch (error) {
+    throw inside(index, error);
+  }
+  return `[${text}]`;
+}
+
+/** Sorts the members, so that equal values have equal text. */
+export function writeMembers(value: object, depth: number, write: Write): string {
+  const below = deeper(depth);
+  let text = "";
+  for (const key of Object.keys(value).sort()) {
+    const member = (value as Record<string, unknown>)[key];
+    if (member === undefined) continue;
+    try {
+      text += `${text && ","}${writeString(key)}:${write(member, below)}`;
+    } catch (error) {
+      throw inside(key, error);
+    }
+  }
+  return `{${text}}`;
+}
+
+/** Writes a value without a schema. It must read back as it is, so a Date is an error. */
+export function writeJson(value: unknown, depth = 0): string {
+  if (value === null || value === undefined) return "null";
+  if (typeof value === "string") return writeString(value);
+  if (typeof value === "boolean") return String(value);
+  if (typeof value === "number" && Number.isFinite(value)) return writeNumber(value);
+  if (typeof value === "bigint" && !Number.isSafeInteger(Number(value))) {
+    if (value >= -(2n ** 63n) && value < 2n ** 64n) return String(value);
+  }
+  if (Array.isArray(value)) return writeArray(value, depth, writeJson);
+  let what: string = typeof value === "number" ? String(value) : `a ${typeof value}`;
+  if (typeof value === "object") {
+    const prototype = Object.getPrototypeOf(value) as object | null;
+    if (prototype === Object.prototype || prototype === null) {
+      return writeMembers(value, depth, writeJson);
+    }
+    what = `a ${prototype.constructor.name}`;
+  }
+  throw new InvalidValue(`${what} is not a JSON value; convert it, or declare its type`);
+}

@@ -1,0 +1,174 @@
+// An app: actor and workflow types with their code.
+
+import {
+  checkOptions, type Actor, type ActorDeclaration, type Args, type Names, type ParamsOut,
+  type ResponseValue, type ResultIn,
+} from "../actor.js";
+import { messageOf, StepFailed, StepUncertain } from "../errors.js";
+import { parseJson } from "../values/json.js";
+import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
+import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
+import { implementWorkflow } from "../workflow/handlers.js";
+import type { Context, QueryContext, Response } from "./context.js";
+import { locationOf } from "./location.js";
+import { registrationOf } from "./registration.js";
+import type { Handler, Implementation } from "./turn.js";
+import { Worker, type Program, type WorkerOptions } from "./worker.js";
+
+export interface AppOptions {
+  /** Raise it when a declaration or a workflow's steps change. Default: 1. */
+  version?: number;
+  /** A power of two up to 256, which cannot change later. Default: 1. */
+  shards?: number;
+  /** How long a caller's idempotency key is kept. Default: 24 hours. */
+  idempotencyKeyTtlMs?: number;
+  /** How long a finished run is kept. Default: 7 days. */
+  workflowRetentionMs?: number;
+}
+
+export interface ActorOptions<D> {
+  /** The handler timeout. Default: 30,000. */
+  timeoutMs?: number;
+  /** Runs before the next handler of an actor that the version `from` stored. */
+  migrate?: (c: Context<D>, from: number) => void | Promise<void>;
+}
+
+type Awaitable<T> = T | Promise<T>;
+
+/** One function for each message and response that an actor type declares. */
+export type Handlers<D> = {
+  [N in Names<D, "api" | "internal" | "queries" | "responses">]: N extends Names<D, "responses">
+    ? (c: Context<D>, response: Response<ResponseValue<D, N>>) => Awaitable<void>
+    : (
+      c: N extends Names<D, "queries"> ? QueryContext<D> : Context<D>,
+      params: ParamsOut<D, N>,
+    ) => Awaitable<ResultIn<D, N>>;
+};
+
+const WEEK_MS = 7 * 86_400_000;
+
+export class App {
+  readonly #options: AppOptions;
+  readonly #types = new Map<string, Implementation>();
+  readonly #starts: object[] = [];
+  #hasWorkflows = false;
+
+  constructor(readonly name: string, options: AppOptions = {}) {
+    const known = ["version", "shards", "idempotencyKeyTtlMs", "workflowRetentionMs"];
+    checkOptions(options, known, name);
+    this.#options = options;
+  }
+
+  /** Adds an actor type. A handler runs at least once, and its changes commit exactly once. */
+  actor<D extends ActorDeclaration>(
+    type: Actor<D>, handlers: NoInfer<Handlers<D>>, options: NoInfer<ActorOptions<D>> = {},
+  ): this {
+    const given = handlers as Record<string, Handler | undefined>;
+    const names = [...type.messages.keys(), ...type.responses.keys()];
+    checkOptions(given, names, `the handlers of ${type.name}`);
+    checkOptions(options, ["timeoutMs", "migrate"], type.name);
+    const bound = new Map(names.map((name) => {
+      const handler = given[name];
+      if (typeof handler !== "function") throw new TypeError(`${type.name}.${name} has no handler`);
+      return [name, handler.bind(handlers)];
+    }));
+    try {
+      type.state.decodeText(type.state.zero());
+    } catch (error) {
+      throw new TypeError(`a new actor's state is invalid; add a default to ${messageOf(error)}`);
+    }
+    const { timeoutMs, migrate } = options as { timeoutMs?: number; migrate?: Handler };
+    this.#add({ type, handlers: bound, timeoutMs, migrate, location: locationOf(new Error()) });
+    return this;
+  }
+
+  /**
+   * Adds a workflow type. `run` is replayed from its start after every wait, so it must do all I/O
+   * in `w.run`. `stepTimeoutMs` limits one attempt of a `w.run`; the default is 60,000.
+   */
+  workflow<W extends WorkflowDeclaration>(
+    type: Workflow<W>,
+    run: NoInfer<(w: WorkflowContext<W>, input: InputOut<W>) => Promise<OutcomeIn<W>>>,
+    { stepTimeoutMs = 60_000 }: { stepTimeoutMs?: number } = {},
+  ): this {
+    const implementations = implementWorkflow({
+      type: type as unknown as Workflow,
+      run: run as unknown as WorkflowFunction,
+      retentionMs: this.#options.workflowRetentionMs ?? WEEK_MS,
+      stepTimeoutMs,
+      location: locationOf(new Error()),
+      has: (other) => this.#types.has(other.name),
+    });
+    for (const implementation of implementations) this.#add(implementation);
+    this.#hasWorkflows = true;
+    return this;
+  }
+
+  /** Sends a message when the app starts, such as one that sets a repeating timer. */
+  onStart<D extends ActorDeclaration, N extends Names<D, "api" | "internal">>(
+    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
+  ): this;
+  onStart(type: Actor, key: string, name: string, params: unknown = {}): this {
+    const text = type.message(name, "api", "internal").params.encode(params);
+    this.#starts.push({ type: type.name, key, name, params: parseJson(text) });
+    return this;
+  }
+
+  /** Registers the app and serves it in the background. Waits for as long as no node responds. */
+  start(options: WorkerOptions = {}): Promise<Worker> {
+    return new Promise((resolve, reject) => {
+      const worker: Worker = new Worker(this.program(), options, () => resolve(worker));
+      if (this.#hasWorkflows) process.on("unhandledRejection", ignoreStepErrors);
+      void worker.stopped.then(() => resolve(worker), (error: Error) => {
+        (options.logger ?? console).error(`troupe: ${this.name} stopped: ${error.message}`);
+        reject(error);
+      }).finally(() => this.#hasWorkflows && process.off("unhandledRejection", ignoreStepErrors));
+    });
+  }
+
+  /** Serves the app until SIGTERM or SIGINT, or until a newer version is active. */
+  async run(options: WorkerOptions = {}): Promise<void> {
+    const controller = new AbortController();
+    const stop = (): void => {
+      // A second signal ends the process at once.
+      process.off("SIGTERM", stop).off("SIGINT", stop);
+      options.signal?.removeEventListener("abort", stop);
+      controller.abort();
+    };
+    process.on("SIGTERM", stop).on("SIGINT", stop);
+    options.signal?.addEventListener("abort", stop);
+    if (options.signal?.aborted) stop();
+    try {
+      await (await this.start({ ...options, signal: controller.signal })).stopped;
+    } finally {
+      stop();
+    }
+  }
+
+  /** @internal */
+  program(): Program {
+    const { version = 1, shards, idempotencyKeyTtlMs, workflowRetentionMs } = this.#options;
+    const schema = registrationOf(this.#types.values(), {
+      version,
+      shards,
+      starts: this.#starts,
+      idempotency_key_ttl_ms: idempotencyKeyTtlMs,
+      workflow_retention_ms: workflowRetentionMs,
+    });
+    return { name: this.name, version, schema, types: new Map(this.#types) };
+  }
+
+  #add(implementation: Implementation): void {
+    const { name } = implementation.type;
+    if (this.#types.has(name)) throw new TypeError(`${this.name} already has a type ${name}`);
+    this.#types.set(name, implementation);
+  }
+}
+
+/** A workflow may await a failed branch only days later, which must not end the process. */
+function ignoreStepErrors(reason: unknown): void {
+  if (reason instanceof StepFailed || reason instanceof StepUncertain) return;
+  if (process.listeners("unhandledRejection").every((one) => one === ignoreStepErrors)) {
+    throw reason;
+  }
+}

@@ -1,0 +1,179 @@
+// What a handler sees of its actor and message, and how it records its actions.
+
+import type {
+  Actor, ActorDeclaration, Args, EventIn, Names, ResponseValue, ResultOut, State,
+} from "../actor.js";
+import type { TroupeError } from "../errors.js";
+import { writeString } from "../values/json.js";
+import type { Item, Turn } from "./protocol.js";
+
+export type Logger = Pick<Console, "info" | "warn" | "error">;
+
+/** When a timer fires. The last two repeat; `cron` has five fields and uses UTC. */
+export type Schedule = { afterMs: number } | { at: Date } | { everyMs: number } | { cron: string };
+
+/** The response to `c.request`. */
+export type Response<T> =
+  | { ok: true; value: T; tag: string }
+  | { ok: false; error: TroupeError; tag: string };
+
+export interface QueryContext<D> {
+  readonly key: string;
+  readonly state: Readonly<State<D>>;
+  /** The calling account, or "". */
+  readonly caller: string;
+  /** Cluster time when this worker got the message. */
+  readonly now: Date;
+  /** The app's version. */
+  readonly version: number;
+  /** The W3C trace context, if the message is traced. */
+  readonly traceparent: string | undefined;
+  /** Aborted when the result is no longer wanted, such as after the handler timeout. */
+  readonly signal: AbortSignal;
+}
+
+type Commands<D> = Names<D, "api" | "internal">;
+type ResponseHandlers<D, T> = {
+  [N in Names<D, "responses">]: [T] extends [ResponseValue<D, N>] ? N : never;
+}[Names<D, "responses">];
+
+/** A handler's changes and actions commit together when it returns, or not at all. */
+export interface Context<D> extends QueryContext<D> {
+  state: State<D>;
+  /** The same for every run of this message. Pass it to external systems. */
+  readonly idempotencyKey: string;
+  /** 1, plus the earlier runs of this message that the current leader knows of. */
+  readonly attempt: number;
+  /** The actor that sent the message or response. */
+  readonly sender: { readonly type: string; readonly key: string } | undefined;
+
+  /** Sends a message to an actor of this app. */
+  send<T extends ActorDeclaration, N extends Commands<T>>(
+    type: Actor<T>, key: string, name: N, ...args: Args<T, N, [options?: { delayMs?: number }]>
+  ): void;
+  /** Sends a message, whose result or error goes to this actor's handler `respondTo`. */
+  request<T extends ActorDeclaration, N extends Commands<T>>(
+    type: Actor<T>,
+    key: string,
+    name: N,
+    params: NonNullable<Args<T, N>[0]>,
+    options: { respondTo: ResponseHandlers<D, ResultOut<T, N>>; tag?: string; timeoutMs?: number },
+  ): void;
+  /** Sends a message to this actor later. Replaces its timer of the same name. */
+  setTimer<N extends Commands<D>>(
+    timer: string, when: Schedule, name: N, ...args: Args<D, N>
+  ): void;
+  cancelTimer(timer: string): void;
+  publish(event: EventIn<D>): void;
+  /** Deletes the actor's state and timers, also those that this handler sets. */
+  destroy(): void;
+}
+
+export interface TurnScope {
+  readonly turn: Turn;
+  readonly type: Actor;
+  readonly version: number;
+  readonly signal: AbortSignal;
+  readonly log: Logger;
+}
+
+export function milliseconds(value: number, name: string): number {
+  if (typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER) {
+    return Math.ceil(value);
+  }
+  throw new RangeError(`${name} must be a number of milliseconds from 0, not ${value}`);
+}
+
+export function checkText(value: string, name: string): string {
+  if (typeof value === "string" && value !== "") return value;
+  throw new TypeError(`${name} must be a string that is not empty`);
+}
+
+function scheduleOf(when: Schedule): string {
+  if (typeof when === "object" && Object.keys(when).length === 1) {
+    if ("afterMs" in when) return `"after_ms":${milliseconds(when.afterMs, "afterMs")}`;
+    if ("everyMs" in when) return `"every_ms":${milliseconds(when.everyMs, "everyMs")}`;
+    if ("at" in when) return `"at_ms":${milliseconds(when.at.getTime(), "at")}`;
+    if ("cron" in when) return `"cron":${writeString(checkText(when.cron, "cron"))}`;
+  }
+  throw new TypeError("a timer needs exactly one of afterMs, at, everyMs and cron");
+}
+
+/** The untyped implementation of Context, for one run of one item. */
+export class ItemContext {
+  /** JSON objects, separated by commas. */
+  actions = "";
+  isDestroyed = false;
+  /** Why actions are not possible at the moment. */
+  closed: string | undefined;
+  readonly #scope: TurnScope;
+
+  constructor(scope: TurnScope, readonly item: Item, public state: unknown) {
+    this.#scope = scope;
+  }
+
+  get key(): string { return this.#scope.turn.key; }
+  get now(): Date { return new Date(this.#scope.turn.now_ms); }
+  get version(): number { return this.#scope.version; }
+  get signal(): AbortSignal { return this.#scope.signal; }
+  get log(): Logger { return this.#scope.log; }
+  get caller(): string { return this.item.caller ?? ""; }
+  get sender(): Item["sender"] { return this.item.sender; }
+  get attempt(): number { return this.item.attempt; }
+  get idempotencyKey(): string { return this.item.idempotency_key ?? ""; }
+  get traceparent(): string | undefined { return this.item.traceparent; }
+
+  send(
+    type: Actor, key: string, name: string, params?: unknown, options?: { delayMs?: number },
+  ): void {
+    const text = type.message(name, "api", "internal").params.encode(params ?? {});
+    const delayMs = options?.delayMs;
+    const delay = delayMs === undefined ? "" : `,"delay_ms":${milliseconds(delayMs, "delayMs")}`;
+    this.post("send", type.name, key, name, text + delay);
+  }
+
+  request(
+    type: Actor, key: string, name: string, params: unknown,
+    { respondTo, tag = "", timeoutMs }: { respondTo: string; tag?: string; timeoutMs?: number },
+  ): void {
+    if (!this.#scope.type.responses.has(respondTo)) {
+      throw new TypeError(`${this.#scope.type.name} has no "${respondTo}" in responses`);
+    }
+    let text = type.message(name, "api", "internal").params.encode(params ?? {});
+    text += `,"tag":${writeString(`${respondTo}:${tag}`)}`;
+    if (timeoutMs !== undefined) text += `,"timeout_ms":${milliseconds(timeoutMs, "timeoutMs")}`;
+    this.post("request", type.name, key, name, text);
+  }
+
+  setTimer(timer: string, when: Schedule, name: string, params?: unknown): void {
+    const text = this.#scope.type.message(name, "api", "internal").params.encode(params ?? {});
+    this.#add(`"set_timer","timer":${writeString(checkText(timer, "a timer's name"))},` +
+      `${scheduleOf(when)},"name":"${name}","params":${text}`);
+  }
+
+  cancelTimer(timer: string): void {
+    this.#add(`"cancel_timer","timer":${writeString(checkText(timer, "a timer's name"))}`);
+  }
+
+  publish(event: unknown): void {
+    const { name, event: codec } = this.#scope.type;
+    if (codec.type === "void") throw new TypeError(`${name} declares no event`);
+    this.#add(`"publish","event":${codec.encode(event)}`);
+  }
+
+  destroy(): void {
+    this.#add('"destroy"');
+    this.isDestroyed = true;
+  }
+
+  /** `rest` is the JSON text of the params, and of any further members. */
+  post(action: "send" | "request", type: string, key: string, name: string, rest: string): void {
+    this.#add(`"${action}","type":"${type}","key":${writeString(checkText(key, "a key"))},` +
+      `"name":"${name}","params":${rest}`);
+  }
+
+  #add(action: string): void {
+    if (this.closed) throw new Error(this.closed);
+    this.actions += `${this.actions && ","}{"do":${action}}`;
+  }
+}

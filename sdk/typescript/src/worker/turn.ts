@@ -1,0 +1,198 @@
+// Runs the items of one turn, and encodes their results. Independent of HTTP.
+
+import { inspect } from "node:util";
+import type { Actor } from "../actor.js";
+import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
+import { countValues, parseJson, shorten } from "../values/json.js";
+import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
+import { describe } from "./location.js";
+import type { Item, Turn } from "./protocol.js";
+
+export type Handler = (c: ItemContext, input: unknown) => unknown;
+
+/** An actor type with its code. */
+export interface Implementation {
+  readonly type: Actor;
+  readonly handlers: ReadonlyMap<string, Handler>;
+  readonly migrate?: Handler;
+  readonly timeoutMs?: number;
+  /** Where the user added it, for errors that arise after a handler has returned. */
+  readonly location: string | undefined;
+}
+
+export interface TurnHost {
+  readonly version: number;
+  readonly log: Logger;
+  /** `results` are JSON objects, separated by commas. */
+  finish(run: TurnRun, results: string): void;
+}
+
+/** After either of these, the remaining items wait for another turn. */
+const TURN_MS_MAX = 100;
+const TURN_CHARACTERS_MAX = 256 * 1024;
+/** With the above, these keep any one turn within the limits of an exchange. */
+const RESULT_BYTES_MAX = 12 * 1024 * 1024;
+const RESULT_VALUES_MAX = 900_000;
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+export class TurnRun implements TurnScope {
+  readonly type: Actor;
+  readonly #code: Implementation;
+  readonly #host: TurnHost;
+  #controller: AbortController | undefined;
+  /** The JSON text of the state after the last successful item. Unset until the first starts. */
+  #saved: string | undefined;
+  #mustMigrate: boolean;
+  #next = 0;
+  #results = "";
+  #isOver = false;
+  #began = 0;
+
+  constructor(readonly turn: Turn, code: Implementation, host: TurnHost) {
+    this.type = code.type;
+    this.#code = code;
+    this.#host = host;
+    this.#mustMigrate = turn.state_version !== 0 && turn.state_version !== host.version;
+  }
+
+  get version(): number {
+    return this.#host.version;
+  }
+
+  get log(): Logger {
+    return this.#host.log;
+  }
+
+  get signal(): AbortSignal {
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  /** Calls the host's `finish`, at once if all handlers are synchronous. */
+  start(now: number): void {
+    this.#began = now;
+    this.#proceed();
+  }
+
+  /** Starts no further item. */
+  endEarly(): void {
+    this.#isOver = true;
+  }
+
+  /** The same, and asks the current handler to stop. Returns the results so far. */
+  abort(reason: string): string {
+    this.#isOver = true;
+    (this.#controller ??= new AbortController()).abort(new Error(reason));
+    return this.#results;
+  }
+
+  #proceed(): void {
+    for (;;) {
+      const item = this.turn.items[this.#next];
+      if (!item || this.#isOver) break;
+      if (this.#next++ > 0 && performance.now() - this.#began > TURN_MS_MAX) break;
+      const c = new ItemContext(this, item, undefined);
+      try {
+        const returned = this.#begin(c);
+        if (isThenable(returned)) return void this.#await(c, returned);
+        this.#succeed(c, returned);
+      } catch (error) {
+        this.#fail(c, error);
+      }
+    }
+    this.#host.finish(this, this.#results);
+  }
+
+  async #await(c: ItemContext, returned: PromiseLike<unknown>): Promise<void> {
+    try {
+      this.#succeed(c, await returned);
+    } catch (error) {
+      this.#fail(c, error);
+    }
+    this.#proceed();
+  }
+
+  #begin(c: ItemContext): unknown {
+    const codec = this.type.state;
+    // Each item gets its own objects, so that it sees exactly what was stored, however the items
+    // are batched, and a failed one leaves nothing behind.
+    c.state = codec.read(this.#saved === undefined ? this.turn.state : parseJson(this.#saved));
+    this.#saved ??= codec.write(c.state);
+    const migrated = this.#mustMigrate && this.#code.migrate?.(c, this.turn.state_version);
+    return isThenable(migrated) ? migrated.then(() => this.#invoke(c)) : this.#invoke(c);
+  }
+
+  #invoke(c: ItemContext): unknown {
+    const { item } = c;
+    if (item.kind === "response") return this.#respond(c, item);
+    const handler = this.#code.handlers.get(item.name);
+    const message = this.type.messages.get(item.name);
+    if (!handler || !message) throw new Error(`${this.type.name} has no handler "${item.name}"`);
+    let params: unknown;
+    try {
+      params = message.params.decode(item.params);
+    } catch (error) {
+      if (!(error instanceof InvalidValue)) throw error;
+      throw new CodedReject("invalid_argument", error.message);
+    }
+    if (item.kind === "query") c.closed = "a query cannot change anything";
+    return handler(c, params);
+  }
+
+  #respond(c: ItemContext, { tag: whole = "", error, value }: Item): unknown {
+    const [name = ""] = whole.split(":", 1);
+    const tag = whole.slice(name.length + 1);
+    const codec = this.type.responses.get(name);
+    const handler = this.#code.handlers.get(name);
+    if (!codec || !handler) throw new Error(`${this.type.name} has no "${name}" in responses`);
+    const response: Response<unknown> = error
+      ? { ok: false, error: new TroupeError(error.code, error.message), tag }
+      : { ok: true, value: codec.decode(value ?? null), tag };
+    return handler(c, response);
+  }
+
+  #succeed(c: ItemContext, returned: unknown): void {
+    const { kind, name } = c.item;
+    const hasValue = kind === "call" || kind === "request" || kind === "query";
+    const value = hasValue ? this.type.messages.get(name)?.result.encode(returned) : undefined;
+    let result = `{"value":${value ?? "null"}`;
+    let saved = this.#saved;
+    if (kind !== "query") {
+      saved = c.isDestroyed ? this.type.state.zero() : this.type.state.encode(c.state);
+      if (saved !== this.#saved || this.#mustMigrate) result += `,"state":${saved}`;
+      if (c.actions) result += `,"actions":[${c.actions}]`;
+    }
+    if (result.length > RESULT_VALUES_MAX &&
+        (Buffer.byteLength(result) > RESULT_BYTES_MAX || countValues(result) > RESULT_VALUES_MAX)) {
+      throw new RangeError("the handler's result, state and messages are too large");
+    }
+    this.#saved = saved;
+    this.#mustMigrate = false;
+    this.#add(c, `${result}}`);
+  }
+
+  #fail(c: ItemContext, error: unknown): void {
+    if (error instanceof Reject) {
+      const code = error instanceof CodedReject ? error.code : undefined;
+      return this.#add(c, JSON.stringify({ reject: shorten(error.message), code }));
+    }
+    // An abort is no fault of the message, so it must not become a final error.
+    if (this.#controller?.signal.aborted) return;
+    if (error instanceof Retry && c.item.kind !== "query") {
+      this.#isOver = true;
+      return this.#add(c, `{"retry_ms":${Math.ceil(error.afterMs)}}`);
+    }
+    const text = describe(error, this.#code.location);
+    const what = `${this.type.name}.${c.item.name} of ${JSON.stringify(this.turn.key)}`;
+    this.log.error(`troupe: ${what} failed: ${text}\n${inspect(error)}`);
+    this.#add(c, JSON.stringify({ error: shorten(text) }));
+  }
+
+  #add(c: ItemContext, result: string): void {
+    c.closed = "the handler has already returned; await everything that uses its context";
+    this.#results += this.#results ? `,${result}` : result;
+    if (this.#results.length > TURN_CHARACTERS_MAX) this.#isOver = true;
+  }
+}

@@ -1,0 +1,384 @@
+// A worker's loop: asks for turns, runs them, and returns their results in batches.
+// It holds at most `concurrency` turns, plus those of responses that were already on their way.
+
+import { writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ConnectionOptions } from "../connection.js";
+import { messageOf } from "../errors.js";
+import type { Logger } from "./context.js";
+import type { Connections } from "./http.js";
+import { LeaseKeeper, RENEW_MS } from "./lease-keeper.js";
+import { FatalError, Link } from "./link.js";
+import type { ExchangeResponse } from "./protocol.js";
+import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
+
+export interface WorkerOptions extends ConnectionOptions {
+  /** The most actors whose handlers run at once, from 1 to 8,192. Default: 4,096. */
+  concurrency?: number;
+  /** How long a stop waits for running handlers. Default: 10,000. */
+  graceMs?: number;
+  /** Default: `console`. */
+  logger?: Logger;
+  /** Stops the worker gracefully, also while it is still looking for a node. */
+  signal?: AbortSignal;
+}
+
+/** @internal */
+export interface Program {
+  name: string;
+  version: number;
+  /** The body of the registration. */
+  schema: string;
+  types: ReadonlyMap<string, Implementation>;
+}
+
+interface Finished {
+  id: string;
+  text: string;
+}
+
+const WAIT_MS = 1000;
+const LEAVE_WAIT_MS = 5000;
+const CAPACITY_MAX = 256;
+const BATCH_TURNS_MAX = 4096;
+const BATCH_CHARACTERS_MAX = 2_000_000;
+/** After running handlers for this long, results are sent before further turns start. */
+const SLICE_MS = 5;
+
+function finishedMember(batch: Finished[]): string {
+  return batch.length > 0 ? `,"finished":[${batch.map((one) => one.text).join()}]` : "";
+}
+
+export class Worker {
+  /** Settles when the worker has stopped. Rejects if the cluster does not accept it. */
+  readonly stopped: Promise<void>;
+  readonly #program: Program;
+  readonly #link: Link;
+  readonly #log: Logger;
+  readonly #concurrency: number;
+  readonly #graceMs: number;
+  readonly #host: TurnHost;
+  #keeper: LeaseKeeper | undefined;
+  /** Every turn that has arrived and not ended, including those in the next two. */
+  readonly #turns = new Map<string, TurnRun>();
+  #ready: TurnRun[] = [];
+  #alone: TurnRun[] = [];
+  #aloneNow: TurnRun | undefined;
+  #finished: Finished[] = [];
+  /** The requests in flight, apart from the renewal. */
+  readonly #requests = new Set<{ node: Connections; isPoll: boolean }>();
+  #renewingAt: Connections | undefined;
+  #failures = 0;
+  #isPausing = false;
+  #isScheduled = false;
+  #isStopping = false;
+  /** It starts no further request, except to leave. */
+  #isClosed = false;
+  #isRemoved = false;
+  #failure: Error | undefined;
+  #onStop: (() => void) | undefined;
+  #onIdle: (() => void) | undefined;
+
+  /** @internal Calls `onRegistered` unless it stops first. */
+  constructor(program: Program, options: WorkerOptions, onRegistered: () => void) {
+    const { concurrency = 4096, graceMs = 10_000, logger = console, signal } = options;
+    if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 8192) {
+      throw new RangeError(`concurrency must be from 1 to 8,192, not ${concurrency}`);
+    }
+    if (!(graceMs >= 0 && graceMs < 2 ** 31)) {
+      throw new RangeError(`graceMs must be from 0 to 24 days, not ${graceMs}`);
+    }
+    this.#program = program;
+    this.#link = new Link(program.name, program.schema, options);
+    this.#log = logger;
+    this.#concurrency = concurrency;
+    this.#graceMs = graceMs;
+    this.#host = {
+      version: program.version,
+      log: logger,
+      finish: (run, results) => this.#finish(run, results),
+    };
+    const stop = (): void => this.#beginStop();
+    signal?.addEventListener("abort", stop);
+    this.#isStopping = signal?.aborted ?? false;
+    this.stopped = this.#run(onRegistered).finally(() => {
+      signal?.removeEventListener("abort", stop);
+    });
+  }
+
+  /** Takes no more work, lets running handlers end, and returns their results. */
+  stop(): Promise<void> {
+    this.#beginStop();
+    return this.stopped;
+  }
+
+  async #run(onRegistered: () => void): Promise<void> {
+    const { name, version } = this.#program;
+    let renewals: NodeJS.Timeout | undefined;
+    try {
+      this.#onStop = () => this.#link.close();
+      if (!(await this.#register())) return;
+      this.#log.info(`troupe: serving ${name}, version ${version}`);
+      if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+      this.#keeper = new LeaseKeeper((error) => this.#log.warn(
+        `troupe: a handler that blocks for a second may run twice: ${error.message}`));
+      renewals = setInterval(() => this.#renew(), RENEW_MS);
+      const stopping = new Promise<void>((resolve) => (this.#onStop = resolve));
+      this.#schedule();
+      onRegistered();
+      await stopping;
+      if (!this.#isRemoved) await this.#drain();
+      if (!this.#isRemoved) await this.#leave();
+      if (this.#failure) throw this.#failure;
+    } finally {
+      this.#isClosed = true;
+      clearInterval(renewals);
+      this.#link.close();
+      await this.#keeper?.close();
+    }
+  }
+
+  async #register(): Promise<boolean> {
+    while (!this.#isStopping) {
+      const { node } = this.#link;
+      try {
+        await this.#link.register(node);
+        this.#failures = 0;
+        return !this.#isStopping;
+      } catch (error) {
+        if (error instanceof FatalError) throw error;
+        if (!this.#isStopping) await sleep(this.#noteFailure(node, error));
+      }
+    }
+    return false;
+  }
+
+  /** Returns the pause before the next request: none until every node has failed. */
+  #noteFailure(node: Connections, error: unknown): number {
+    this.#link.leave(node);
+    if (++this.#failures === this.#link.nodeCount) {
+      this.#log.warn(`troupe: no node serves this worker; retrying. ${node.endpoint}: ` +
+        messageOf(error));
+    }
+    const rounds = Math.floor(this.#failures / this.#link.nodeCount);
+    return Math.min(250, 20 * (2 ** rounds - 1));
+  }
+
+  #beginStop(): void {
+    this.#isStopping = true;
+    this.#onStop?.();
+  }
+
+  async #drain(): Promise<void> {
+    for (const run of this.#turns.values()) run.endEarly();
+    for (const run of this.#alone.splice(0)) this.#finish(run, "");
+    // A newer request for work makes the waiting one return. Closing that could lose its results.
+    if (this.#polls() > 0) void this.#exchange(1, 0);
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, this.#graceMs);
+      this.#onIdle = resolve;
+      this.#schedule();
+    });
+    clearTimeout(timer);
+    this.#isClosed = true;
+    if (this.#turns.size > 0) {
+      this.#log.warn(`troupe: ${this.#turns.size} handlers did not end within ` +
+        `${this.#graceMs} ms, and will run again`);
+    }
+    for (const run of this.#turns.values()) this.#finish(run, run.abort("the worker is stopping"));
+  }
+
+  async #leave(): Promise<void> {
+    for (let failures = 0; failures < this.#link.nodeCount;) {
+      const { node } = this.#link;
+      const batch = this.#takeBatch();
+      const isLast = this.#finished.length === 0;
+      try {
+        const members = `${finishedMember(batch)},"leaving":${isLast}`;
+        await this.#link.exchange(node, members, LEAVE_WAIT_MS);
+        if (isLast) return;
+      } catch {
+        // Without these results, their messages are handled again.
+        failures++;
+        this.#link.leave(node);
+        this.#finished.unshift(...batch);
+      }
+    }
+  }
+
+  #finish(run: TurnRun, results: string): void {
+    const { id } = run.turn;
+    if (!this.#turns.delete(id)) return;
+    if (run === this.#aloneNow) this.#aloneNow = undefined;
+    this.#finished.push({ id, text: `{"id":${JSON.stringify(id)},"results":[${results}]}` });
+    this.#schedule();
+  }
+
+  /** Steps after pending I/O and promises, so that results share a request. */
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      this.#runReady();
+      this.#request();
+    });
+  }
+
+  #runReady(): void {
+    const began = performance.now();
+    let started = 0;
+    for (let now = began; now - began < SLICE_MS; now = performance.now()) {
+      const run = this.#ready[started];
+      if (!run) break;
+      started++;
+      run.start(now);
+    }
+    this.#ready = this.#ready.slice(started);
+    if (this.#ready.length > 0) this.#schedule();
+  }
+
+  #polls(): number {
+    let count = 0;
+    for (const { node, isPoll } of this.#requests) count += +(isPoll && node === this.#link.node);
+    return count;
+  }
+
+  /** Sends whichever request is due. */
+  #request(): void {
+    if (this.#isClosed) return;
+    if (this.#isStopping && this.#turns.size === 0 && this.#requests.size === 0) {
+      return this.#onIdle?.();
+    }
+    let inFlight = 0;
+    for (const { node } of this.#requests) inFlight += +(node === this.#link.node);
+    if (this.#isPausing || inFlight >= 2) return;
+    const [alone] = this.#alone;
+    const takesWork = !this.#isStopping && !alone && !this.#aloneNow && this.#ready.length === 0;
+    const free = Math.min(CAPACITY_MAX, this.#concurrency - this.#turns.size);
+    const capacity = takesWork ? Math.max(0, free) : 0;
+    if (this.#finished.length > 0 || (capacity > 0 && this.#polls() === 0)) {
+      void this.#exchange(capacity, capacity > 0 ? WAIT_MS : 0);
+    } else if (alone && this.#turns.size === this.#alone.length && this.#requests.size === 0) {
+      void this.#exchange(0, 0, alone);
+    }
+  }
+
+  #takeBatch(): Finished[] {
+    let count = 0;
+    let characters = 0;
+    for (const { text } of this.#finished) {
+      characters += text.length;
+      if (count > 0 && (characters > BATCH_CHARACTERS_MAX || count === BATCH_TURNS_MAX)) break;
+      count++;
+    }
+    return this.#finished.splice(0, count);
+  }
+
+  async #exchange(capacity: number, waitMs: number, alone?: TurnRun): Promise<void> {
+    const request = { node: this.#link.node, isPoll: capacity > 0 };
+    const batch = this.#takeBatch();
+    if (this.#finished.length > 0) this.#schedule();
+    let members = `,"capacity":${capacity},"wait_ms":${waitMs}${finishedMember(batch)}`;
+    if (alone) members += `,"alone":${JSON.stringify(alone.turn.id)}`;
+    this.#requests.add(request);
+    try {
+      this.#receive(await this.#link.exchange(request.node, members, waitMs));
+      if (alone && this.#alone[0] === alone) {
+        this.#aloneNow = this.#alone.shift();
+        this.#ready.push(alone);
+      }
+    } catch (error) {
+      this.#finished.unshift(...batch);
+      this.#handleFailure(request.node, error);
+    }
+    this.#requests.delete(request);
+    this.#schedule();
+  }
+
+  #heldIds(): string[] {
+    return [...this.#turns.keys(), ...this.#finished.map((one) => one.id)];
+  }
+
+  #renew(): void {
+    const { node, destination } = this.#link;
+    const running = this.#heldIds();
+    this.#keeper?.replace(destination, running);
+    if (running.length === 0 || this.#renewingAt === node) return;
+    this.#renewingAt = node;
+    void this.#link.exchange(node, `,"running":${JSON.stringify(running)}`, 0)
+      .then((response) => this.#receive(response))
+      .catch((error: unknown) => this.#handleFailure(node, error))
+      .finally(() => {
+        if (this.#renewingAt === node) this.#renewingAt = undefined;
+        this.#schedule();
+      });
+  }
+
+  #handleFailure(node: Connections, error: unknown): void {
+    if (this.#isClosed) return;
+    let pauseMs = RENEW_MS;
+    if (!(error instanceof FatalError)) {
+      pauseMs = this.#noteFailure(node, error);
+    } else if (error.code === "superseded") {
+      this.#retire(error.message);
+    } else if (error.code === "unknown_group") {
+      this.#idle(error.message);
+    } else {
+      this.#failure ??= error;
+      this.#beginStop();
+    }
+    if (pauseMs === 0 || this.#isPausing) return;
+    this.#isPausing = true;
+    setTimeout(() => {
+      this.#isPausing = false;
+      this.#schedule();
+    }, pauseMs).unref();
+  }
+
+  /** If it exited instead, a supervisor would restart it, and so create the removed app again. */
+  #idle(reason: string): void {
+    this.#log.warn(`troupe: idle until it is stopped: ${reason}`);
+    this.#isClosed = this.#isRemoved = true;
+    for (const run of this.#turns.values()) run.abort("the app was removed");
+    this.#turns.clear();
+    this.#finished = [];
+    this.#onIdle?.();
+  }
+
+  #retire(reason: string): void {
+    if (!this.#isStopping) this.#log.info(`troupe: stopping, because ${reason}`);
+    this.#beginStop();
+  }
+
+  #receive({ turns, cancel, problems, superseded_by: newer }: ExchangeResponse): void {
+    if (this.#failures >= this.#link.nodeCount) this.#log.info("troupe: connected again");
+    this.#failures = 0;
+    for (const problem of problems ?? []) this.#log.error(`troupe: ${problem}`);
+    for (const id of cancel ?? []) this.#cancel(id);
+    if (newer !== undefined) this.#retire(`version ${newer} of ${this.#program.name} is active`);
+    for (const turn of turns) {
+      const code = this.#program.types.get(turn.type);
+      if (!code) throw new FatalError("internal", `got a turn of the unknown type ${turn.type}`);
+      const run = new TurnRun(turn, code, this.#host);
+      this.#turns.set(turn.id, run);
+      if (this.#isStopping) this.#finish(run, "");
+      else (turn.alone ? this.#alone : this.#ready).push(run);
+    }
+    if (turns.length > 0 && !this.#keeper?.append(turns.map((turn) => turn.id))) {
+      this.#keeper?.replace(this.#link.destination, this.#heldIds());
+    }
+  }
+
+  #cancel(id: string): void {
+    const run = this.#turns.get(id);
+    if (!run) return;
+    this.#log.warn(`troupe: a handler of ${run.turn.type} ${JSON.stringify(run.turn.key)} ` +
+      "timed out, or another worker has finished it");
+    this.#turns.delete(id);
+    this.#alone = this.#alone.filter((other) => other !== run);
+    if (run === this.#aloneNow) this.#aloneNow = undefined;
+    run.abort("the handler timed out, or another worker has finished it");
+  }
+}

@@ -1,0 +1,114 @@
+// Declares a workflow type: an actor type with the public messages that every workflow has.
+
+import * as z from "zod";
+import { Actor, checkOptions, type Value } from "./actor.js";
+
+export interface WorkflowDeclaration {
+  /** By default there is none. */
+  readonly input?: z.ZodObject;
+  /** By default there is none. */
+  readonly result?: z.ZodType;
+  readonly signals?: Readonly<Record<string, z.ZodObject>>;
+}
+
+const time = z.int().nullable();
+const text = z.string().nullable();
+const step = { number: z.uint32(), kind: z.string(), name: z.string(), target: z.string() };
+
+const state = z.object({
+  phase: z.string(),
+  version: z.uint32(),
+  error: z.string(),
+  journal: z.string(),
+});
+const event = z.object({ phase: z.string(), error: z.string() });
+const status = z.object({
+  phase: z.literal(["", "running", "stuck", "completed", "failed"]),
+  version: z.uint32(),
+  error: z.string(),
+  cancel_requested: z.boolean(),
+  started_ms: time,
+  ended_ms: time,
+  steps: z.uint32(),
+  queued_signals: z.uint32(),
+  waiting_for: z.array(z.object({ ...step, due_ms: time })),
+});
+const steps = {
+  params: z.object({
+    from: z.uint32().min(1).default(1),
+    limit: z.uint32().min(1).max(100).default(100),
+  }),
+  result: z.object({
+    input: text,
+    next: z.uint32().nullable(),
+    steps: z.array(z.object({
+      ...step,
+      state: z.literal(["pending", "completed", "failed", "uncertain", "abandoned"]),
+      started_ms: z.int(),
+      ended_ms: time,
+      due_ms: time,
+      arguments: text,
+      result: text,
+      error: z.string(),
+      truncated: z.boolean(),
+    })),
+  }),
+};
+
+const stepOfRun = { journal: z.string(), step: z.uint32() };
+const parent = z.object({ type: z.string(), key: z.string(), ...stepOfRun });
+const internal = {
+  troupe_start_child: { params: z.object({ input: z.string(), parent }) },
+  troupe_cancel_child: { params: z.object(stepOfRun) },
+  troupe_child_ended: { params: z.object({ ...stepOfRun, failed: z.boolean(), text: z.string() }) },
+  troupe_wake: { params: z.object(stepOfRun) },
+  troupe_continue: {},
+  troupe_expire: {},
+};
+
+type Empty = Record<never, never>;
+type InputSchema<W> = W extends { input: infer S extends z.ZodObject } ? S : z.ZodObject<Empty>;
+type ResultSchema<W> = W extends { result: infer S } ? S : z.ZodVoid;
+export type Signals<W> = W extends { signals: infer S } ? S : Empty;
+export type InputIn<W> = z.input<InputSchema<W>>;
+export type InputOut<W> = z.output<InputSchema<W>>;
+export type OutcomeIn<W> = z.input<ResultSchema<W>>;
+export type OutcomeOut<W> = Value<ResultSchema<W>>;
+export type Status<W> = z.output<typeof status> & { result: OutcomeOut<W> | null };
+
+/** A workflow as an actor type. */
+export type RunDeclaration<W> = {
+  state: typeof state;
+  event: typeof event;
+  indexes: readonly ["phase"];
+  api: { start: { params: InputSchema<W> }; cancel: Empty; resume: Empty } & {
+    [N in keyof Signals<W>]: { params: Extract<Signals<W>[N], z.ZodObject> };
+  };
+  queries: { status: { result: z.ZodType<Status<W>, Status<W>> }; steps: typeof steps };
+};
+
+/** A workflow type. Create one with `workflow`. Actors can send it messages like any other type. */
+export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
+  extends Actor<RunDeclaration<W>> {
+  constructor(name: string, readonly parts: W) {
+    checkOptions(parts, ["input", "result", "signals"], name);
+    const api: Record<string, object> = { start: { params: parts.input }, cancel: {}, resume: {} };
+    for (const [signal, params] of Object.entries(parts.signals ?? {})) {
+      if (Object.hasOwn(api, signal) || signal.startsWith("troupe_")) {
+        throw new TypeError(`${name}: the name "${signal}" is reserved; rename the signal`);
+      }
+      api[signal] = { params };
+    }
+    const declared = parts.result instanceof z.ZodVoid ? undefined : parts.result;
+    const result = (declared ?? z.string()).nullable();
+    const queries = { status: { result: status.extend({ result }) }, steps };
+    const responses = { troupe_response: z.unknown() };
+    const declaration = { state, event, indexes: ["phase"], api, queries, internal, responses };
+    super(name, declaration as unknown as RunDeclaration<W>);
+  }
+}
+
+/** Declares a workflow type. `app.workflow` adds its function, and `client.workflow` starts it. */
+export function workflow<const W extends WorkflowDeclaration>(name: string, parts: W): Workflow<W> {
+  return new Workflow(name, parts);
+}

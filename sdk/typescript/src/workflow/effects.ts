@@ -1,0 +1,93 @@
+// Runs the function of a `w.run` in an actor of its own, so that it does not block its run.
+
+import * as z from "zod";
+import { actor } from "../actor.js";
+import { Reject, Retry } from "../errors.js";
+import { shorten } from "../values/json.js";
+import type { ItemContext } from "../worker/context.js";
+import { describe } from "../worker/location.js";
+import type { Handler, Implementation } from "../worker/turn.js";
+import type { History, Journal, Outcome } from "./journal.js";
+import { Replay, type Effect, type WorkflowCode } from "./replay.js";
+
+const HOUR_MS = 3_600_000;
+/** No attempt starts this long after the retry period, when receivers may have dropped the key. */
+const LATE_MS = 11 * HOUR_MS;
+const RESULT_BYTES_MAX = 1000 * 1024;
+
+const params = z.object({
+  run: z.string(),
+  version: z.uint32(),
+  step: z.uint32(),
+  name: z.string(),
+  history: z.string(),
+});
+export type EffectRequest = z.output<typeof params>;
+const result = z.object({ state: z.string(), text: z.string() });
+
+export function stepTypeOf(workflow: string): string {
+  return `${workflow}_step`;
+}
+
+/** The part of a journal that leads to its effects: pending steps have decided nothing. */
+export function historyOf({ id, input, beganMs, cancellation, steps }: Journal): string {
+  const ended = steps.map((step) => (step.end ? step : null));
+  while (ended.at(-1) === null) ended.pop();
+  const history: History = { id, input, beganMs, cancellation, steps: ended, signals: [] };
+  return JSON.stringify(history);
+}
+
+async function attempt(c: ItemContext, effect: Effect): Promise<Outcome> {
+  const { name, action, options, encode } = effect;
+  const { retries = Infinity, retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = options;
+  const { retryPeriodMs = 12 * HOUR_MS } = options;
+  const ageMs = c.now.getTime() - c.item.time_ms;
+  if (ageMs > retryPeriodMs + LATE_MS) {
+    return { state: "uncertain", text: `${name} is too old for another attempt` };
+  }
+  let value: unknown;
+  try {
+    value = await action({ key: c.key, number: c.attempt, get signal() { return c.signal; } });
+  } catch (error) {
+    if (error instanceof Reject) return { state: "failed", text: shorten(error.message) };
+    if (c.signal.aborted) throw error;
+    const text = shorten(`attempt ${c.attempt} of ${name} failed: ${describe(error)}`);
+    if (c.attempt > retries || ageMs >= retryPeriodMs) return { state: "uncertain", text };
+    if (error instanceof Retry) throw error;
+    c.log.warn(`troupe: ${text}`);
+    const delayMs = retryDelayMinMs * 2 ** Math.min(c.attempt - 1, 40);
+    throw new Retry(Math.min(delayMs, retryDelayMaxMs, 24 * HOUR_MS));
+  }
+  try {
+    const text = encode(value);
+    if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };
+    return { state: "unfit", text: "its result exceeds the size of a run" };
+  } catch (error) {
+    return { state: "unfit", text: shorten(`its result cannot be stored: ${describe(error)}`) };
+  }
+}
+
+export function implementEffects(code: WorkflowCode): Implementation {
+  const run = async (c: ItemContext, request: EffectRequest): Promise<Outcome> => {
+    let outcome: Promise<Outcome> | undefined;
+    const found = (effect: Effect): void => {
+      if (effect.name !== request.name) return;
+      outcome = attempt(c, effect);
+      outcome.catch(() => undefined);  // It may fail before it is awaited below.
+    };
+    const ending = await new Replay(code, JSON.parse(request.history) as History, {
+      key: request.run,
+      version: request.version,
+      nowMs: 0,
+      find: { number: request.step, found },
+    }).play();
+    const reason = ending.kind === "stuck" ? ending.text : "the code no longer starts this step";
+    return outcome ?? { state: "unfit", text: shorten(reason) };
+  };
+  return {
+    type: actor(stepTypeOf(code.type.name), { internal: { run: { params, result } } }),
+    handlers: new Map([["run", run as Handler]]),
+    timeoutMs: code.stepTimeoutMs,
+    location: code.location,
+  };
+}

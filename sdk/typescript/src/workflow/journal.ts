@@ -1,0 +1,80 @@
+// What a run stores, as JSON text in its field `journal`. Values in it are JSON text themselves.
+// Every result, signal and cancellation gets the next number when it arrives: its `order`.
+
+export const STEPS_MAX = 1000;
+/** Below the limit of an actor's state, by enough for its other fields. */
+const BYTES_MAX = 1024 * 1024 - 16 * 1024;
+/** Kept free for the end of each pending step. */
+const PENDING_STEP_BYTES = 200;
+
+export interface Arrival {
+  order: number;
+  timeMs: number;
+}
+
+export interface Outcome {
+  /** `unfit`: there was a result, which could not be recorded. */
+  state: "completed" | "failed" | "uncertain" | "unfit";
+  /** The result or the error. */
+  text: string;
+}
+
+export interface StepRecord {
+  kind: "call" | "send" | "effect" | "child" | "signal" | "sleep";
+  name: string;
+  /** The receiver or child. */
+  to?: { type: string; key: string };
+  args?: string;
+  startedMs: number;
+  dueMs?: number;
+  end?: Arrival & Outcome;
+  /** An effect whose request is still to be sent. */
+  isUnsent?: boolean;
+  /** A deadline whose wait is over. */
+  isAbandoned?: boolean;
+}
+
+export interface Parent {
+  type: string;
+  key: string;
+  journal: string;
+  step: number;
+}
+
+/** What a replay needs. */
+export interface History {
+  /** Differs for each start and restart, so that late results of an earlier one are ignored. */
+  id: string;
+  input: string;
+  beganMs: number;
+  /** By number, from 1. */
+  steps: (StepRecord | null)[];
+  signals: (Arrival & { name: string; text: string })[];
+  cancellation?: Arrival;
+}
+
+export interface Journal extends History {
+  steps: StepRecord[];
+  startedMs: number;
+  endedMs?: number;
+  /** Only after a restart. */
+  firstInput?: string;
+  parent?: Parent;
+  arrivals: number;
+  /** `arrivals` at the last replay that counted, or -1. Log lines up to there were written. */
+  replayed: number;
+  /** The numbers of the steps that the run waits for. */
+  waiting: number[];
+  /** The cancellation has not interrupted a wait yet. */
+  isCancelPending?: boolean;
+  result?: string;
+}
+
+export function fits(journal: Journal, text = JSON.stringify(journal)): boolean {
+  const pending = journal.steps.reduce((count, step) => count + (step.end ? 0 : 1), 0);
+  return Buffer.byteLength(text) + pending * PENDING_STEP_BYTES <= BYTES_MAX;
+}
+
+export function targetOf({ to }: Pick<StepRecord, "to">): string {
+  return to ? `${to.type}/${to.key}` : "";
+}

@@ -1,0 +1,65 @@
+// The client, the worker and the test fixture against real nodes. TROUPED names the server.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { TestCluster } from "troupe/testing";
+import { Account, Transfer } from "./bank.js";
+
+test("a missing server program is reported", async () => {
+  await assert.rejects(TestCluster.start({ trouped: "./no-such-trouped" }), /set TROUPED/);
+});
+
+test("an app on three nodes", async (t) => {
+  const cluster = await TestCluster.start();
+  t.after(() => cluster.stop());
+  const worker = await cluster.startWorker(new URL("app.js", import.meta.url));
+  const client = cluster.client("bank", { timeoutMs: 30_000 });
+  const account = (key: string) => client.ref(Account, key);
+
+  await t.test("keeps 64-bit integers in calls, state and events", async () => {
+    const cents = 2n ** 62n + 1n;
+    const { cursor } = await account("..").read("balance");
+    for (let i = 0; i < 2; i++) {
+      assert.equal(await account("..").call("deposit", { cents }, { idempotencyKey: "é" }), cents);
+    }
+    assert.equal(await account("..").call("balance"), cents);
+    assert.deepEqual((await account("..").watch({ cursor }).next()).value?.value, { cents });
+  });
+
+  await t.test("lists actors by an index", async () => {
+    await account("empty").send("deposit", { cents: 0n });
+    await account("empty").call("wait", { ms: 0 });
+    const keys = [];
+    for await (const key of client.keys(Account, { where: { isEmpty: true } })) keys.push(key);
+    assert.deepEqual(keys, ["empty"]);
+  });
+
+  await t.test("keeps the lease of a handler that blocks the event loop", async () => {
+    assert.equal(await account("blocked").call("block", { ms: 2500 }), 1);
+  });
+
+  await t.test("reports a failed run", async () => {
+    const run = client.workflow(Transfer, "failing");
+    await run.start({ from: "x", to: "y", cents: 1n });
+    await assert.rejects(run.result(), { code: "refused", message: "too little money" });
+  });
+
+  await t.test("continues a run after a node and the worker are killed", async () => {
+    await account("a").call("deposit", { cents: 5n });
+    const run = client.workflow(Transfer, "t");
+    await run.start({ from: "a", to: "b", cents: 3n });
+    await account("a").waitUntil("balance", (cents) => cents === 2n);
+    await assert.rejects(run.result({ timeoutMs: 50 }), { code: "read_timed_out" });
+    await cluster.nodes[0]!.kill();
+    await worker.restart();
+    await run.signal("approve", { by: "Ann" });
+    assert.equal(await run.result(), "approved by Ann");
+    assert.equal(await account("b").call("balance"), 3n);
+  });
+
+  await t.test("stops on SIGTERM without an error", async () => {
+    await account("slow").send("wait", { ms: 300 });
+    assert.equal(await worker.stop(), 0);
+    assert.doesNotMatch(worker.output, /failed|did not end/);
+  });
+});

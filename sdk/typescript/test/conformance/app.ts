@@ -1,0 +1,171 @@
+// The app of docs/specification/conformance.md.
+
+import { appendFile, readFile } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { actor, App, Cancelled, double, Reject, Retry, workflow } from "troupe";
+import * as z from "zod";
+
+const version = Number(process.env.CONFORMANCE_VERSION ?? 1);
+
+const state = z.object({ count: z.int(), label: z.string(), answer: z.string() });
+
+const Counter = actor("Counter", {
+  state: version === 1 ? state : state.extend({ migrated_from: z.int() }),
+  event: z.object({ count: z.int() }),
+  indexes: ["label"],
+  api: {
+    add: { params: z.object({ by: z.int().default(1) }), result: z.int() },
+    take: { params: z.object({ by: z.int() }), result: z.int() },
+    fail: {},
+    retry: { params: z.object({ times: z.int() }), result: z.int() },
+    wait: { params: z.object({ ms: z.int(), path: z.string().default("") }), result: z.int() },
+    crash: {},
+    set_label: { params: z.object({ label: z.string() }) },
+    destroy: {},
+    forward: { params: z.object({ to: z.string(), by: z.int(), delay_ms: z.int().default(0) }) },
+    ask: { params: z.object({ to: z.string(), by: z.int() }) },
+    schedule: { params: z.object({ ms: z.int(), repeat: z.boolean().default(false) }) },
+    unschedule: {},
+  },
+  internal: { tick: {} },
+  queries: { get: { result: z.int() } },
+  responses: { taken: z.int() },
+});
+
+const Sample = z.object({
+  flag: z.boolean().default(false),
+  big: z.int64().default(0n),
+  real: double().default(0),
+  text: z.string().default(""),
+  data: z.instanceof(Uint8Array).default(new Uint8Array()),
+  color: z.enum(["red", "green"]).default("red"),
+  maybe: z.string().optional(),
+  numbers: z.array(z.int64()).default([]),
+  names: z.record(z.string(), z.string()).default({}),
+}).meta({ id: "Sample" });
+
+const Store = actor("Store", {
+  state: z.object({ sample: Sample.optional() }),
+  expiryMs: 2000,
+  api: { put: { params: z.object({ sample: Sample }) } },
+  queries: { get: { result: Sample.optional() } },
+});
+
+const counted = { input: z.object({ count: z.int() }), result: z.int() };
+const Sum = workflow("Sum", counted);
+const Parent = workflow("Parent", counted);
+const Fan = workflow("Fan", { input: z.object({ count: z.int(), ms: z.int() }), result: z.int() });
+const Approval = workflow("Approval", {
+  input: z.object({ timeout_ms: z.int() }),
+  result: z.string(),
+  signals: { approve: z.object({ ok: z.boolean() }) },
+});
+const Effect = workflow("Effect", { input: z.object({ path: z.string() }), result: z.string() });
+const Guardian = workflow("Guardian", { result: z.string() });
+const Loop = workflow("Loop", { input: z.object({ left: z.int() }), result: z.string() });
+
+const app = new App("conformance", { version, shards: 4 });
+
+app.actor(Counter, {
+  add(c, { by }) {
+    c.state.count += by;
+    c.publish({ count: c.state.count });
+    return c.state.count;
+  },
+  get: (c) => c.state.count,
+  take(c, { by }) {
+    c.state.count -= by;
+    if (c.state.count < 0) throw new Reject("too few");
+    return c.state.count;
+  },
+  fail(c) {
+    c.publish({ count: ++c.state.count });
+    throw new Error("boom");
+  },
+  retry(c, { times }) {
+    c.state.count++;
+    if (c.attempt <= times) throw new Retry(20);
+    return c.attempt;
+  },
+  async wait(c, { ms, path }) {
+    if (path) await appendFile(path, `${process.pid} ${c.idempotencyKey}\n`);
+    await sleep(ms, undefined, { signal: c.signal });
+    c.state.count++;
+    return process.pid;
+  },
+  crash: () => void process.kill(process.pid, "SIGKILL"),
+  set_label(c, { label }) {
+    c.state.label = label;
+  },
+  destroy: (c) => c.destroy(),
+  forward: (c, { to, by, delay_ms }) =>
+    c.send(Counter, to, "add", { by }, { delayMs: delay_ms || undefined }),
+  ask: (c, { to, by }) => c.request(Counter, to, "take", { by }, { respondTo: "taken" }),
+  taken(c, response) {
+    c.state.answer = response.ok ? `value ${response.value}` : `error ${response.error.message}`;
+  },
+  schedule: (c, { ms, repeat }) =>
+    c.setTimer("tick", repeat ? { everyMs: ms } : { afterMs: ms }, "tick"),
+  unschedule: (c) => c.cancelTimer("tick"),
+  tick(c) {
+    c.state.count++;
+  },
+}, {
+  migrate: (c, from) => void Object.assign(c.state, { migrated_from: from }),
+});
+app.onStart(Counter, "started", "add", { by: 7 });
+
+app.actor(Store, {
+  put(c, { sample }) {
+    c.state.sample = sample;
+  },
+  get: (c) => c.state.sample,
+});
+
+app.workflow(Sum, async (w, { count }) => {
+  let sum = 0;
+  for (let i = 1; i <= count; i++) sum += await w.run("double", () => 2 * i);
+  return sum;
+});
+
+app.workflow(Fan, async (w, { count, ms }) => {
+  const steps = Array.from({ length: count }, () => w.run("wait", () => sleep(ms, 1)));
+  return (await Promise.all(steps)).reduce((sum, one) => sum + one, 0);
+});
+
+app.workflow(Approval, async (w, { timeout_ms }) => {
+  try {
+    const answer = await w.signal("approve").within(timeout_ms);
+    if (!answer) return "timed out";
+    return answer.ok ? "approved" : "denied";
+  } catch (error) {
+    if (error instanceof Cancelled) await w.run("undo", () => undefined);
+    throw error;
+  }
+});
+
+app.workflow(Effect, async (w, { path }) => w.run("read", async ({ key }) => {
+  const text = await readFile(path, "utf8");
+  await appendFile(`${path}.log`, `${process.pid} ${key}\n`);
+  if (text === "throw") throw new Error("boom");
+  if (text === "reject") throw new Reject("declined");
+  if (text === "hang") await sleep(60_000);
+  return text;
+}, { retries: 2, retryDelayMinMs: 20, retryDelayMaxMs: 20 }));
+
+app.workflow(Parent, async (w, { count }) => {
+  const added = await w.call(Counter, w.key, "add", { by: 2 });
+  w.send(Counter, w.key, "add", { by: 3 });
+  await w.race([w.sleep(3_600_000), w.sleep(20)]);
+  return added + (await w.child(Sum, `${w.key}.child`, { count }));
+});
+
+app.workflow(Guardian, async (w) => w.child(Approval, `${w.key}.child`, { timeout_ms: 3_600_000 }));
+
+app.workflow(Loop, async (w, { left }) => {
+  if (left === 0) return "done";
+  await w.sleep(1);
+  return w.restart({ left: left - 1 });
+});
+
+await app.run();

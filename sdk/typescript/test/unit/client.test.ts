@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { actor, Client } from "troupe/client";
+import * as z from "zod";
+import { FakeNode } from "./fake-node.js";
+
+const Counter = actor("Counter", {
+  state: z.object({ label: z.string() }),
+  event: z.int(),
+  indexes: ["label"],
+  api: { add: { params: z.object({ by: z.int64().default(1n) }), result: z.int64() } },
+});
+const failure = (code: string) => ({ code, message: code });
+
+test("a call moves to the next node with the same idempotency key", async (t) => {
+  const [first, second] = [await FakeNode.start(t), await FakeNode.start(t)];
+  const client = new Client("a", { endpoints: [first.endpoint, `${second.endpoint}/base/`] });
+  const call = client.ref(Counter, "a/b é").call("add", { by: 2n ** 53n + 1n });
+  const lost = await first.next();
+  lost.drop();
+  const repeated = await second.next();
+  repeated.respond("9007199254740993");
+  assert.equal(await call, 2n ** 53n + 1n);
+  assert.equal(repeated.body, '{"by":9007199254740993}');
+  assert.equal(repeated.url.pathname, "/base/actors/v1/a/Counter/a%2Fb%20%C3%A9/add");
+  assert.match(String(lost.headers["idempotency-key"]), /^[\da-f]{32}$/);
+  assert.equal(repeated.headers["idempotency-key"], lost.headers["idempotency-key"]);
+});
+
+test("a call that may have run never ends as not applied", async (t) => {
+  const node = await FakeNode.start(t);
+  const counter = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a");
+  const codes = ["outcome_unknown"];
+  node.intercept = (request) => (request.respond(failure(codes.pop() ?? "no_leader"), 503), true);
+  await assert.rejects(counter.call("add", {}, { timeoutMs: 300 }), { code: "outcome_unknown" });
+  node.intercept = (request) => (request.respond(failure("refused"), 422), true);
+  await assert.rejects(counter.call("add"), { code: "refused", stack: /client\.test\.ts/ });
+});
+
+test("a rejected token is renewed once", async (t) => {
+  const node = await FakeNode.start(t);
+  const seen: unknown[] = [];
+  node.intercept = (request) => {
+    seen.push(request.headers.authorization);
+    request.respond(failure("forbidden"), 403);
+    return true;
+  };
+  const client = new Client("a", { endpoints: node.endpoint, token: () => `t${seen.length}` });
+  await assert.rejects(client.ref(Counter, "a").call("add"), { code: "forbidden" });
+  assert.deepEqual(seen, ["Bearer t0", "Bearer t1"]);
+});
+
+test("a watch resumes at its cursor after a failure, and ends when aborted", async (t) => {
+  const node = await FakeNode.start(t);
+  const stop = new AbortController();
+  const events = new Client("a", { endpoints: node.endpoint }).ref(Counter, "..")
+    .watch({ cursor: "c0", signal: stop.signal });
+  const first = events.next();
+  (await node.next()).respond({ cursor: "c2", events: [{ cursor: "c1", value: 1 }] });
+  assert.deepEqual((await first).value, { cursor: "c1", value: 1 });
+  const second = events.next();
+  (await node.next()).drop();
+  const { searchParams } = (await node.next()).url;
+  assert.deepEqual([searchParams.get("cursor"), searchParams.get("key")], ["c2", ".."]);
+  stop.abort();
+  assert.equal((await second).done, true);
+});
+
+test("a list follows its pages", async (t) => {
+  const node = await FakeNode.start(t);
+  node.intercept = (request) => {
+    const { searchParams } = request.url;
+    const from = searchParams.get("from");
+    request.respond({ keys: [from ?? searchParams.get("label")], next: from ? null : "n&x" });
+    return true;
+  };
+  const keys = [];
+  const client = new Client("a", { endpoints: node.endpoint });
+  for await (const key of client.keys(Counter, { where: { label: "a +b" } })) keys.push(key);
+  assert.deepEqual(keys, ["a +b", "n&x"]);
+});
+
+test("bad endpoints and arguments fail before any request", async (t) => {
+  for (const endpoints of [[], "", "127.0.0.1:x", "ftp://127.0.0.1", "/api"]) {
+    assert.throws(() => new Client("a", { endpoints }), /endpoint/);
+  }
+  const client = new Client("a", { endpoints: (await FakeNode.start(t)).endpoint });
+  assert.throws(() => client.ref(Counter, ""), /key/);
+  await assert.rejects(client.ref(Counter, "a").call("add", { by: 1 as never }), /add\.by/);
+  await assert.rejects(client.ref(Counter, "a").call("add", {}, { idempotencyKey: "" }), /empty/);
+});

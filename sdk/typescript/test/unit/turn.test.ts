@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { actor, App, Reject, Retry, type Context } from "troupe";
+import * as z from "zod";
+import { item, Turns } from "./turns.js";
+
+const List = actor("List", {
+  state: z.object({ all: z.array(z.int()) }),
+  api: { act: { params: z.object({ n: z.int().min(0).default(0) }), result: z.int() } },
+  queries: { size: { result: z.int() } },
+});
+type C = Context<typeof List.declaration>;
+
+function turns(act: (c: C, n: number) => unknown, migrate?: (c: C) => void): Turns {
+  return new Turns(new App("a", { version: 2 }).actor(List, {
+    act: (c, { n }) => act(c, n) as number,
+    size: (c) => c.state.all.push(0) - 1,
+  }, { migrate }));
+}
+
+const calls = (...all: number[]) => all.map((n) => item("call", "act", { n }));
+
+test("a failed item leaves no changes for the next one", async () => {
+  const results = await turns(async (c, n) => {
+    c.state.all.push(n);
+    c.cancelTimer(`t${n}`);
+    await Promise.resolve();
+    if (n === 2) throw new Reject("no");
+    if (n === 3) throw new Error("boom");
+    return n === 4 ? "text" : n;
+  }).run("List", "a", calls(1, 2, 3, 4, -1, 5));
+  assert.deepEqual(results[1], { reject: "no" });
+  assert.match(results[2]!.error!, /^Error: boom \(turn\.test\.ts:\d+\)$/);
+  assert.match(results[3]!.error!, /List\.act\.result: .*\(turn\.test\.ts:\d+\)$/);
+  assert.match(results[4]!.reject!, /^List\.act\.n: /);
+  assert.deepEqual(results[5],
+    { value: 5, state: { all: [1, 5] }, actions: [{ do: "cancel_timer", timer: "t5" }] });
+});
+
+test("an unchanged state is not sent, nor is that of a query", async () => {
+  assert.deepEqual(await turns(() => 1).run("List", "a", calls(1)), [{ value: 1 }]);
+  assert.deepEqual(await turns(() => 1).run("List", "a", [item("query", "size")]), [{ value: 0 }]);
+});
+
+test("a retry or a slow handler ends the turn", async () => {
+  const retrying = turns(() => {
+    throw new Retry(5);
+  });
+  assert.deepEqual(await retrying.run("List", "a", calls(1, 2)), [{ retry_ms: 5 }]);
+  const slow = Object.assign(turns(() => sleep(110, 1)), { began: performance.now() });
+  assert.deepEqual(await slow.run("List", "a", calls(1, 2)), [{ value: 1 }]);
+});
+
+test("the item after a destroy starts from the defaults", async () => {
+  const results = await turns((c, n) => {
+    if (n === 2) c.destroy();
+    return c.state.all.push(n);
+  }).run("List", "a", calls(1, 2, 3));
+  assert.deepEqual(results[2], { value: 1, state: { all: [3] } });
+});
+
+test("a migration is stored once, with the first item that succeeds", async () => {
+  const results = await turns((_, n) => {
+    if (n === 1) throw new Reject("no");
+    return n;
+  }, (c) => c.state.all.push(9)).run("List", "a", calls(1, 2, 3), { state_version: 1 });
+  assert.deepEqual(results, [{ reject: "no" }, { value: 2, state: { all: [9] } }, { value: 3 }]);
+});
+
+test("a context cannot be used after its handler has returned", async () => {
+  let kept: C | undefined;
+  await turns((c) => ((kept = c), 1)).run("List", "a", calls(1));
+  assert.throws(() => kept?.destroy(), /already returned/);
+});
+
+test("a result beyond the limits of an exchange fails only its item", async () => {
+  const results = await turns((c, n) => (c.state.all = Array<number>(n).fill(0)).length)
+    .run("List", "a", calls(1_000_000, 1));
+  assert.match(results[0]!.error!, /too large/);
+  assert.equal(results[1]!.value, 1);
+});

@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { actor, App, double, retired } from "troupe";
+import * as z from "zod";
+import { Codec } from "#lib/values/codec.js";
+import { parseJson, shorten } from "#lib/values/json.js";
+
+const codec = (schema: z.ZodType): Codec => new Codec(schema, "v");
+
+test("each schema has its wire type, and its values survive", () => {
+  const cases: [z.ZodType, unknown, unknown, string][] = [
+    [z.boolean(), "bool", true, "true"],
+    [z.int(), "int64", -(2 ** 53) + 1, "-9007199254740991"],
+    [z.number().int().min(0), "int64", 3, "3"],
+    [z.int32(), "int32", 3, "3"],
+    [z.int64(), "int64", -(2n ** 63n), "-9223372036854775808"],
+    [z.uint64(), "uint64", 2n ** 64n - 1n, "18446744073709551615"],
+    [z.bigint(), "int64", 1n, "1"],
+    [z.number(), "double", 2 ** 64, "1.8446744073709552e+19"],
+    [z.number(), "double", -0, "-0.0"],
+    [double().describe("any"), "double", NaN, '"NaN"'],
+    [z.email(), "string", "a@example.com", '"a@example.com"'],
+    [z.date(), "time_ms", new Date(5), "5"],
+    [z.instanceof(Uint8Array), "bytes", Uint8Array.of(0, 255), '"AP8="'],
+    [z.enum(["a", "b"]), { enum: ["a", "b"] }, "b", '"b"'],
+    [z.enum(["in-progress"]), "string", "in-progress", '"in-progress"'],
+    [z.string().optional(), { optional: "string" }, undefined, "null"],
+    [z.string().nullish(), { optional: "string" }, null, "null"],
+    [z.array(z.int64()), { list: "int64" }, [1n, 2n ** 60n], "[1,1152921504606846976]"],
+    [z.record(z.string(), z.date()), { map: "time_ms" }, { a: new Date(1) }, '{"a":1}'],
+    [z.union([z.string(), z.tuple([z.int()])]), "json", [1], "[1]"],
+    [z.looseObject({ a: z.int() }), "json", { b: 2, a: 1 }, '{"a":1,"b":2}'],
+    [z.json(), "json", { a: [null] }, '{"a":[null]}'],
+  ];
+  for (const [schema, type, value, text] of cases) {
+    assert.deepEqual(codec(schema).type, type);
+    assert.equal(codec(schema).encode(value), text);
+    assert.deepEqual(codec(schema).decodeText(text), value);
+  }
+});
+
+test("a 64-bit integer is never rounded", () => {
+  for (const text of ['{"n":9007199254740993}', '{"n":"9007199254740993"}']) {
+    assert.deepEqual(codec(z.object({ n: z.int64() })).decodeText(text), { n: 2n ** 53n + 1n });
+    assert.throws(() => codec(z.object({ n: z.int() })).decodeText(text), /v\.n: .*z\.int64/);
+  }
+  assert.throws(() => codec(z.int()).encode(2 ** 53), /v: /);
+  assert.throws(() => codec(z.bigint()).encode(2n ** 63n), /range of int64/);
+  assert.deepEqual(
+    parseJson('["\\" 12345678901234567890", 1234567890123456, 1.2345678901234567e3]'),
+    ['" 12345678901234567890', 1234567890123456, 1234.5678901234567]);
+});
+
+test("a value that JSON would alter is an error that names its field", () => {
+  const cycle: Record<string, unknown> = {};
+  cycle.a = cycle;
+  const any = codec(z.object({ a: z.unknown() }));
+  assert.throws(() => any.encode({ a: [new Date()] }), /v\.a\.0: a Date is not/);
+  assert.throws(() => any.encode({ a: NaN }), /v\.a: NaN/);
+  assert.throws(() => any.encode({ a: "\ud800" }), /v\.a: .*surrogate/);
+  assert.throws(() => any.encode({ a: cycle }), /32 levels/);
+  assert.throws(() => any.encode({ a: 1, b: 1 }), /"b"/);
+  assert.equal(any.encode({ a: "\\ud800😀" }), '{"a":"\\\\ud800😀"}');
+});
+
+test("a message is cut at a whole character", () => {
+  assert.equal(shorten("€".repeat(2000)), "€".repeat(1365));
+});
+
+test("a declaration that cannot be stored fails at once", () => {
+  assert.throws(() => actor("A", { state: z.object({ s: z.set(z.int()) }) }), /A\.s: .*"set"/);
+  assert.throws(() => actor("A", { state: z.object({ n: z.number().default(Math.random) }) }),
+    /constant/);
+  assert.throws(() => actor("A", { api: { a: {} }, queries: { a: {} } }), /twice/);
+  assert.throws(() => actor("A", { api: { a: { parms: z.object({}) } as object } }), /"parms"/);
+  assert.throws(() => actor("a-b", {}), /cannot name/);
+  const Strict = actor("A", { state: z.object({ mail: z.email() }) });
+  assert.throws(() => new App("a").actor(Strict, {}), /add a default to A\.mail/);
+});
+
+test("the registration describes fields, defaults and recursive structs", () => {
+  const Tree = z.object({
+    name: z.string(),
+    get children(): z.ZodDefault<z.ZodArray<typeof Tree>> {
+      return z.array(Tree).default([]);
+    },
+  });
+  const A = actor("A", {
+    state: z.object({ n: z.int64().default(2n ** 60n), tree: Tree, old: retired(z.string()) }),
+    api: { put: { params: z.object({ a: z.string(), b: z.int().optional() }), result: z.int() } },
+  });
+  const { schema } = new App("a", { shards: 2 }).actor(A, { put: () => 1 }).program();
+  assert.deepEqual(parseJson(schema), {
+    version: 1,
+    shards: 2,
+    starts: [],
+    structs: {
+      A_tree: {
+        name: { type: "string", required: true },
+        children: { type: { list: { struct: "A_tree" } }, default: [] },
+      },
+    },
+    actors: {
+      A: {
+        event: "void",
+        is_workflow: false,
+        fields: {
+          n: { type: "int64", default: 2n ** 60n },
+          tree: { type: { struct: "A_tree" } },
+          old: { type: "string", retired: true },
+        },
+        handlers: {
+          put: {
+            kind: "api",
+            result: "int64",
+            params: {
+              a: { type: "string", required: true },
+              b: { type: { optional: "int64" }, default: null },
+            },
+          },
+        },
+      },
+    },
+  });
+});

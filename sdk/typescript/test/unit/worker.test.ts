@@ -1,0 +1,133 @@
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { test, type TestContext } from "node:test";
+import { actor, App, type WorkerOptions } from "troupe";
+import * as z from "zod";
+import { FakeNode, type Received } from "./fake-node.js";
+import { item, recorder } from "./turns.js";
+
+interface Exchange {
+  capacity?: number;
+  running?: string[];
+  finished?: { id: string; results: unknown[] }[];
+  alone?: string;
+  leaving?: boolean;
+}
+
+const Job = actor("Job", { api: { quick: { result: z.int() }, slow: { result: z.int() } } });
+const turn = (id: string, name: string, alone?: boolean) =>
+  ({ id, type: "Job", key: id, state: {}, state_version: 0, items: [item("call", name)], alone });
+const parse = (request: Received): Exchange => JSON.parse(request.body) as Exchange;
+
+/** Registers workers, and responds to the requests that only renew or leave. */
+async function node(t: TestContext): Promise<FakeNode & { seen: Exchange[] }> {
+  const made = Object.assign(await FakeNode.start(t), { seen: [] as Exchange[] });
+  made.intercept = (request) => {
+    const isPut = !request.url.pathname.endsWith("/turns");
+    made.seen.push(parse(request));
+    if (!isPut && parse(request).capacity !== undefined) return false;
+    request.respond(isPut ? { registration: "r" } : { turns: [] });
+    return true;
+  };
+  return made;
+}
+
+async function start(nodes: FakeNode[], options: WorkerOptions = {}) {
+  const gate = new EventEmitter();
+  const log: string[] = [];
+  const worker = await new App("a").actor(Job, {
+    quick: () => 1,
+    async slow(c) {
+      c.signal.addEventListener("abort", () => gate.emit("aborted"));
+      gate.emit("started");
+      await once(gate, "open", { signal: c.signal });
+      return 2;
+    },
+  }).start({ endpoints: nodes.map((one) => one.endpoint), logger: recorder(log), ...options });
+  const stop = (): Promise<void> => {
+    for (const one of nodes) one.intercept = (request) => (request.respond({ turns: [] }), true);
+    return worker.stop();
+  };
+  return { worker, gate, log, stop };
+}
+
+test("a slow handler delays no other result, and a cancellation aborts it", async (t) => {
+  const only = await node(t);
+  const { gate, stop } = await start([only], { concurrency: 3 });
+  (await only.next()).respond({ turns: [turn("s", "slow"), turn("a", "quick")] });
+  const poll = await only.next();
+  assert.deepEqual(parse(poll).finished?.map((one) => one.id), ["a"]);
+  assert.equal(parse(poll).capacity, 2);
+  const aborted = once(gate, "aborted");
+  poll.respond({ turns: [], cancel: ["s"] });
+  await aborted;
+  const next = await only.next();
+  assert.deepEqual([parse(next).capacity, parse(next).finished], [3, undefined]);
+  next.respond({ turns: [] });
+  await stop();
+});
+
+test("results go to the next node after a failure, which may need the registration", async (t) => {
+  const [first, second] = [await node(t), await node(t)];
+  const { stop } = await start([first, second]);
+  (await first.next()).respond({ turns: [turn("a", "quick")] });
+  (await first.next()).drop();
+  (await second.next()).respond({ code: "not_registered", message: "" }, 409);
+  const repeated = await second.next();
+  assert.deepEqual(parse(repeated).finished, [{ id: "a", results: [{ value: 1 }] }]);
+  assert.ok(second.seen.some((body) => "actors" in body));
+  repeated.respond({ turns: [] });
+  await stop();
+});
+
+test("a turn that must run alone waits for the others, and is announced", async (t) => {
+  const only = await node(t);
+  const { gate, stop } = await start([only]);
+  const started = once(gate, "started");
+  (await only.next()).respond({ turns: [turn("x", "quick", true), turn("s", "slow")] });
+  await started;
+  gate.emit("open");
+  const requests = [];
+  for (let i = 0; i < 3; i++) {
+    const request = await only.next();
+    const { capacity, alone, finished } = parse(request);
+    requests.push([capacity, alone, finished?.[0]?.id]);
+    request.respond({ turns: [] });
+  }
+  assert.deepEqual(requests, [[0, undefined, "s"], [0, "x", undefined], [256, undefined, "x"]]);
+  await stop();
+});
+
+test("a superseded worker gives back what outlasts its grace period, and leaves", async (t) => {
+  const only = await node(t);
+  const { worker, log } = await start([only], { graceMs: 50 });
+  (await only.next()).respond({ turns: [turn("s", "slow")] });
+  (await only.next()).respond({ turns: [], superseded_by: 2 });
+  const { intercept } = only;
+  only.intercept = (request) => intercept(request) || (request.respond({ turns: [] }), true);
+  await worker.stopped;
+  const last = only.seen.find((body) => body.leaving);
+  assert.deepEqual(last?.finished, [{ id: "s", results: [] }]);
+  assert.match(log.join(), /version 2 of a is active/);
+});
+
+test("a worker whose app was removed does not register it again", async (t) => {
+  const only = await node(t);
+  const { worker, log } = await start([only]);
+  const poll = await only.next();
+  only.intercept = () => false;
+  poll.respond({ code: "not_registered", message: "" }, 409);
+  const put = await only.next();
+  assert.match(put.body, /^\{"previous":"r","actors"/);
+  put.respond({ code: "unknown_group", message: "removed" }, 404);
+  only.intercept = (request) => (request.respond({ turns: [] }), true);
+  await worker.stop();
+  assert.match(log.join(), /idle until it is stopped: removed/);
+});
+
+test("a rejected registration fails the start with the node's message", async (t) => {
+  const only = await FakeNode.start(t);
+  const started = start([only]);
+  (await only.next()).respond({ code: "invalid_argument", message: "raise the version" }, 400);
+  await assert.rejects(started, { code: "invalid_argument", message: "raise the version" });
+});

@@ -1,0 +1,252 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  App, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status, type WorkflowContext,
+} from "troupe";
+import * as z from "zod";
+import { item, Turns, type Result } from "./turns.js";
+
+const Flow = workflow("Flow", {
+  input: z.object({ n: z.int().default(0) }),
+  result: z.unknown(),
+  signals: { go: z.object({ text: z.string().default("") }) },
+});
+type Body = (w: WorkflowContext<typeof Flow.parts>, input: { n: number }) => Promise<unknown>;
+type StepView = Record<string, unknown>;
+
+class Runs extends Turns {
+  constructor(body: Body) {
+    super(new App("a").workflow(Flow, body));
+  }
+
+  static async started(body: Body, n = 0): Promise<Runs> {
+    const runs = new Runs(body);
+    await runs.call("start", { n });
+    return runs;
+  }
+
+  deploy(version: number, body: Body): void {
+    this.app = new App("a", { version }).workflow(Flow, body);
+  }
+
+  call(name: string, params = {}): Promise<Result> {
+    return this.deliver({ type: "Flow", key: "r", item: item("call", name, params) });
+  }
+
+  /** After delivering all messages. */
+  async status(key = "r"): Promise<Status<typeof Flow.parts>> {
+    await this.drain();
+    return (await this.run("Flow", key, [item("query", "status")]))[0]!.value as never;
+  }
+
+  async steps(params = {}): Promise<{ next: number | null; steps: StepView[] }> {
+    return (await this.run("Flow", "r", [item("query", "steps", params)]))[0]!.value as never;
+  }
+}
+
+const boom = (): never => {
+  throw new Error("boom");
+};
+
+test("each step runs once, and a replay repeats neither logs nor finally blocks", async () => {
+  const ran: unknown[] = [];
+  const runs = await Runs.started(async (w) => {
+    try {
+      for (const name of ["a", "b"]) {
+        w.log(name);
+        await w.run(name, () => ran.push(name));
+      }
+      const random = w.random();
+      return (await w.run("c", () => random)) === random;
+    } finally {
+      ran.push("finally");
+    }
+  });
+  assert.equal((await runs.status()).result, true);
+  assert.deepEqual(ran, ["a", "b", "finally"]);
+  assert.deepEqual(runs.log, ['Flow "r": a', 'Flow "r": b']);
+  assert.deepEqual(runs.events,
+    [{ phase: "running", error: "" }, { phase: "completed", error: "" }]);
+});
+
+test("concurrent branches replay alike in any order of arrival", async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const runs = await Runs.started((w) => Promise.all([1, 2, 3].map(async (branch) => {
+      let sum = 0;
+      for (let i = 0; i < 3; i++) sum += await w.run(`${branch}-${i}`, () => branch);
+      return sum;
+    })));
+    let random = seed;
+    await runs.drain((count) => (random = (random * 48271) % 2147483647) % count);
+    assert.deepEqual((await runs.status()).result, [3, 6, 9]);
+  }
+});
+
+test("a start is repeatable with its first input only, also after a restart", async () => {
+  const runs = new Runs(async (w, { n }) => (n > 0 ? w.restart({ n: n - 1 }) : "done"));
+  assert.equal((await runs.status()).phase, "");
+  assert.match((await runs.call("go")).reject!, /not started/);
+  await runs.call("start", { n: 3 });
+  assert.equal((await runs.status()).result, "done");
+  assert.deepEqual(await runs.call("start", { n: 3 }), { value: null });
+  assert.match((await runs.call("start", { n: 0 })).reject!, /another input/);
+  assert.match((await runs.call("cancel")).reject!, /ended/);
+  assert.deepEqual((await runs.deliver(runs.timers[0]!)).actions, [{ do: "destroy" }]);
+});
+
+test("a wait that times out consumes no signal, and any other drops its timer", async () => {
+  const runs = await Runs.started(async (w) => {
+    const first = await w.signal("go").within(5);
+    const second = await w.signal("go").within(7);
+    return [first ?? null, second, await w.signal("go"), w.now.getTime()];
+  });
+  assert.deepEqual((await runs.status()).waiting_for, [
+    { number: 1, kind: "signal", name: "go", target: "", due_ms: null },
+    { number: 2, kind: "sleep", name: "deadline", target: "", due_ms: 1005 },
+  ]);
+  await runs.deliver(runs.timers[0]!);
+  await runs.call("go", { text: "a" });
+  assert.deepEqual(runs.timers, []);
+  runs.nowMs = 2000;
+  await runs.call("go", { text: "b" });
+  assert.deepEqual((await runs.status()).result, [null, { text: "a" }, { text: "b" }, 2000]);
+  assert.deepEqual((await runs.steps()).steps.map((step) => step.state),
+    ["abandoned", "completed", "completed", "abandoned", "completed"]);
+  assert.equal((await runs.steps({ from: 2, limit: 2 })).next, 4);
+});
+
+test("a race gives the first arrival, and does not throw its error", async () => {
+  const runs = await Runs.started(async (w) => {
+    const steps = [w.signal("go"), w.run("a", () => Promise.reject(new Reject("no")))];
+    await w.sleep(1);
+    return w.race(steps);
+  });
+  await runs.drain();
+  await runs.call("go");
+  await runs.deliver(runs.timers[0]!);
+  const { result, queued_signals } = await runs.status();
+  assert.deepEqual([result, queued_signals], [1, 1]);
+});
+
+test("a cancellation waits for an effect, and then interrupts one wait", async () => {
+  const runs = await Runs.started(async (w) => {
+    const made = await w.run("reserve", () => "made");
+    try {
+      return await w.signal("go");
+    } catch (error) {
+      return [made, error instanceof Cancelled, await w.signal("go")];
+    }
+  });
+  await runs.call("go", { text: "early" });
+  await runs.call("cancel");
+  assert.deepEqual((await runs.status()).result, ["made", true, { text: "early" }]);
+});
+
+test("a cancellation reaches children, also those that start while it is pending", async () => {
+  for (const isPending of [false, true]) {
+    const runs = await Runs.started(async (w, { n }) => {
+      if (n === 1) return w.sleep(1000);
+      await w.run("a", () => 1);
+      return w.child(Flow, "child", { n: 1 });
+    });
+    if (!isPending) await runs.drain();
+    await runs.call("cancel");
+    assert.equal((await runs.status()).error, "the run was cancelled");
+    assert.equal((await runs.status("child")).phase, "failed");
+  }
+});
+
+test("a child fails its step with its error, or if its key is taken", async () => {
+  const runs = await Runs.started(async (w, { n }) => {
+    if (n === 1) throw new StepFailed("sold out");
+    const start = () => w.child(Flow, "child", { n: 1 }).then(null, (e: Error) => e.message);
+    return [await start(), await start()];
+  });
+  assert.deepEqual((await runs.status()).result,
+    ["sold out", "Flow/child has already been started"]);
+});
+
+test("an effect whose retries end makes the run stuck, and resume keeps its key", async () => {
+  const keys: string[] = [];
+  const runs = await Runs.started(async (w) =>
+    w.run("pay", ({ key }) => (keys.push(key) <= 3 ? boom() : "paid"), { retries: 2 }));
+  const { phase, error } = await runs.status();
+  assert.equal(phase, "stuck");
+  assert.match(error, /attempt 3 of pay failed: Error: boom \(workflow\.test\.ts:\d+\)/);
+  await runs.call("resume");
+  assert.equal((await runs.status()).result, "paid");
+  assert.deepEqual([keys.length, new Set(keys).size], [4, 1]);
+});
+
+test("resume does not repeat an effect that the run has compensated", async () => {
+  let attempts = 0;
+  const runs = await Runs.started(async (w) => {
+    try {
+      await w.run("pay", () => (attempts++, boom()), { retries: 0 });
+    } catch (error) {
+      if (error instanceof StepUncertain) await w.run("refund", () => 1);
+      throw error;
+    }
+  });
+  await runs.drain();
+  await runs.call("resume");
+  assert.deepEqual([(await runs.status()).phase, attempts], ["stuck", 1]);
+});
+
+test("changed steps make a run stuck, and resume finds the version that matches", async () => {
+  const runs = await Runs.started(async (w) => [await w.run("a", () => 1), await w.signal("go")]);
+  await runs.drain();
+  runs.deploy(2, async (w) => w.run("b", () => 1));
+  await runs.call("go");
+  assert.match((await runs.status()).error, /step 1 is effect b, .* has effect a.*test\.ts:\d+/);
+  runs.deploy(3, async (w) => [await w.run(w.version < 2 ? "a" : "b", boom), await w.signal("go")]);
+  await runs.call("resume");
+  const { result, version } = await runs.status();
+  assert.deepEqual([result, version], [[1, { text: "" }], 1]);
+});
+
+test("resume moves a run to the version that fixes it", async () => {
+  const runs = await Runs.started(async (w) => (await w.run("a", () => 1), boom()));
+  assert.equal((await runs.status()).phase, "stuck");
+  runs.deploy(2, async (w) => (await w.run("a", boom), w.version));
+  await runs.call("resume");
+  assert.equal((await runs.status()).result, 2);
+});
+
+test("a mistake or a limit makes the run stuck, with its cause", async () => {
+  const cases: [Body, RegExp][] = [
+    [() => sleep(1), /not a step/],
+    [async (w) => w.run("a", () => new Date()), /a Date is not a JSON value/],
+    [async (w) => w.run("a", () => "x".repeat(1_100_000)), /size of a run/],
+    [async (w) => Promise.all([1, 2].map(() => w.run("a", () => "x".repeat(600_000)))), /1 MiB/],
+    [async (w) => Promise.all(Array.from({ length: 1001 }, () => w.sleep(1))), /1000 steps/],
+    [async (w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
+    [async (w) => w.sleep(NaN), /milliseconds/],
+  ];
+  for (const [body, cause] of cases) {
+    const { phase, error } = await (await Runs.started(body)).status();
+    assert.equal(phase, "stuck");
+    assert.match(error, cause);
+  }
+});
+
+test("many effects after a large result start over several handlers", async () => {
+  const runs = await Runs.started(async (w) => {
+    const text = await w.run("load", () => "x".repeat(200_000));
+    return Promise.all(Array.from({ length: 10 }, () => w.run("a", () => text.length)));
+  });
+  for (let i = 0; i < 2; i++) await runs.deliver(runs.messages[0]!);
+  assert.deepEqual(runs.messages.map((one) => one.item.name),
+    ["run", "run", "run", "troupe_continue"]);
+  assert.deepEqual((await runs.status()).result, Array(10).fill(200_000));
+  assert.equal((await runs.steps()).steps[0]!.truncated, true);
+});
+
+test("a result for the journal before a restart is ignored", async () => {
+  const runs = await Runs.started(async (w, { n }) => {
+    const step = w.run("a", () => n);
+    return n === 0 ? w.restart({ n: 1 }) : step;
+  });
+  assert.equal((await runs.status()).result, 1);
+});
