@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import manual_machines
+import typescript_sdk
 from manual_page import steps
 from programs import ROOT
 
@@ -58,6 +59,8 @@ class ManualTest(unittest.TestCase):
 
 def add_test(page):
     def test(self):
+        if page.stem == "typescript":
+            typescript_sdk.built()  # The page runs without a network.
         if transcript := self.follow(page):
             self.fail(transcript)
 
