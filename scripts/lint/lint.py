@@ -33,13 +33,20 @@ def of_console(path: str) -> bool:
     return path.startswith("web/")
 
 
+def needs_sdk(path: str) -> bool:
+    """./test sdk checks these with the SDKs' dependencies and stricter settings."""
+    return path.startswith(("sdk/", "examples/python/"))
+
+
 def work(root: pathlib.Path) -> list[Tool]:
     """The tools that have files to check."""
     new = new_files.new_files(root)
-    python, javascript = new.get("python", []), new.get("javascript", [])
+    python = new.get("python", [])
+    javascript = [path for path in new.get("javascript", []) if not needs_sdk(path)]
     every = [
         Tool("flake8", tools.flake8, python),
-        Tool("mypy", tools.mypy, [path for path in python if not is_test(path)]),
+        Tool("mypy", tools.mypy, [path for path in python
+                                  if not is_test(path) and not needs_sdk(path)]),
         Tool("shellcheck", tools.shellcheck, new.get("shell", [])),
         Tool("eslint", tools.eslint, javascript),
         Tool("typescript", tools.typescript, [path for path in javascript if of_console(path)]),

@@ -53,6 +53,12 @@ class NewFilesTest(TreeTest):
         self.assertEqual(new_files.new_files(self.root),
                          {"c++": ["raft/a.cpp"], "python": ["bench/tool"], "shell": [".ci/run"]})
 
+    def test_only_flake8_checks_the_sdks(self):
+        for path in ("sdk/python/a.py", "examples/python/b.py", "sdk/typescript/c.mjs"):
+            self.put(path, "")
+        self.assertEqual([(tool.name, len(tool.files)) for tool in lint.work(self.root)],
+                         [("flake8", 2)])
+
     def test_an_exempt_file_that_is_gone_is_a_failure(self):
         self.assertEqual(lint.check(self.root), (1, 0))
         (self.root / "old.py").unlink()

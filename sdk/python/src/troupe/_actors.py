@@ -1,0 +1,205 @@
+"""What a class and its decorated methods declare: an actor type and its handlers."""
+
+import dataclasses
+import inspect
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from functools import cached_property
+from typing import Any, TypeVar
+
+import pydantic
+
+from ._errors import DefinitionError, misdeclared
+from ._values import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types, check_name,
+                      constructor_of, fields_of, hints_of, milliseconds)
+
+F = TypeVar("F", bound=Callable[..., Any])
+_KIND = "__troupe_kind__"
+_TYPE = "__troupe_type__"
+
+
+def _mark(function: F, kind: str) -> F:
+    if hasattr(function, _KIND):
+        raise misdeclared(function, "a handler takes only one of Troupe's decorators")
+    setattr(function, _KIND, kind)
+    return function
+
+
+def api(function: F) -> F:
+    """Declares a command that clients and actors may send."""
+    return _mark(function, "api")
+
+
+def internal(function: F) -> F:
+    """Declares a command that only actors and timers may send."""
+    return _mark(function, "internal")
+
+
+def query(function: F) -> F:
+    """Declares a handler that clients may call, and that changes nothing."""
+    return _mark(function, "query")
+
+
+def response(function: F) -> F:
+    """Declares a method `(self, c, response)` that `Request.then` can name."""
+    return _mark(function, "response")
+
+
+class Handler:
+    def __init__(self, name: str, kind: str, function: Callable[..., Any], known: Types,
+                 params: Sequence[Field], result: Codec) -> None:
+        self.name = check_name(name)
+        self.kind = kind
+        self.function = function
+        self.is_async = inspect.iscoroutinefunction(function)
+        self.params = Record().define(known, params)
+        self.result = result
+        self._order = [each.name for each in params]
+        self._required = {each.name for each in params if each.default is REQUIRED
+                          and not each.factory}
+
+    def message(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
+        """Encodes the arguments of a call."""
+        given = {**dict(zip(self._order, args)), **kwargs} if args else kwargs
+        if len(given) != len(args) + len(kwargs):
+            raise TypeError(f"{self.name}() got too many arguments, or one of them twice")
+        try:
+            encoded = self.params.encode(given)
+        except Mismatch as error:
+            raise error.inside(self.name) from None
+        if len(encoded) != len(given):
+            raise TypeError(f"{self.name}() has no parameter {min(given.keys() - encoded)!r}")
+        if missing := self._required - given.keys():
+            raise TypeError(f"{self.name}() needs the argument {min(missing)!r}")
+        return encoded
+
+
+def signature_of(function: Callable[..., Any], known: Types,
+                 leading: Sequence[str]) -> tuple[list[Field], Codec]:
+    """The parameters after the `leading` ones, and the result."""
+    try:
+        hints = hints_of(function)
+        parameters = list(inspect.signature(function).parameters.values())
+        if len(parameters) < len(leading) or not _is_named(
+                hints.get(parameters[len(leading) - 1].name), leading[-1].rpartition(".")[2]):
+            raise DefinitionError(f"its parameters must start with ({', '.join(leading)})")
+        fields = []
+        for each in parameters[len(leading):]:
+            if each.kind not in (each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY):
+                raise DefinitionError(f"{each}: every parameter must be one named value")
+            if each.name not in hints:
+                raise DefinitionError(f"{each.name}: add a type hint")
+            fields.append(Field(each.name, hints[each.name], each.default))
+        Record().define(known, fields)
+        return fields, known.codec(hints.get("return"))
+    except DefinitionError as error:
+        raise misdeclared(function, error) from None
+
+
+def _is_named(hint: Any, name: str) -> bool:
+    return hint is None or getattr(hint, "__name__", "") == name
+
+
+class ActorType:
+    """Hints are resolved at the first use, so that they may name classes further down."""
+
+    def __init__(self, app: str, known: Types, cls: type, name: str, *, event: Any = None,
+                 indexes: Sequence[str] = (), expiry: timedelta | None = None,
+                 timeout: timedelta | None = None) -> None:
+        self.app = app
+        self.cls = cls
+        self.name = check_name(name)
+        self.migrate: Callable[..., None] | None = getattr(cls, "migrate", None)
+        self._known = known
+        self._event = event
+        self._options: dict[str, Any] = {"indexes": list(indexes)}
+        if expiry is not None:
+            self._options["expiry_ms"] = milliseconds(expiry)
+        if timeout is not None:
+            self._options["timeout_ms"] = milliseconds(timeout)
+        self._construct = constructor_of(cls)
+        self._is_model = issubclass(cls, pydantic.BaseModel)
+        self._is_plain = not self._is_model and not dataclasses.is_dataclass(cls)
+        self._methods = {name: method for base in reversed(cls.__mro__)
+                         for name, method in vars(base).items() if inspect.isfunction(method)}
+        self._names: dict[object, str] = {
+            method: name for name, method in self._methods.items()}
+        self.responses = {name: method for name, method in self._methods.items()
+                          if getattr(method, _KIND, "") == "response"}
+        if inspect.iscoroutinefunction(self.migrate):
+            raise misdeclared(self.migrate, "must be a plain function")
+
+    def attach(self, declared: object) -> None:
+        setattr(declared, _TYPE, self)
+
+    @cached_property
+    def state(self) -> Record:
+        try:
+            fields = [each._replace(default=ZERO) if each.default is REQUIRED else each
+                      for each in fields_of(self.cls)]
+            names = {each.name for each in fields}
+            if unknown := [name for name in self._options["indexes"] if name not in names]:
+                raise DefinitionError(f"the index {unknown[0]!r} is not one of its fields")
+            return Record().define(self._known, fields)
+        except DefinitionError as error:
+            raise misdeclared(self.cls, error) from None
+
+    @cached_property
+    def event(self) -> Codec:
+        try:
+            return self._known.codec(self._event)
+        except DefinitionError as error:
+            raise misdeclared(self.cls, f"event: {error}") from None
+
+    @cached_property
+    def handlers(self) -> dict[str, Handler]:
+        return {each.name: each for each in self._declare_handlers()}
+
+    def _declare_handlers(self) -> list[Handler]:
+        return [Handler(name, getattr(method, _KIND), method, self._known,
+                        *signature_of(method, self._known, ("self", "c: troupe.Context")))
+                for name, method in self._methods.items()
+                if getattr(method, _KIND, "response") != "response"]
+
+    def handler(self, method: Callable[..., Any]) -> Handler:
+        found = self.handlers.get(self._names.get(method, ""))
+        if found is None:
+            raise TypeError(f"{getattr(method, '__qualname__', method)} is not a handler of "
+                            f"{self.name}; pass one as {self.cls.__name__}.NAME, from "
+                            f"{sorted(self.handlers)}")
+        return found
+
+    def command(self, method: Callable[..., Any]) -> Handler:
+        found = self.handler(method)
+        if found.kind == "query":
+            raise TypeError(f"{self.name}.{found.name} is a query, which only clients can call")
+        return found
+
+    def load(self, state: dict[str, Any]) -> Any:
+        return self._construct(self.state.decode(state))
+
+    def save(self, actor: Any) -> dict[str, Any]:
+        state = self.state.encode_attributes(actor)
+        if self._is_model:
+            self._construct(actor.__dict__)  # Checks the constraints.
+        elif self._is_plain and len(actor.__dict__) == len(state):
+            return state
+        for name in getattr(actor, "__dict__", ()):
+            if name not in self.state.schema and not name.startswith("_"):
+                raise Mismatch("is not a field and would be lost; declare it in the class with a "
+                               "type hint, or start its name with _", name)
+        return state
+
+    def schema(self) -> dict[str, Any]:
+        handlers = {name: {"kind": each.kind, "params": each.params.schema,
+                           "result": each.result.type} for name, each in self.handlers.items()}
+        event = {} if self.event is VOID else {"event": self.event.type}
+        return {"fields": self.state.schema, "handlers": handlers, **event, **self._options}
+
+
+def type_of(declared: object) -> ActorType:
+    """Of a class with `@app.actor`. A subclass does not inherit it."""
+    found: ActorType | None = getattr(declared, "__dict__", {}).get(_TYPE)
+    if found is None:
+        raise TypeError(f"{declared!r} is not an actor type; decorate the class with @app.actor")
+    return found

@@ -1,0 +1,145 @@
+"""An app: the actor types and workflows that one worker program serves."""
+
+import asyncio
+import contextlib
+import logging
+import signal
+from collections.abc import Callable, Coroutine, Sequence
+from datetime import timedelta
+from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+
+from typing_extensions import Unpack
+
+from ._actors import ActorType
+from ._connection import Access, Connection
+from ._context import Context, checked_key, target_of
+from ._errors import DefinitionError, Error, misdeclared
+from ._runs import WorkflowType
+from ._values import Types, check_name, milliseconds
+from ._worker import CONCURRENCY_MAX, Worker
+from ._workflow import Workflow
+
+A = TypeVar("A")
+P = ParamSpec("P")
+R = TypeVar("R")
+_GRACE = timedelta(seconds=10)
+
+
+class App:
+    """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
+    two, and cannot change once the app exists."""
+
+    def __init__(self, name: str, *, version: int = 1, shards: int = 1,
+                 idempotency_key_ttl: timedelta = timedelta(hours=24),
+                 workflow_retention: timedelta = timedelta(days=7)) -> None:
+        self.name = name
+        self.version = version
+        self.shards = shards
+        self._key_ttl_ms = milliseconds(idempotency_key_ttl)
+        self._retention_ms = milliseconds(workflow_retention)
+        self._known = Types()
+        self._types: dict[str, ActorType] = {}
+        self._starts: list[Callable[[], dict[str, Any]]] = []
+
+    @overload
+    def actor(self, cls: type[A], /) -> type[A]: ...
+
+    @overload
+    def actor(self, /, *, name: str | None = None, event: object = None,
+              indexes: Sequence[str] = (), expiry: timedelta | None = None,
+              timeout: timedelta | None = None) -> Callable[[type[A]], type[A]]: ...
+
+    def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
+        """Declares an actor type, whose annotated attributes are its stored fields."""
+        def declare(cls: type) -> type:
+            declared = ActorType(self.name, self._known, cls, name or cls.__name__, **options)
+            self._add(declared, cls)
+            declared.attach(cls)
+            return cls
+
+        return declare(cls) if cls else declare
+
+    @overload
+    def workflow(self, function: Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]],
+                 /) -> WorkflowType[P, R]: ...
+
+    @overload
+    def workflow(self, /, *, name: str | None = None, signals: Sequence[type] = (),
+                 step_timeout: timedelta = ...) -> Callable[
+        [Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]]], WorkflowType[P, R]]: ...
+
+    def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
+                 signals: Sequence[type] = (),
+                 step_timeout: timedelta = timedelta(seconds=60)) -> Any:
+        """Declares a workflow: an `async` function whose parameters after `w` are its input."""
+        def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
+            declared: WorkflowType[Any, Any] = WorkflowType(
+                self, function, name or function.__name__, signals, step_timeout)
+            self._add(declared._runs, function)
+            self._add(declared._steps, function)
+            return declared
+
+        return declare(function) if function else declare
+
+    def on_start(self, actor: type[A], key: str,
+                 handler: Callable[Concatenate[A, Context, P], object], /,
+                 *args: P.args, **kwargs: P.kwargs) -> None:
+        """Declares a message that the cluster sends when the app starts."""
+        target = target_of(self, actor)
+        checked_key(key)
+
+        def start() -> dict[str, Any]:
+            command = target.command(handler)
+            return {"type": target.name, "key": key, "name": command.name,
+                    "params": command.message(args, kwargs)}
+
+        self._starts.append(start)
+
+    def schema(self) -> dict[str, Any]:
+        """The app's registration. Raises DefinitionError."""
+        if not self._types:
+            raise DefinitionError(f"the app {self.name} has no actor type and no workflow")
+        actors = {name: each.schema() for name, each in self._types.items()}
+        structs = {}
+        for cls, record in self._known.structs.items():
+            if cls.__name__ in structs or cls.__name__ in actors:
+                raise misdeclared(cls, "another struct or actor type has this name")
+            structs[check_name(cls.__name__)] = record.schema
+        return {"version": self.version, "shards": self.shards, "actors": actors,
+                "structs": structs, "starts": [start() for start in self._starts],
+                "idempotency_key_ttl_ms": self._key_ttl_ms,
+                "workflow_retention_ms": self._retention_ms}
+
+    async def serve(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
+                    **access: Unpack[Access]) -> None:
+        """Runs a worker until its task is cancelled or a newer version replaces it. `async`
+        handlers run on the caller's event loop. Raises Error if the cluster rejects the app."""
+        await self._worker(concurrency, grace, access).serve()
+
+    def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
+            **access: Unpack[Access]) -> None:
+        """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
+        Exits with a message if the cluster rejects the app."""
+        async def main() -> None:
+            worker = self._worker(concurrency, grace, access)
+            for number in (signal.SIGTERM, signal.SIGINT):
+                # Not possible on Windows, or outside the main thread.
+                with contextlib.suppress(NotImplementedError, RuntimeError):
+                    asyncio.get_running_loop().add_signal_handler(number, worker.stop)
+            await worker.serve()
+
+        # Does nothing if the program has configured logging.
+        logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s: %(message)s")
+        try:
+            asyncio.run(main())
+        except (Error, DefinitionError) as error:
+            raise SystemExit(f"troupe: {error}") from None
+
+    def _worker(self, concurrency: int, grace: timedelta, access: Access) -> Worker:
+        if not 1 <= concurrency <= CONCURRENCY_MAX:
+            raise ValueError(f"concurrency must be from 1 to {CONCURRENCY_MAX}, not {concurrency}")
+        return Worker(self, Connection(access), concurrency, grace.total_seconds())
+
+    def _add(self, declared: ActorType, source: object) -> None:
+        if self._types.setdefault(declared.name, declared) is not declared:
+            raise misdeclared(source, f"the app {self.name} already has a type {declared.name}")

@@ -1,0 +1,160 @@
+"""The client for code without asyncio. It runs an AsyncClient on a thread of its own."""
+
+import asyncio
+import threading
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterator
+from datetime import timedelta
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
+
+from typing_extensions import Self, Unpack
+
+from ._client import TIMEOUT, AsyncClient, AsyncRef, AsyncRun, Observed, RunStatus
+from ._connection import Access
+from ._context import Context
+from ._runs import WorkflowType
+
+A = TypeVar("A")
+P = ParamSpec("P")
+R = TypeVar("R")
+
+
+class Client:
+    """Like AsyncClient, but its methods block. Thread-safe. Use it in `with`."""
+
+    def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
+        self._client = AsyncClient(timeout=timeout, **access)
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(target=self._loop.run_forever, name="troupe-client",
+                                        daemon=True)
+        self._thread.start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Also cancels the requests of other threads."""
+        async def end() -> None:
+            others = asyncio.all_tasks() - {asyncio.current_task()}
+            for task in others:
+                task.cancel()
+            await asyncio.gather(*others, return_exceptions=True)
+            await self._loop.shutdown_asyncgens()
+            await self._client.close()
+
+        if not self._loop.is_closed():
+            self._wait(end())
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            self._thread.join()
+            self._loop.close()
+
+    @overload
+    def ref(self, actor: type[A], key: str) -> "Ref[A]": ...
+
+    @overload
+    def ref(self, actor: str, key: str) -> "Ref[Any]": ...
+
+    def ref(self, actor: type | str, key: str) -> "Ref[Any]":
+        """An actor, by its class or as "APP/TYPE"."""
+        return Ref(self, self._client.ref(actor, key))
+
+    def workflow(self, workflow: WorkflowType[P, R], key: str) -> "Run[P, R]":
+        return Run(self, self._client.workflow(workflow, key))
+
+    def keys(self, actor: type | str | WorkflowType[..., Any], /, *, prefix: str = "",
+             **indexed: object) -> Iterator[str]:
+        """The keys of a type's actors that have this prefix and these values of indexed fields."""
+        return self._iterate(self._client.keys(actor, prefix=prefix, **indexed))
+
+    def _wait(self, work: Coroutine[Any, Any, R]) -> R:
+        future = asyncio.run_coroutine_threadsafe(work, self._loop)
+        try:
+            return future.result()
+        finally:
+            future.cancel()  # After Ctrl-C.
+
+    def _iterate(self, values: AsyncGenerator[R, None]) -> Iterator[R]:
+        async def following() -> list[R]:
+            async for value in values:
+                return [value]
+            return []
+
+        while found := self._wait(following()):
+            yield found[0]
+
+
+class Ref(Generic[A]):
+    """One actor. See AsyncRef."""
+
+    def __init__(self, client: Client, ref: AsyncRef[A]) -> None:
+        self.key = ref.key
+        self._client = client
+        self._ref = ref
+
+    def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
+                traceparent: str | None = None) -> "Ref[A]":
+        return Ref(self._client, self._ref.options(idempotency_key=idempotency_key,
+                                                   timeout=timeout, traceparent=traceparent))
+
+    @overload
+    def call(self, handler: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+             *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    def call(self, handler: Callable[Concatenate[A, Context, P], R], /,
+             *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    def call(self, handler: str, /, **kwargs: Any) -> Any: ...
+
+    def call(self, handler: Any, /, *args: Any, **kwargs: Any) -> Any:
+        return self._client._wait(self._ref.call(handler, *args, **kwargs))
+
+    def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
+             *args: P.args, **kwargs: P.kwargs) -> None:
+        self._client._wait(self._ref.send(handler, *args, **kwargs))
+
+    @overload
+    def read(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+             *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    def read(self, query: Callable[Concatenate[A, Context, P], R], /,
+             *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    def read(self, query: str, /, **kwargs: Any) -> Observed[Any]: ...
+
+    def read(self, query: Any, /, *args: Any, **kwargs: Any) -> Observed[Any]:
+        return self._client._wait(self._ref.read(query, *args, **kwargs))
+
+    def watch(self, cursor: str | None = None) -> Iterator[Observed[Any]]:
+        return self._client._iterate(self._ref.watch(cursor))
+
+
+class Run(Generic[P, R]):
+    """One run of a workflow. See AsyncRun."""
+
+    def __init__(self, client: Client, run: AsyncRun[P, R]) -> None:
+        self._client = client
+        self._run = run
+
+    def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        self._client._wait(self._run.start(*args, **kwargs))
+
+    def signal(self, signal: object) -> None:
+        self._client._wait(self._run.signal(signal))
+
+    def cancel(self) -> None:
+        self._client._wait(self._run.cancel())
+
+    def resume(self) -> None:
+        self._client._wait(self._run.resume())
+
+    def status(self) -> RunStatus[R]:
+        return self._client._wait(self._run.status())
+
+    def result(self, timeout: timedelta | None = None) -> R:
+        return self._client._wait(self._run.result(timeout))

@@ -1,0 +1,303 @@
+"""The client for asyncio: calls, lists and watches actors, and controls workflow runs."""
+
+import asyncio
+import itertools
+import math
+import random
+import secrets
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast, overload
+from urllib.parse import quote, urlencode
+
+from pydantic_core import to_json
+from typing_extensions import Self, Unpack
+
+from ._actors import ActorType, type_of
+from ._connection import Access, Connection, Reply, is_transient
+from ._context import Context, checked_key
+from ._errors import Error
+from ._runs import WorkflowType
+from ._values import encode_untyped, from_time_ms, same
+
+A = TypeVar("A")
+P = ParamSpec("P")
+R = TypeVar("R")
+TIMEOUT = timedelta(seconds=10)
+# The first attempt gets this long before another node is tried. It doubles with each attempt.
+_FIRST_ATTEMPT_SECONDS = 2
+_WATCH_SECONDS = 10
+
+
+@dataclass(frozen=True)
+class Observed(Generic[R]):
+    """A query's result or an event, and the cursor from which to watch for later events."""
+
+    value: R
+    cursor: str
+
+
+@dataclass(frozen=True)
+class RunStatus(Generic[R]):
+    phase: str  # "" before the start, "running", "stuck", "completed" or "failed"
+    version: int
+    result: R | None
+    error: str
+    cancel_requested: bool
+    started: datetime | None
+    ended: datetime | None
+    steps: int
+    queued_signals: int
+    waiting_for: list[dict[str, Any]]
+
+
+class _Target(NamedTuple):
+    path: str
+    declared: ActorType | None
+
+
+def _path(*parts: str) -> str:
+    return "/actors/v1/" + "/".join(quote(part, safe="") for part in parts)
+
+
+def _target(actor: type | str) -> _Target:
+    if not isinstance(actor, str):
+        declared = type_of(actor)
+        return _Target(_path(declared.app, declared.name), declared)
+    if actor.count("/") != 1:
+        raise ValueError(f"name an actor type as APP/TYPE, not {actor!r}")
+    return _Target(_path(*actor.split("/")), None)
+
+
+class AsyncClient:
+    """Use it in `async with`, on one event loop. Requests go to the next node after a failure,
+    and are repeated until `timeout`; a command still takes effect at most once."""
+
+    def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
+        self._connection = Connection(access)
+        self._timeout = timeout
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        await self._connection.close()
+
+    @overload
+    def ref(self, actor: type[A], key: str) -> "AsyncRef[A]": ...
+
+    @overload
+    def ref(self, actor: str, key: str) -> "AsyncRef[Any]": ...
+
+    def ref(self, actor: type | str, key: str) -> "AsyncRef[Any]":
+        """An actor, by its class or as "APP/TYPE"."""
+        return AsyncRef(self, _target(actor), checked_key(key), self._timeout)
+
+    def workflow(self, workflow: WorkflowType[P, R], key: str) -> "AsyncRun[P, R]":
+        target = _Target(_path(workflow._app.name, workflow.name), workflow._runs)
+        return AsyncRun(workflow, AsyncRef(self, target, checked_key(key), self._timeout))
+
+    async def keys(self, actor: type | str | WorkflowType[..., Any], /, *, prefix: str = "",
+                   **indexed: object) -> AsyncGenerator[str, None]:
+        """The keys of a type's actors that have this prefix and these values of indexed fields."""
+        target = _target(f"{actor._app.name}/{actor.name}" if isinstance(actor, WorkflowType)
+                         else actor)
+        if target.declared:
+            indexed |= target.declared.state.encode(indexed)
+        query = {name: value if isinstance(value, str) else to_json(value).decode()
+                 for name, value in indexed.items()} | ({"prefix": prefix} if prefix else {})
+        while True:
+            page = (await self._request("GET", target.path, query, None, self._timeout)).body
+            for key in page["keys"]:
+                yield key
+            if page["next"] is None:
+                return
+            query["from"] = page["next"]
+
+    async def _request(self, method: str, path: str, query: dict[str, Any], body: bytes | None,
+                       timeout: timedelta | None, headers: dict[str, str] | None = None,
+                       is_query: bool = True) -> Reply:
+        deadline = math.inf if timeout is None else time.monotonic() + timeout.total_seconds()
+        uncertain: Error | None = None
+        for attempt in itertools.count():
+            endpoint = self._connection.endpoint
+            seconds = min(max(deadline - time.monotonic(), 0.001), 60,
+                          _FIRST_ATTEMPT_SECONDS << min(attempt, 5))
+            parameters = urlencode({**query, "timeout_ms": math.ceil(seconds * 1000)},
+                                   quote_via=quote)
+            try:
+                return await self._connection.request(
+                    endpoint, method, f"{path}?{parameters}", body,
+                    seconds + 0.5 + query.get("wait_ms", 0) / 1000, headers)
+            except Error as error:
+                if not is_transient(error):
+                    raise
+                if not error.retriable and not is_query:
+                    uncertain = error
+                self._connection.avoid(endpoint)
+                rounds = (attempt + 1) // len(self._connection.endpoints)
+                pause = min(rounds, 20) * random.uniform(0.01, 0.03)
+                if time.monotonic() + pause >= deadline:
+                    # One attempt that may have been applied outweighs any that were not.
+                    raise uncertain or error from None
+            await asyncio.sleep(pause)
+        raise AssertionError
+
+
+@dataclass(frozen=True)
+class AsyncRef(Generic[A]):
+    """One actor. Failures raise Error."""
+
+    _client: AsyncClient = field(repr=False)
+    _target: _Target = field(repr=False)
+    key: str
+    _timeout: timedelta = field(repr=False)
+    _idempotency_key: str | None = field(default=None, repr=False)
+    _traceparent: str | None = field(default=None, repr=False)
+
+    def options(self, *, idempotency_key: str | None = None, timeout: timedelta | None = None,
+                traceparent: str | None = None) -> Self:
+        """The same actor with these options. Give your own `idempotency_key` to make a command
+        safe to repeat after `outcome_unknown` or a restart."""
+        if idempotency_key is not None:
+            checked_key(idempotency_key, "idempotency_key")
+        return replace(self, _timeout=self._timeout if timeout is None else timeout,
+                       _idempotency_key=idempotency_key or self._idempotency_key,
+                       _traceparent=traceparent or self._traceparent)
+
+    @overload
+    async def call(self, handler: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+                   *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    async def call(self, handler: Callable[Concatenate[A, Context, P], R], /,
+                   *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    @overload
+    async def call(self, handler: str, /, **kwargs: Any) -> Any: ...
+
+    async def call(self, handler: Any, /, *args: Any, **kwargs: Any) -> Any:
+        """Runs a command or query and returns its result."""
+        return (await self._call(handler, args, kwargs)).value
+
+    async def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
+                   *args: P.args, **kwargs: P.kwargs) -> None:
+        """Returns once a command is stored in the inbox, without waiting for its handler."""
+        await self._call(handler, args, kwargs, waits=False)
+
+    @overload
+    async def read(self, query: Callable[Concatenate[A, Context, P], Awaitable[R]], /,
+                   *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    async def read(self, query: Callable[Concatenate[A, Context, P], R], /,
+                   *args: P.args, **kwargs: P.kwargs) -> Observed[R]: ...
+
+    @overload
+    async def read(self, query: str, /, **kwargs: Any) -> Observed[Any]: ...
+
+    async def read(self, query: Any, /, *args: Any, **kwargs: Any) -> Observed[Any]:
+        """Like `call`, and also returns the cursor for `watch`."""
+        return await self._call(query, args, kwargs)
+
+    async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[Any], None]:
+        """Every event after `cursor`, or from now on. Waits through failovers and outages."""
+        decode = self._target.declared.event.decode if self._target.declared else same
+        while True:
+            page = await self._events(cursor, _WATCH_SECONDS, None)
+            for event in page["events"]:
+                yield Observed(decode(event["value"]), event["cursor"])
+            cursor = page["cursor"]
+
+    async def _events(self, cursor: str | None, seconds: float, timeout: timedelta | None) -> Any:
+        query = {"key": self.key, "wait_ms": math.ceil(seconds * 1000),
+                 **({} if cursor is None else {"cursor": cursor})}
+        return (await self._client._request("GET", f"{self._target.path}/-/events", query, None,
+                                            timeout)).body
+
+    async def _call(self, method: Any, args: tuple[Any, ...], kwargs: dict[str, Any],
+                    waits: bool = True) -> Observed[Any]:
+        if isinstance(method, str):
+            if args:
+                raise TypeError("with a handler's name, pass the arguments by keyword")
+            return await self._post(method, encode_untyped(kwargs), waits=waits)
+        if self._target.declared is None:
+            raise TypeError("pass the handler's name, or make the ref from the actor's class")
+        handler = self._target.declared.handler(method)
+        reply = await self._post(handler.name, handler.message(args, kwargs),
+                                 is_query=handler.kind == "query", waits=waits)
+        return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
+
+    async def _post(self, name: str, message: dict[str, Any], is_query: bool = False,
+                    waits: bool = True) -> Observed[Any]:
+        headers = {} if waits else {"Prefer": "respond-async"}
+        if not is_query:
+            headers["Idempotency-Key"] = self._idempotency_key or secrets.token_hex(16)
+        if self._traceparent:
+            headers["traceparent"] = self._traceparent
+        # As a parameter, because URL parsers remove the keys "." and ".." from a path.
+        reply = await self._client._request(
+            "POST", f"{self._target.path}/-/{quote(name, safe='')}", {"key": self.key},
+            to_json(message), self._timeout, headers, is_query)
+        return Observed(reply.body, reply.headers.get("Troupe-Cursor", ""))
+
+
+class AsyncRun(Generic[P, R]):
+    """One run of a workflow. Failures raise Error."""
+
+    def __init__(self, workflow: WorkflowType[P, R], ref: AsyncRef[Any]) -> None:
+        self._workflow = workflow
+        self._ref = ref
+
+    async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """A repeat with the same input changes nothing, and another input is rejected."""
+        await self._ref._post("start", self._workflow._input(args, kwargs))
+
+    async def signal(self, signal: object) -> None:
+        await self._ref._post(*self._workflow._signal(signal))
+
+    async def cancel(self) -> None:
+        await self._ref._post("cancel", {})
+
+    async def resume(self) -> None:
+        """Retries a run that is stuck."""
+        await self._ref._post("resume", {})
+
+    async def status(self) -> RunStatus[R]:
+        return (await self._read()).value
+
+    async def result(self, timeout: timedelta | None = None) -> R:
+        """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
+        deadline = math.inf if timeout is None else time.monotonic() + timeout.total_seconds()
+        while True:
+            read = await self._read()
+            status = read.value
+            if status.phase == "completed":
+                return cast(R, status.result)
+            if status.phase == "failed":
+                raise Error("refused", status.error)
+            left = deadline - time.monotonic()
+            if left <= 0:
+                raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
+                                   + (f": {status.error}" if status.error else ""))
+            try:
+                await self._ref._events(read.cursor, min(left, _WATCH_SECONDS), self._ref._timeout)
+            except Error as error:
+                if error.code != "cursor_expired":
+                    raise
+
+    async def _read(self) -> Observed[RunStatus[Any]]:
+        reply = await self._ref._post("status", {}, is_query=True)
+        body = reply.value
+        result = (self._workflow._result.decode(body["result"]) if body["phase"] == "completed"
+                  else None)
+        started, ended = (None if body[name] is None else from_time_ms(body[name])
+                          for name in ("started_ms", "ended_ms"))
+        return Observed(RunStatus(body["phase"], body["version"], result, body["error"],
+                                  body["cancel_requested"], started, ended, body["steps"],
+                                  body["queued_signals"], body["waiting_for"]), reply.cursor)

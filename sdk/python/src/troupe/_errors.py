@@ -1,0 +1,96 @@
+"""The package's exceptions, and how a failure is described with the user's line."""
+
+import inspect
+import logging
+import os
+import sysconfig
+import traceback
+from datetime import timedelta
+from typing import Any
+
+log = logging.getLogger("troupe")
+
+TEXT_BYTES_MAX = 4096
+_PACKAGE = os.path.dirname(__file__) + os.sep
+_LIBRARIES = (_PACKAGE, "<", sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
+
+
+class Reject(Exception):
+    """Raise this in a handler or a step to fail permanently. The caller gets the text."""
+
+
+class CodedReject(Reject):
+    """A rejection that a caller gets with another code than "refused"."""
+
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class Retry(Exception):
+    """Raise this in a handler to discard its changes and run it again after a pause."""
+
+    def __init__(self, after: timedelta = timedelta(seconds=1)) -> None:
+        if not timedelta(0) <= after <= timedelta(hours=24):
+            raise ValueError(f"the pause must be from 0 to 24 hours, not {after}")
+        super().__init__(after)
+        self.after = after
+
+
+class Error(Exception):
+    """A failed request. `code` is one of Troupe's error codes, such as "refused"."""
+
+    def __init__(self, code: str, message: str, retriable: bool = False) -> None:
+        super().__init__(code, message, retriable)
+        self.code = code
+        self.message = message
+        self.retriable = retriable
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class DefinitionError(TypeError):
+    """An actor or workflow is declared in a way that Troupe cannot store or run."""
+
+
+class StepFailed(Exception):
+    """A step of a workflow was rejected. If nothing catches this, the run has failed."""
+
+
+class Cancelled(StepFailed):
+    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child."""
+
+
+class StepTimeout(StepFailed, TimeoutError):
+    """The deadline of `Step.within` came first. The step itself continues."""
+
+
+class StepUncertain(Exception):
+    """A step may or may not have run. If nothing catches this, the run is stuck."""
+
+
+def bounded(text: str) -> str:
+    """Valid UTF-8 within the limit for error texts."""
+    return text.encode(errors="replace")[:TEXT_BYTES_MAX].decode(errors="ignore")
+
+
+def describe(error: BaseException) -> str:
+    """Such as "KeyError: 'a' (shop.py:12 in pay)", with the innermost line of the user's code."""
+    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
+    own = ([each for each in frames if not each[0].co_filename.startswith(_LIBRARIES)]
+           or [each for each in frames if not each[0].co_filename.startswith(_PACKAGE)])
+    text = bounded(f"{type(error).__name__}: {error}")[:900]
+    if not own:
+        return text
+    code, line = own[-1]
+    return bounded(f"{text} ({os.path.basename(code.co_filename)}:{line} in {code.co_name})")
+
+
+def misdeclared(declared: Any, problem: object) -> DefinitionError:
+    """An error that starts with the file and line of a class or function."""
+    try:
+        place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
+    except (OSError, TypeError):
+        place = ""
+    return DefinitionError(f"{place}{declared.__qualname__}: {problem}")

@@ -1,0 +1,181 @@
+"""Runs the items of one turn and encodes their results. Does no I/O and starts no threads."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from inspect import isawaitable
+from typing import TYPE_CHECKING, Any
+
+from pydantic_core import to_json
+
+from ._context import Context, Response
+from ._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
+from ._values import VOID, Codec, Mismatch, milliseconds
+
+if TYPE_CHECKING:
+    from ._app import App
+
+# A turn ends early after this time or size, and its other items come again.
+_SECONDS_MAX = 0.1
+_BYTES_MAX = 1 << 20
+# A result beyond these would make the server reject the whole request.
+_RESULT_BYTES_MAX = 12 << 20
+_RESULT_VALUES_MAX = 500_000
+_RESULT_LEVELS_MAX = 42
+
+
+def _check_size(result: dict[str, Any], encoded: bytes) -> None:
+    if len(encoded) > _RESULT_BYTES_MAX:
+        raise Mismatch(f"the result, state and actions have {len(encoded)} bytes as JSON")
+    if (encoded.count(b"{") + encoded.count(b"[") <= _RESULT_LEVELS_MAX
+            and len(encoded) < 2 * _RESULT_VALUES_MAX):
+        return
+    level: list[Any] = [result]
+    values = 0
+    for _ in range(_RESULT_LEVELS_MAX):
+        level = [inner for outer in level if isinstance(outer, (dict, list))
+                 for inner in (outer.values() if isinstance(outer, dict) else outer)]
+        values += len(level)
+        if values > _RESULT_VALUES_MAX:
+            raise Mismatch(f"the result, state and actions have over {_RESULT_VALUES_MAX} values")
+        if not level:
+            return
+    raise Mismatch("the result, state or an action is nested too deeply")
+
+
+class Turn:
+    """Plain handlers run in `run_plain`, on any thread, and the others in `run_async`. The two
+    alternate until `is_done`."""
+
+    __slots__ = ("id", "is_done", "task", "_app", "_type", "_turn", "_items", "_results", "_bytes",
+                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_result", "_awaited")
+    _context: Context
+    _result: Codec
+
+    def __init__(self, app: "App", turn: dict[str, Any]) -> None:
+        self.id: str = turn["id"]
+        self.is_done = False
+        self.task: asyncio.Task[None] | None = None
+        self._app = app
+        self._type = app._types[turn["type"]]
+        self._turn = turn
+        self._items: list[dict[str, Any]] = turn["items"]
+        self._results: list[bytes] = []
+        self._bytes = 0
+        self._deadline = time.monotonic() + _SECONDS_MAX
+        self._state: dict[str, Any] = turn["state"]
+        self._actor: Any = None
+        self._is_outdated = turn["state_version"] not in (0, app.version)
+        self._awaited: Awaitable[Any] | None = None
+
+    def __str__(self) -> str:
+        item = self._items[min(len(self._results), len(self._items) - 1)]
+        return f"{self._type.name}.{item['name']} of {self._turn['key']!r}"
+
+    def needs_loop(self) -> bool:
+        if self._awaited is not None:
+            return True
+        item = self._items[len(self._results)]
+        handler = self._type.handlers.get(item["name"])
+        return handler is not None and handler.is_async and item["kind"] != "response"
+
+    def run_plain(self) -> None:
+        while not self.is_done and self._awaited is None:
+            self._begin()
+
+    async def run_async(self) -> None:
+        while not self.is_done and self.needs_loop():
+            if self._awaited is None:
+                self._begin()
+                continue
+            awaited, self._awaited = self._awaited, None
+            try:
+                self._succeed(await awaited)
+            except BaseException as error:
+                if self.is_done:  # The worker has cancelled the turn.
+                    raise
+                self._fail(error)
+
+    def encoded(self) -> bytes:
+        """Its entry in `finished`."""
+        return b'{"id":%b,"results":[%b]}' % (to_json(self.id), b",".join(self._results))
+
+    def _begin(self) -> None:
+        item = self._items[len(self._results)]
+        context = self._context = Context(self._app, self._type, self._turn, item)
+        try:
+            actor = self._actor
+            if actor is None:
+                actor = self._actor = self._type.load(self._state)
+                if self._is_outdated and self._type.migrate:
+                    self._type.migrate(actor, context, self._turn["state_version"])
+            if item["kind"] == "response":
+                self._result = VOID
+                method, response = self._response(item)
+                value = method(actor, context, response)
+            else:
+                handler = self._type.handlers[item["name"]]
+                self._result = handler.result
+                context._is_open = item["kind"] != "query"
+                try:
+                    params = handler.params.decode(item["params"])
+                except (ValueError, OverflowError) as error:
+                    raise CodedReject("invalid_argument", str(error)) from None
+                value = handler.function(actor, context, **params)
+            if value is not None and type(value) not in (int, str) and isawaitable(value):
+                self._awaited = value
+            else:
+                self._succeed(value)
+        except BaseException as error:  # Even sys.exit() fails only this item.
+            self._fail(error)
+
+    def _response(self, item: dict[str, Any]) -> tuple[Callable[..., Any], Response[Any]]:
+        name, _, note = item["tag"].partition(":")
+        if name not in self._type.responses:
+            raise LookupError(f"{self._type.name} has no @troupe.response method {name} any more")
+        method = self._type.responses[name]
+        if error := item.get("error"):
+            return method, Response(None, Error(error["code"], error["message"]), note)
+        requested = self._app._types[item["sender"]["type"]].handlers[item["name"]]
+        return method, Response(requested.result.decode(item.get("value")), None, note)
+
+    def _succeed(self, value: Any) -> None:
+        context = self._context
+        try:
+            result = {"value": self._result.encode(value)}
+        except Mismatch as error:
+            raise Mismatch(f"{error}; check the handler's return type hint", "result") from None
+        state = self._state
+        if context._item["kind"] != "query":
+            state = self._type.save(self._actor)
+            # Python finds 1, 1.0 and True equal, but JSON does not.
+            if self._is_outdated or state != self._state or to_json(state) != to_json(self._state):
+                result["state"] = state
+            if context._actions:
+                result["actions"] = context._actions
+        encoded = to_json(result)
+        if len(encoded) > 2 * _RESULT_LEVELS_MAX:
+            _check_size(result, encoded)
+        self._state = state
+        self._is_outdated = False
+        # The server knows the defaults, so it supplies the state after a destruction.
+        self._end(encoded, is_last=context._is_destroyed)
+
+    def _fail(self, error: BaseException) -> None:
+        self._actor = None
+        if isinstance(error, Retry) and self._context._item["kind"] != "query":
+            self._end(to_json({"retry_ms": milliseconds(error.after)}), is_last=True)
+        elif isinstance(error, Reject):
+            code = {"code": error.code} if isinstance(error, CodedReject) else {}
+            self._end(to_json({"reject": bounded(str(error)), **code}))
+        else:
+            log.error("%s failed", self, exc_info=error)
+            self._end(to_json({"error": describe(error)}))
+
+    def _end(self, result: bytes, is_last: bool = False) -> None:
+        self._context._is_open = False
+        self._results.append(result)
+        self._bytes += len(result)
+        if (is_last or len(self._results) == len(self._items) or self._bytes > _BYTES_MAX
+                or time.monotonic() > self._deadline):
+            self.is_done = True

@@ -1,0 +1,458 @@
+"""Turns type hints into the protocol's types, and into functions that convert their values.
+
+A hint is compiled once, so that converting a value inspects no annotations. An encoded value
+shares nothing mutable with the original.
+"""
+
+import base64
+import dataclasses
+import enum
+import functools
+import inspect
+import math
+import re
+import types
+import typing
+from collections.abc import Callable, Iterable
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
+from uuid import UUID
+
+import pydantic
+
+from ._errors import DefinitionError, misdeclared
+
+REQUIRED: Any = inspect.Parameter.empty
+ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
+_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_MILLISECOND = timedelta(milliseconds=1)
+
+
+class Retired:
+    """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer used."""
+
+
+class Mismatch(ValueError):
+    """A value does not fit its type. The text starts with the path to it."""
+
+    def __init__(self, problem: str, path: str = "") -> None:
+        super().__init__(f"{path}: {problem}" if path else problem)
+        self.problem = problem
+        self.path = path
+
+    def inside(self, name: object) -> "Mismatch":
+        return Mismatch(self.problem, f"{name}.{self.path}" if self.path else str(name))
+
+
+class Codec(NamedTuple):
+    type: Any  # As in a registration.
+    encode: Callable[[Any], Any]
+    decode: Callable[[Any], Any]
+
+
+class Field(NamedTuple):
+    name: str
+    hint: Any
+    default: Any = REQUIRED
+    factory: Callable[..., Any] | None = None
+
+
+def check_name(name: object) -> str:
+    if not isinstance(name, str) or not _NAME.fullmatch(name):
+        raise DefinitionError(f"{name!r} is not a name: use up to 64 ASCII letters, digits and _")
+    return name
+
+
+def milliseconds(duration: timedelta) -> int:
+    if not isinstance(duration, timedelta):
+        raise _expected("a timedelta", duration)
+    return duration // _MILLISECOND
+
+
+def time_ms(time: datetime) -> int:
+    if not isinstance(time, datetime) or time.utcoffset() is None:
+        raise _expected("a datetime with a time zone", time)
+    return (time - _EPOCH) // _MILLISECOND
+
+
+def from_time_ms(count: int | str) -> datetime:
+    return _EPOCH + int(count) * _MILLISECOND
+
+
+def same(value: Any) -> Any:
+    return value
+
+
+def _expected(what: str, value: object) -> Mismatch:
+    return Mismatch(f"expected {what}, got {type(value).__name__} {value!r:.60}")
+
+
+def _instance(kind: type, what: str) -> Callable[[Any], Any]:
+    def check(value: Any) -> Any:
+        if not isinstance(value, kind):
+            raise _expected(what, value)
+        return value
+    return check
+
+
+def _integer(value: Any) -> int:
+    if type(value) is not int and (isinstance(value, bool) or not isinstance(value, int)):
+        raise _expected("an int", value)
+    if not -0x8000_0000_0000_0000 <= value <= 0x7FFF_FFFF_FFFF_FFFF:
+        raise Mismatch("the int does not fit in 64 bits")
+    return value
+
+
+def _double(value: Any) -> float | str:
+    if not isinstance(value, (float, int)) or isinstance(value, bool):
+        raise _expected("a float", value)
+    if math.isfinite(value):
+        return float(value)
+    return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
+
+
+def text(value: Any) -> str:
+    if not isinstance(value, str):
+        raise _expected("a str", value)
+    if not value.isascii():
+        try:
+            value.encode()
+        except UnicodeEncodeError:
+            raise Mismatch("the str has an unpaired surrogate") from None
+    return value
+
+
+def _bytes(value: Any) -> str:
+    if not isinstance(value, (bytes, bytearray)):
+        raise _expected("bytes", value)
+    return base64.b64encode(value).decode()
+
+
+def _json(value: Any) -> Any:
+    if value is None or isinstance(value, bool):
+        return value
+    if isinstance(value, str):
+        return text(value)
+    if isinstance(value, int):
+        return _integer(value)
+    if isinstance(value, float) and math.isfinite(value):
+        return value
+    if isinstance(value, (list, tuple)):
+        return _each(_json, value)
+    if isinstance(value, dict):
+        return _each_member(_json, value)
+    raise _expected("a JSON value, or a type hint for it", value)
+
+
+def _each(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
+    done: list[Any] = []
+    try:
+        for value in values:
+            done.append(convert(value))
+    except Mismatch as error:
+        raise error.inside(len(done)) from None
+    return done
+
+
+def _each_member(convert: Callable[[Any], Any], values: Any) -> dict[str, Any]:
+    if not isinstance(values, dict):
+        raise _expected("a dict", values)
+    done = {}
+    for key, value in values.items():
+        try:
+            done[text(key)] = convert(value)
+        except Mismatch as error:
+            raise error.inside(ascii(key)) from None
+    return done
+
+
+def _validating(validate: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    def checked(value: Any) -> Any:
+        try:
+            return validate(value)
+        except pydantic.ValidationError as error:
+            first = error.errors()[0]
+            raise Mismatch(first["msg"], ".".join(map(str, first["loc"]))) from None
+    return checked
+
+
+def _as_text(kind: type) -> Codec:
+    check = _instance(kind, f"a {kind.__name__}")
+    return Codec("string", lambda value: str(check(value)),
+                 _validating(pydantic.TypeAdapter(kind).validate_python))
+
+
+JSON = Codec("json", _json, same)
+VOID = Codec("void", _instance(type(None), "None"), lambda _: None)
+_SIMPLE: dict[Any, Codec] = {
+    None: VOID,
+    type(None): VOID,
+    bool: Codec("bool", _instance(bool, "a bool"), same),
+    int: Codec("int64", _integer, int),
+    # The routes for clients write a number that is not finite as null.
+    float: Codec("double", _double, lambda value: math.nan if value is None else float(value)),
+    str: Codec("string", text, same),
+    bytes: Codec("bytes", _bytes, base64.b64decode),
+    timedelta: Codec("duration_ms", milliseconds, lambda count: int(count) * _MILLISECOND),
+    datetime: Codec("time_ms", time_ms, from_time_ms),
+    Any: JSON,
+    pydantic.JsonValue: JSON,
+}
+
+
+def _choice(by_name: dict[str, Any]) -> Codec:
+    names = {value: check_name(name) for name, value in by_name.items()}
+
+    def encode(value: Any) -> str:
+        try:
+            return names[value]
+        except (KeyError, TypeError):
+            raise _expected(f"one of {list(names)}", value) from None
+
+    return Codec({"enum": list(by_name)}, encode, by_name.__getitem__)
+
+
+def _sequence(kind: type, element: Codec) -> Codec:
+    is_set = kind in (set, frozenset)
+
+    def encode(values: Any) -> list[Any]:
+        if not isinstance(values, (list, tuple, set, frozenset)):
+            raise _expected(f"a {kind.__name__}", values)
+        encoded = _each(element.encode, values)
+        return sorted(encoded, key=repr) if is_set else encoded
+
+    return Codec({"list": element.type}, encode, lambda values: kind(_each(element.decode, values)))
+
+
+def _optional(element: Codec) -> Codec:
+    if element is JSON:
+        return JSON
+    return Codec({"optional": element.type},
+                 lambda value: None if value is None else element.encode(value),
+                 lambda value: None if value is None else element.decode(value))
+
+
+def _resolve_names(hint: Any, namespace: dict[str, Any]) -> Any:
+    """Python 3.10 leaves the name in list["Tree"] as it is."""
+    if isinstance(hint, str):
+        return _resolve_names(eval(hint, namespace), namespace)
+    if not isinstance(hint, (types.GenericAlias, types.UnionType)):
+        return hint
+    origin: Any = typing.Union if isinstance(hint, types.UnionType) else get_origin(hint)
+    return origin[tuple(_resolve_names(each, namespace) for each in get_args(hint))]
+
+
+def hints_of(declared: Any) -> dict[str, Any]:
+    namespace = getattr(inspect.getmodule(declared), "__dict__", {})
+    try:
+        return {name: _resolve_names(hint, namespace) for name, hint
+                in typing.get_type_hints(declared, include_extras=True).items()}
+    except NameError as error:
+        raise DefinitionError(f"{error}; define the types of hints at module level") from None
+
+
+def is_struct(hint: Any) -> bool:
+    return get_origin(hint) is None and isinstance(hint, type) and (
+        dataclasses.is_dataclass(hint) or issubclass(hint, pydantic.BaseModel))
+
+
+def fields_of(cls: type) -> list[Field]:
+    """Of a Pydantic model, a dataclass, or a plain class with annotations."""
+    if issubclass(cls, pydantic.BaseModel):
+        cls.model_rebuild()
+        # The model checks its own constraints.
+        return [Field(name, Annotated[info.annotation, Retired] if Retired in info.metadata
+                      else info.annotation, REQUIRED if info.is_required() else info.default,
+                      info.default_factory) for name, info in cls.model_fields.items()]
+    hints = hints_of(cls)
+    if dataclasses.is_dataclass(cls):
+        missing = dataclasses.MISSING
+        return [Field(each.name, hints[each.name],
+                      REQUIRED if each.default is missing else each.default,
+                      None if each.default_factory is missing else each.default_factory)
+                for each in dataclasses.fields(cls) if each.init]
+    return [Field(name, hint, getattr(cls, name, REQUIRED)) for name, hint in hints.items()
+            if not name.startswith("_") and ClassVar not in (hint, get_origin(hint))]
+
+
+def constructor_of(cls: type) -> Callable[[dict[str, Any]], Any]:
+    if issubclass(cls, pydantic.BaseModel):
+        model = cls
+        return _validating(lambda values: model.model_validate(values, by_name=True))
+    if dataclasses.is_dataclass(cls):
+        return lambda values: cls(**values)
+
+    def construct(values: dict[str, Any]) -> Any:
+        made = cls()
+        made.__dict__.update(values)
+        return made
+
+    return construct
+
+
+class Record:
+    """Named fields: an actor's state, a handler's parameters or a struct."""
+
+    def __init__(self) -> None:
+        self.schema: dict[str, Any] = {}
+        self._encoders: list[tuple[str, Callable[[Any], Any]]] = []
+        self._decoders: list[tuple[str, Callable[[Any], Any]]] = []
+
+    def define(self, known: "Types", fields: Iterable[Field]) -> "Record":
+        for field in sorted(fields, key=lambda each: each.name):
+            try:
+                self._add(field, known.codec(field.hint))
+            except (DefinitionError, Mismatch) as error:
+                raise DefinitionError(f"{field.name}: {error}") from None
+        return self
+
+    def _add(self, field: Field, codec: Codec) -> None:
+        if codec is VOID:
+            raise DefinitionError("only a result can have the type None")
+        described = self.schema[check_name(field.name)] = {"type": codec.type}
+        if field.factory:
+            described["default"] = codec.encode(field.factory())
+            # Two readings of the clock may be equal.
+            if codec.type == "time_ms" or described["default"] != codec.encode(field.factory()):
+                raise DefinitionError("a default is part of the schema, so it must be constant")
+        elif field.default is REQUIRED:
+            described["required"] = True
+        elif field.default is not ZERO:
+            described["default"] = codec.encode(field.default)
+        if get_origin(field.hint) is Annotated and Retired in get_args(field.hint):
+            if "required" in described:
+                raise DefinitionError("a retired field needs a default")
+            described["retired"] = True
+        else:
+            self._encoders.append((field.name, codec.encode))
+            self._decoders.append((field.name, codec.decode))
+
+    def encode(self, values: dict[str, Any]) -> dict[str, Any]:
+        return _convert(self._encoders, values)
+
+    def encode_attributes(self, source: Any) -> dict[str, Any]:
+        done = {}
+        for name, encode in self._encoders:
+            try:
+                done[name] = encode(getattr(source, name))
+            except Mismatch as error:
+                raise error.inside(name) from None
+        return done
+
+    def decode(self, values: dict[str, Any]) -> dict[str, Any]:
+        return _convert(self._decoders, values)
+
+
+def _convert(fields: list[tuple[str, Callable[[Any], Any]]],
+             values: dict[str, Any]) -> dict[str, Any]:
+    done = {}
+    for name, convert in fields:
+        if name in values:
+            try:
+                done[name] = convert(values[name])
+            except Mismatch as error:
+                raise error.inside(name) from None
+    return done
+
+
+class Types:
+    """Compiles hints, and collects the structs that they refer to."""
+
+    def __init__(self) -> None:
+        self.structs: dict[type, Record] = {}
+        self._codecs: dict[type, Codec] = {}
+
+    def codec(self, hint: Any) -> Codec:
+        origin, arguments = get_origin(hint), get_args(hint)
+        if origin is Annotated:
+            return self._annotated(arguments[0], arguments[1:])
+        if origin in (typing.Union, types.UnionType):
+            others = [each for each in arguments if each is not type(None)]
+            if len(others) == 1:
+                return _optional(self.codec(others[0]))
+        elif origin is Literal:
+            return _choice({each: each for each in arguments})
+        elif arguments and (origin in (list, set, frozenset)
+                            or origin is tuple and arguments[1:] == (...,)):
+            return _sequence(origin, self.codec(arguments[0]))
+        elif origin is dict and arguments[:1] == (str,):
+            element = self.codec(arguments[1])
+            return Codec({"map": element.type}, lambda value: _each_member(element.encode, value),
+                         lambda value: _each_member(element.decode, value))
+        elif origin is None:
+            if codec := self._named(hint):
+                return codec
+        raise DefinitionError(
+            f"Troupe cannot store {inspect.formatannotation(hint)}; use bool, int, float, str, "
+            "bytes, datetime, timedelta, an enum, a dataclass, a Pydantic model, Any for JSON, "
+            "or T | None, list[T], set[T] or dict[str, T] of these")
+
+    def _named(self, hint: Any) -> Codec | None:
+        if hint in _SIMPLE:
+            return _SIMPLE[hint]
+        if hint in (UUID, Decimal, date):
+            return _as_text(hint)
+        if isinstance(hint, typing.NewType):
+            return self.codec(hint.__supertype__)
+        if isinstance(hint, enum.EnumMeta):
+            members: list[enum.Enum] = list(hint)
+            has_texts = all(isinstance(each.value, str) for each in members)
+            return _choice({each.value if has_texts else each.name: each for each in members})
+        if is_struct(hint):
+            return self._codecs.get(hint) or self._struct(hint)
+        return None
+
+    def _annotated(self, hint: Any, marks: tuple[Any, ...]) -> Codec:
+        """A Codec among the marks replaces the usual one. Other marks are constraints."""
+        for mark in marks:
+            if isinstance(mark, Codec):
+                return mark
+        plain = self.codec(hint)
+        constraints = [mark for mark in marks if mark is not Retired]
+        if not constraints:
+            return plain
+        parts = (hint, *constraints)
+        constrained: Any = Annotated[parts]
+        check = _validating(pydantic.TypeAdapter(constrained).validate_python)
+        return Codec(plain.type, lambda value: plain.encode(check(value)),
+                     lambda value: check(plain.decode(value)))
+
+    def _struct(self, cls: type) -> Codec:
+        record, construct = Record(), constructor_of(cls)
+        check = _instance(cls, f"a {cls.__name__}")
+
+        def encode(value: Any) -> dict[str, Any]:
+            check(value)
+            if isinstance(value, pydantic.BaseModel):
+                # An assignment may have broken a constraint, and the value could then not be read.
+                construct(value.__dict__)
+            return record.encode_attributes(value)
+
+        # Known before its fields, which may refer to it.
+        codec = self._codecs[cls] = Codec({"struct": cls.__name__}, encode,
+                                          lambda value: construct(record.decode(value)))
+        try:
+            self.structs[cls] = record.define(self, fields_of(cls))
+        except DefinitionError as error:
+            del self._codecs[cls]
+            raise misdeclared(cls, error) from None
+        return codec
+
+
+@functools.lru_cache(maxsize=1024)
+def codec_of(hint: Any) -> Codec:
+    """For a value that is no part of an app's schema."""
+    return Types().codec(hint)
+
+
+def encode_untyped(value: Any) -> Any:
+    """Encodes a value that has no hint by its type at run time."""
+    if isinstance(value, (list, tuple)):
+        return [encode_untyped(each) for each in value]
+    if isinstance(value, (set, frozenset)):
+        return sorted(map(encode_untyped, value), key=repr)
+    if isinstance(value, dict):
+        return {str(key): encode_untyped(each) for key, each in value.items()}
+    return codec_of(value.__class__).encode(value)

@@ -1,0 +1,26 @@
+"""Only mypy reads this. It fails if a line with an ignored error has none."""
+
+from typing_extensions import assert_type
+
+import troupe
+from conformance_app import Counter, Store, double, total
+
+
+def calls(client: troupe.Client, c: troupe.Context) -> None:
+    counter = client.ref(Counter, "a")
+    assert_type(counter.call(Counter.add, by=2), int)
+    assert_type(counter.call(Counter.take, 1), int)
+    assert_type(counter.read(Counter.get).value, int)
+    assert_type(client.workflow(total, "a").result(), int)
+    counter.call(Counter.add, by="2")  # type: ignore[call-overload]
+    counter.call(Store.get)  # type: ignore[call-overload]
+    client.workflow(total, "a").start(cont=1)  # type: ignore[call-arg]
+    c.send(Counter, "a", Counter.take)  # type: ignore[call-arg]
+    c.request(Store, "a", Store.get).then(Counter.answered)  # type: ignore[arg-type]
+
+
+async def steps(w: troupe.Workflow) -> None:
+    assert_type(await w.run("double", double, 1), int)
+    assert_type(await w.call(Counter, "a", Counter.take, 1), int)
+    assert_type(await w.child(total, "a", 1), int)
+    w.run("double", double, "1")  # type: ignore[arg-type]

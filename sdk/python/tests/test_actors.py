@@ -1,0 +1,208 @@
+"""Schemas, values and turns, without a server."""
+
+import dataclasses
+import math
+import sys
+import uuid
+from datetime import datetime, timedelta, timezone
+from typing import Annotated, Any, Literal
+
+import pydantic
+import pytest
+
+import conformance_app
+import troupe
+from conformance_app import Color, Counter, Store
+from in_memory import run_turn
+from troupe._values import Types
+
+EMPTY = {"answer": "", "count": 0, "label": ""}
+DAY = datetime(1970, 1, 2, tzinfo=timezone.utc)
+
+
+@dataclasses.dataclass
+class Tree:
+    name: str
+    children: list["Tree"] = dataclasses.field(default_factory=list)
+
+
+class Person(pydantic.BaseModel):
+    age: int = pydantic.Field(default=1, ge=0, alias="Age")
+
+
+@pytest.mark.parametrize("hint, wire_type, value, encoded", [
+    (int, "int64", -2**63, -2**63),
+    (float, "double", -math.inf, "-Infinity"),
+    (bytes, "bytes", b"\xff", "/w=="),
+    (timedelta, "duration_ms", timedelta(seconds=1.5), 1500),
+    (datetime, "time_ms", DAY, 86_400_000),
+    (uuid.UUID, "string", uuid.UUID(int=0), "00000000-0000-0000-0000-000000000000"),
+    (Color, {"enum": ["red", "green"]}, Color.GREEN, "green"),
+    (Literal["a", "b"], {"enum": ["a", "b"]}, "b", "b"),
+    (set[str], {"list": "string"}, {"b", "a"}, ["a", "b"]),
+    (tuple[int, ...], {"list": "int64"}, (1,), [1]),
+    (dict[str, bool | None], {"map": {"optional": "bool"}}, {"a": None}, {"a": None}),
+    (Any, "json", {"a": [1.5]}, {"a": [1.5]}),
+    (Person, {"struct": "Person"}, Person(Age=3), {"age": 3}),
+    (Tree, {"struct": "Tree"}, Tree("a", [Tree("b")]),
+     {"name": "a", "children": [{"name": "b", "children": []}]}),
+])
+def test_a_hint_gives_the_type_and_both_conversions(hint, wire_type, value, encoded):
+    codec = Types().codec(hint)
+    assert (codec.type, codec.encode(value), codec.decode(encoded)) == (wire_type, encoded, value)
+
+
+@pytest.mark.parametrize("hint, value, text", [
+    (int, 2**63, "64 bits"), (int, True, "expected an int"), (str, "\ud800", "surrogate"),
+    (datetime, datetime(2000, 1, 1), "time zone"), (Any, {"a": math.nan}, "'a': expected a JSON"),
+    (list[str], "abc", "expected a list"), (Annotated[int, pydantic.Field(gt=0)], 0, "greater"),
+    (Tree, Tree("a", [Tree(1)]), "children.0.name: expected a str"),
+    (Person, Person.model_construct(age=-1), "age: Input should be greater"),
+])
+def test_a_value_that_does_not_fit_is_named(hint, value, text):
+    with pytest.raises(ValueError, match=text):
+        Types().codec(hint).encode(value)
+
+
+def test_the_schema_has_required_parameters_defaults_and_options():
+    schema = conformance_app.app.schema()
+    assert schema["actors"]["Counter"]["handlers"]["schedule"] == {
+        "kind": "api", "result": "void", "params": {"ms": {"type": "int64", "required": True},
+                                                    "repeat": {"type": "bool", "default": False}}}
+    assert schema["actors"]["Counter"]["indexes"] == ["label"]
+    assert schema["actors"]["Store"]["expiry_ms"] == 2000
+    assert schema["starts"] == [{"type": "Counter", "key": "started", "name": "add",
+                                 "params": {"by": 7}}]
+
+
+class Unstorable:
+    value: dict[int, str] = {}
+
+
+class NoHint:
+    @troupe.api
+    def add(self, c, amount): ...
+
+
+class NoContext:
+    @troupe.api
+    def add(self, amount: int): ...
+
+
+@dataclasses.dataclass
+class RandomDefault:
+    value: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)
+
+
+class WrongDefault:
+    value: str = None
+
+
+@pytest.mark.parametrize("cls, text", [
+    (Unstorable, "value: Troupe cannot store dict"), (NoHint, "amount: add a type hint"),
+    (NoContext, "must start with"), (RandomDefault, "must be constant"),
+    (WrongDefault, "value: expected a str")])
+def test_a_wrong_declaration_is_reported_with_its_line(cls, text):
+    app = troupe.App("a")
+    app.actor(cls)
+    with pytest.raises(troupe.DefinitionError, match=rf"^\S*test_actors.py:\d+: .*{text}"):
+        app.schema()
+
+
+def counter_turn(*items, state=EMPTY):
+    return run_turn(conformance_app.app, "Counter", state,
+                    [{"name": name, "params": params} for name, params in items])
+
+
+def test_plain_and_async_items_share_a_turn_and_failures_change_nothing():
+    added, failed, rejected, taken = counter_turn(
+        ("add", {"by": 2}), ("fail", {}), ("take", {"by": 5}), ("take", {"by": 0}))
+    assert added == {"value": 2, "state": EMPTY | {"count": 2},
+                     "actions": [{"do": "publish", "event": {"count": 2}}]}
+    assert failed["error"].startswith("ValueError: boom (conformance_app.py:")
+    assert (rejected, taken) == ({"reject": "too few"}, {"value": 2})
+
+
+def test_a_retry_ends_the_turn():
+    assert counter_turn(("retry", {"times": 1}), ("add", {"by": 1})) == [{"retry_ms": 20}]
+
+
+def test_a_wide_integer_may_arrive_as_a_string():
+    assert counter_turn(("add", {"by": str(2**62)}))[0]["value"] == 2**62
+
+
+def outcome_of(body, state=None, kind="call"):
+    app = troupe.App("a")
+
+    @app.actor
+    class Probe:
+        data: Any = None
+
+        @troupe.api
+        def run(self, c: troupe.Context) -> None:
+            return body(self, c)
+
+    return run_turn(app, "Probe", {"data": state}, [{"name": "run", "kind": kind}])[0]
+
+
+def nested(levels):
+    return [nested(levels - 1)] if levels else []
+
+
+@pytest.mark.parametrize("body, text", [
+    (lambda self, c: setattr(self, "dta", 1), "dta: is not a field"),
+    (lambda self, c: 5, "return type hint"),
+    (lambda self, c: sys.exit(3), "SystemExit"),
+    (lambda self, c: c.publish(1), "has no events"),
+    (lambda self, c: c.send(Counter, "a", Counter.add), "not an actor type of the app a"),
+    (lambda self, c: c.set_timer("t", timedelta(0), Store.put), "not a handler of Probe"),
+    (lambda self, c: c.set_timer("t", 5, type(self).run), "expected a timedelta"),
+    (lambda self, c: c.set_timer("t", timedelta(0), type(self).run, x=1), "no parameter 'x'"),
+    (lambda self, c: c.send(type(self), "", type(self).run), "key: must have 1 to 256"),
+    (lambda self, c: setattr(self, "data", nested(60)), "nested too deeply"),
+    (lambda self, c: setattr(self, "data", [0] * 600_000), "values"),
+])
+def test_a_mistake_fails_only_its_item(body, text):
+    assert text in outcome_of(body)["error"]
+
+
+def test_a_query_cannot_act():
+    assert "only in a command" in outcome_of(lambda self, c: c.destroy(), kind="query")["error"]
+
+
+def test_a_change_between_values_that_python_finds_equal_is_stored():
+    assert outcome_of(lambda self, c: setattr(self, "data", True), 1)["state"]["data"] is True
+
+
+@pytest.mark.parametrize("when, expected", [
+    (timedelta(seconds=1), {"after_ms": 1000}), (DAY, {"at_ms": 86_400_000}),
+    (troupe.Every(timedelta(minutes=1)), {"every_ms": 60_000}),
+    (troupe.Cron("0 3 * * *"), {"cron": "0 3 * * *"})])
+def test_timers(when, expected):
+    assert outcome_of(lambda self, c: c.set_timer("t", when, type(self).run))["actions"] == [
+        {"do": "set_timer", "timer": "t", "name": "run", "params": {}, **expected}]
+
+
+def test_a_model_checks_its_constraints_and_migrates_again_after_a_failed_item():
+    app = troupe.App("a", version=2)
+
+    @app.actor
+    class Account(pydantic.BaseModel):
+        cents: int = pydantic.Field(default=0, ge=0)
+        euros: Annotated[int, troupe.Retired] = 0
+
+        def migrate(self, c, version):
+            self.cents *= 100
+
+        @troupe.api
+        def pay(self, c, cents: Annotated[int, pydantic.Field(gt=0)]) -> None:
+            self.cents -= cents
+
+    assert app.schema()["actors"]["Account"]["fields"]["euros"]["retired"]
+    invalid, overdrawn, first, second = run_turn(
+        app, "Account", {"cents": 1},
+        [{"name": "pay", "params": {"cents": cents}} for cents in (0, 101, 1, 1)], state_version=1)
+    assert invalid == {"reject": "cents: Input should be greater than 0",
+                       "code": "invalid_argument"}
+    assert "cents: Input should be greater than or equal to 0" in overdrawn["error"]
+    assert (first["state"], second["state"]) == ({"cents": 99}, {"cents": 98})

@@ -1,0 +1,75 @@
+"""The client, credentials and TLS against real nodes. TROUPED, TROUPECTL and SHOP name programs."""
+
+import base64
+import os
+import ssl
+import subprocess
+import urllib.request
+from datetime import timedelta
+
+import pytest
+
+import conformance_app
+import troupe
+from conformance_app import Color, Counter, Sample, Store
+from troupe.testing import Cluster, wait_until
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+
+
+def test_the_client_calls_lists_and_fails_over(troupe_cluster):
+    troupe_cluster.start_worker(conformance_app.__file__)
+    client = troupe_cluster.client
+    sample = Sample(big=2**63 - 1, data=b"\xff", color=Color.GREEN, names={"a": "é"})
+    client.ref(Store, "..").call(Store.put, sample)
+    assert client.ref(Store, "..").call(Store.get) == sample
+    for number in range(150):
+        client.ref(Counter, f"p/{number:03}").send(Counter.add)
+    wait_until(lambda: list(client.keys(Counter, prefix="p/")) == [f"p/{n:03}" for n in range(150)])
+    once = client.ref(Counter, "a").options(idempotency_key="once")
+    assert once.call(Counter.add, 2) == 2
+    troupe_cluster.nodes[0].pause()
+    assert once.call(Counter.add, 2) == 2
+    assert client.ref(Counter, "a").call(Counter.add) == 3
+    with pytest.raises(TimeoutError, match="not started"):
+        client.workflow(conformance_app.total, "a").result(timedelta(seconds=0.1))
+
+
+@pytest.mark.skipif("SHOP" not in os.environ, reason="SHOP is not set")
+def test_the_client_calls_actors_in_cpp():
+    app = troupe.App("shop")
+
+    @app.actor(name="stock")
+    class Stock:
+        @troupe.query
+        def show(self, c: troupe.Context) -> int: ...
+
+    with Cluster(1, trouped=os.environ["SHOP"]) as cluster:
+        cluster.client.ref("shop/stock", "nut").call("restock", count=3)
+        assert cluster.client.ref(Stock, "nut").call(Stock.show) == 3
+
+
+def test_a_worker_and_a_client_sign_in_over_tls(tmp_path):
+    subprocess.run([os.environ["TROUPECTL"], "certificates", tmp_path, "1=127.0.0.1:1"], check=True)
+    authority = str(tmp_path / "authority.pem")
+    flags = ["--tls-certificate", str(tmp_path / "node-1.pem"), "--tls-mode", "nodes",
+             "--tls-key", str(tmp_path / "node-1.key"), "--tls-authority", authority, "--auth",
+             "--auth-token-key", base64.b64encode(os.urandom(32)).decode(),
+             "--auth-identity-key", "Troupe-Server", "--auth-identity-value", os.urandom(16).hex()]
+    with Cluster(1, flags=flags) as cluster:
+        url = f"https://{cluster.endpoints[0]}"
+        urllib.request.urlopen(f"{url}/nacos/v1/auth/users/admin", b"password=open-sesame",
+                               context=ssl.create_default_context(cafile=authority)).close()
+        cluster.start_worker(conformance_app.__file__, env={
+            "TROUPE_TLS_AUTHORITY": authority, "TROUPE_USER": "nacos",
+            "TROUPE_PASSWORD": "open-sesame"})
+
+        def add(**options):
+            with troupe.Client(endpoints=url, **options) as client:
+                return client.ref(Counter, "a").call(Counter.add)
+
+        assert add(tls_authority=authority, user="nacos", password="open-sesame") == 1
+        with pytest.raises(troupe.Error, match="forbidden"):
+            add(tls_authority=authority, token="wrong")
+        with pytest.raises(troupe.Error, match="certificate"):
+            add(timeout=timedelta(seconds=1))

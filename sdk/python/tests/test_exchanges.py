@@ -1,0 +1,188 @@
+"""The worker and the client against a scripted node on loopback."""
+
+import asyncio
+import contextlib
+import socket
+import threading
+from datetime import timedelta
+
+import pytest
+from aiohttp import web
+
+import troupe
+
+
+def error(status, code, retriable=False):
+    return web.json_response({"code": code, "message": code, "retriable": retriable}, status=status)
+
+
+@contextlib.asynccontextmanager
+async def node(respond):
+    """Yields the endpoints of a node that is down and of one that calls `respond`."""
+    runner = web.ServerRunner(web.Server(respond), shutdown_timeout=0.1)
+    await runner.setup()
+    with socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        await web.TCPSite(runner, "127.0.0.1", 0).start()
+        try:
+            yield [f"127.0.0.1:{port}" for _, port in (down.getsockname(), *runner.addresses)]
+        finally:
+            await runner.cleanup()
+
+
+def run(work):
+    return asyncio.run(asyncio.wait_for(work, 60))
+
+
+app = troupe.App("a")
+gate = threading.Event()
+
+
+@app.actor
+class Probe:
+    @troupe.api
+    def quick(self, c: troupe.Context) -> str:
+        return c.key
+
+    @troupe.api
+    def blocked(self, c: troupe.Context) -> None:
+        gate.wait(60)
+
+    @troupe.api
+    async def hung(self, c: troupe.Context) -> None:
+        await asyncio.Event().wait()
+
+
+class Dealer:
+    """Hands out turns, and records the requests."""
+
+    def __init__(self, *turns):
+        self.turns = [{"id": key, "type": "Probe", "key": key, "state": {}, "state_version": 0,
+                       "items": [{"kind": "call", "name": name, "params": {}}], "alone": alone}
+                      for key, name, alone in turns]
+        self.requests = []
+        self.results = {}
+        self.errors = []
+        self.extra = {}
+
+    async def respond(self, request):
+        body = await request.json()
+        self.requests.append(body)
+        if self.errors and (failure := self.errors.pop(0)):
+            return failure
+        if request.method == "PUT":
+            return web.json_response({"registration": "r"})
+        self.results |= {each["id"]: each["results"] for each in body["finished"]}
+        capacity = body.get("capacity", 0)
+        turns, self.turns = self.turns[:capacity], self.turns[capacity:]
+        return web.json_response({"turns": turns, **self.extra})
+
+    async def until(self, condition):
+        while not condition():
+            assert not self.worker.done(), self.worker.result()
+            await asyncio.sleep(0.01)
+
+    @contextlib.asynccontextmanager
+    async def serving(self):
+        gate.clear()
+        async with node(self.respond) as endpoints:
+            self.worker = asyncio.create_task(app.serve(endpoints=endpoints, grace=timedelta(0)))
+            try:
+                yield
+            finally:
+                self.worker.cancel()
+                await asyncio.wait([self.worker])
+                gate.set()
+
+
+def test_a_thousand_blocked_handlers_delay_no_other_and_are_given_back_at_the_end():
+    dealer = Dealer(*((str(n), "blocked", False) for n in range(1000)), ("h", "hung", False),
+                    ("q", "quick", False))
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.results == {"q": [{"value": "q"}]})
+            await dealer.until(lambda: any(len(each.get("running", ())) == 1001
+                                           for each in dealer.requests))
+
+    run(scenario())
+    assert any(each.get("leaving") for each in dealer.requests)
+    assert dealer.results["999"] == dealer.results["h"] == []
+
+
+def test_a_turn_with_alone_is_announced_after_the_others_have_ended():
+    dealer = Dealer(("b", "blocked", False), ("q", "quick", True))
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.requests and dealer.requests[-1].get("running"))
+            assert not dealer.results and not any("alone" in each for each in dealer.requests)
+            gate.set()
+            await dealer.until(lambda: "q" in dealer.results)
+
+    run(scenario())
+    assert list(dealer.results) == ["b", "q"]
+    assert [each["alone"] for each in dealer.requests if "alone" in each] == ["q"]
+
+
+def test_results_survive_errors_and_a_newer_version_stops_the_worker():
+    dealer = Dealer(("q", "quick", False))
+    dealer.errors = [None, None, error(409, "not_registered"), None, error(503, "no_leader", True)]
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.results and not dealer.errors)
+            dealer.extra = {"superseded_by": 2}
+            await dealer.worker
+
+    run(scenario())
+    assert [each["previous"] for each in dealer.requests if "actors" in each] == [None, "r"]
+
+
+def test_a_rejected_registration_raises():
+    dealer = Dealer()
+    dealer.errors = [error(400, "invalid_argument")]
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.worker
+
+    with pytest.raises(troupe.Error, match="invalid_argument"):
+        run(scenario())
+
+
+def call(respond, **options):
+    async def scenario():
+        async with node(respond) as endpoints:
+            async with troupe.AsyncClient(endpoints=endpoints, **options) as client:
+                return await client.ref(Probe, "../a b").call(Probe.quick)
+    return run(scenario())
+
+
+def test_a_command_is_repeated_with_one_key_and_signs_in_again():
+    seen = []
+    responses = [web.json_response({"accessToken": "t1"}), error(504, "outcome_unknown"),
+                 error(403, "forbidden"), web.json_response({"accessToken": "t2"}),
+                 web.json_response("done")]
+
+    async def respond(request):
+        if request.path.endswith("/login"):
+            assert dict(await request.post()) == {"username": "ann", "password": "a&b +%"}
+        else:
+            seen.append((request.query["key"], request.headers["Idempotency-Key"],
+                         request.headers["Authorization"]))
+        return responses.pop(0)
+
+    assert call(respond, user="ann", password="a&b +%") == "done"
+    assert seen == [("../a b", seen[0][1], f"Bearer {token}") for token in ("t1", "t1", "t2")]
+
+
+def test_an_unknown_outcome_is_not_reported_as_a_later_error():
+    responses = [error(504, "outcome_unknown")]
+
+    async def respond(request):
+        return responses.pop() if responses else error(503, "no_leader", True)
+
+    with pytest.raises(troupe.Error) as failure:
+        call(respond, timeout=timedelta(seconds=1))
+    assert (failure.value.code, failure.value.retriable) == ("outcome_unknown", False)

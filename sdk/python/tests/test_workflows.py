@@ -1,0 +1,222 @@
+"""The rules of workflows, on the in-memory shard."""
+
+import asyncio
+import logging
+from datetime import timedelta
+
+import pytest
+
+import conformance_app
+import troupe
+from conformance_app import Approve
+from in_memory import Shard
+
+SECOND = timedelta(seconds=1)
+
+
+class Run:
+    def __init__(self, function, drain=True, **given):
+        self.shard = Shard(None)
+        self.deploy(function, 1)
+        self.call("start", **given)
+        if drain:
+            self.shard.drain()
+
+    def deploy(self, function, version):
+        self.shard.app = troupe.App("a", version=version)
+        self.shard.app.workflow(name="W", signals=[Approve])(function)
+        self.shard.app.schema()
+
+    def call(self, name, **params):
+        return self.shard.call("W", "k", name, **params)
+
+    def after(self, seconds=0):
+        self.shard.drain(seconds * 1000)
+        return self.call("status")["value"]
+
+
+@pytest.mark.parametrize("workflow, given, result", [
+    ("Sum", {"count": 3}, 12), ("Fan", {"count": 3, "ms": 0}, 3), ("Parent", {"count": 2}, 8),
+    ("Approval", {"timeout_ms": 5}, "timed out"), ("Loop", {"left": 2}, "done")])
+def test_a_run_completes_and_is_deleted_after_its_retention(workflow, given, result):
+    shard = Shard(conformance_app.app)
+    shard.call(workflow, "k", "start", **given)
+    shard.drain(1000)
+    assert shard.call(workflow, "k", "status")["value"]["result"] == result
+    assert {name for _, name in shard.timers} == {"retention"}
+    shard.drain(7 * 86_400_000)
+    assert shard.call(workflow, "k", "status")["value"]["phase"] == ""
+
+
+def test_a_race_has_the_same_winner_in_every_replay():
+    async def flow(w: troupe.Workflow) -> list[bool]:
+        signal, sleep = w.signal(Approve), w.sleep(SECOND)
+        winner = await w.race(signal, sleep)
+        await w.sleep(5 * SECOND)
+        return [winner is sleep, (await w.signal(Approve)).ok]
+
+    run = Run(flow)
+    run.after(2)
+    run.call("approve", ok=True)
+    assert run.after()["queued_signals"] == 1
+    assert run.after(9)["result"] == [True, True]
+
+
+def test_a_cancellation_waits_for_a_step_and_interrupts_once():
+    async def flow(w: troupe.Workflow) -> str:
+        made = await w.run("reserve", lambda: "booking")
+        try:
+            await w.sleep(SECOND)
+        except troupe.Cancelled:
+            await w.sleep(SECOND)
+            return f"released {made}"
+        return "kept"
+
+    run = Run(flow, drain=False)
+    run.call("cancel")
+    run.call("cancel")
+    assert run.after(5)["result"] == "released booking"
+
+
+def test_handlers_for_any_exception_cannot_disturb_a_wait():
+    async def flow(w: troupe.Workflow) -> str:
+        try:
+            await w.sleep(SECOND)
+        except BaseException:
+            return "wrong"
+        finally:
+            await w.run("cleanup", lambda: None)
+        return "right"
+
+    run = Run(flow)
+    assert (run.after()["phase"], run.after()["steps"]) == ("running", 1)
+    assert run.after(1)["result"] == "right"
+
+
+def test_time_randomness_and_logs_are_safe_under_replay(caplog):
+    async def flow(w: troupe.Workflow) -> float:
+        began = w.now
+        w.log("hello %s", "there")
+        await w.run("echo", lambda *_: None, w.random.random(), began)
+        await w.sleep(3 * SECOND)
+        return (w.now - began).total_seconds()
+
+    with caplog.at_level(logging.INFO):
+        assert Run(flow).after(9)["result"] == 3
+    assert caplog.text.count("hello there") == 1
+
+
+def test_retries_double_their_delay_and_resume_keeps_the_key():
+    attempts = []
+
+    async def flaky() -> int:
+        attempts.append((troupe.attempt().key, run.shard.now_ms))
+        return 1 // (len(attempts) > 3)
+
+    async def flow(w: troupe.Workflow) -> int:
+        return await w.run("flaky", flaky, retries=2)
+
+    run = Run(flow, drain=False)
+    status = run.after(10)
+    assert status["phase"] == "stuck" and "(test_workflows.py:" in status["error"]
+    run.call("resume")
+    assert run.after()["result"] == 1
+    assert attempts == [(attempts[0][0], ms) for ms in (1000, 2000, 4000, 11_000)]
+
+
+def test_resume_does_not_retry_a_step_that_later_steps_depend_on():
+    attempts = []
+
+    async def flow(w: troupe.Workflow) -> None:
+        try:
+            await w.run("flaky", lambda: attempts.append(1) + 1, retries=0)
+        finally:
+            await w.run("undo", lambda: None)
+
+    run = Run(flow)
+    run.call("resume")
+    assert (run.after()["phase"], attempts) == ("stuck", [1])
+
+
+def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
+    def code(keeps_old):
+        async def flow(w: troupe.Workflow) -> int:
+            await w.run("old" if keeps_old(w) else "new", lambda: None)
+            await w.sleep(SECOND)
+            return w.version
+        return flow
+
+    run = Run(code(lambda w: True))
+    run.deploy(code(lambda w: False), 2)
+    assert "step 1 was effect old, but the code now starts effect new" in run.after(1)["error"]
+    run.deploy(code(lambda w: w.version == 1), 3)
+    run.call("resume")
+    assert run.after()["result"] == 1
+
+
+def test_resume_moves_a_run_to_the_version_with_the_fix():
+    async def flow(w: troupe.Workflow) -> int:
+        return 1 // (w.version - 1)
+
+    run = Run(flow)
+    run.deploy(flow, 2)
+    run.call("resume")
+    assert run.after()["result"] == 1
+    assert [event["phase"] for event in run.shard.events] == ["running", "stuck", "running",
+                                                              "completed"]
+
+
+def test_a_restart_keeps_signals_and_ignores_earlier_results():
+    async def flow(w: troupe.Workflow, again: bool) -> str:
+        step = w.run("say", lambda: f"again is {again}")
+        if again:
+            w.restart(again=False)
+        await w.signal(Approve)
+        return await step
+
+    run = Run(flow, drain=False, again=True)
+    run.call("approve", ok=True)
+    assert run.after()["result"] == "again is False"
+
+
+async def awaits_asyncio(w: troupe.Workflow) -> None:
+    await asyncio.sleep(1)
+
+
+async def yields(w: troupe.Workflow) -> None:
+    await asyncio.sleep(0)
+
+
+async def too_many_steps(w: troupe.Workflow) -> None:
+    while True:
+        w.signal(Approve)
+
+
+async def too_large(w: troupe.Workflow) -> None:
+    for _ in range(2):
+        await w.run("large", lambda: "x" * 600_000)
+
+
+async def unfit_result(w: troupe.Workflow) -> None:
+    await w.run("odd", lambda: object())
+
+
+async def nested_step(w: troupe.Workflow) -> None:
+    await w.run("outer", lambda: w.sleep(SECOND), retries=0)
+
+
+@pytest.mark.parametrize("flow, text", [
+    (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
+    (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
+    (nested_step, "cannot use the workflow's steps")])
+def test_a_mistake_makes_the_run_stuck(flow, text):
+    status = Run(flow).after()
+    assert status["phase"] == "stuck" and text in status["error"]
+
+
+def test_many_steps_after_a_large_result_start_in_several_handlers():
+    async def flow(w: troupe.Workflow) -> int:
+        large = await w.run("large", lambda: "x" * 300_000)
+        return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
+
+    assert Run(flow).after()["result"] == 6_000_000

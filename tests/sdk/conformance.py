@@ -1,0 +1,462 @@
+#!/usr/bin/env python3
+"""Checks an SDK from outside: conformance.py [-k NAME] -- COMMAND...
+
+COMMAND runs a worker of the app in docs/specification/conformance.md. The tests share one cluster.
+"""
+
+import concurrent.futures
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import time
+import unittest
+import urllib.parse
+import uuid
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
+
+from cluster import Cluster  # noqa: E402  (found through the path above)
+from waiting import PATIENCE_S, wait_until  # noqa: E402
+
+HOUR_MS = 3_600_000
+command = []
+cluster = None
+workers = []
+numbers = itertools.count(1)
+
+
+def setUpModule():
+    global cluster
+    cluster = unittest.enterModuleContext(Cluster(3))
+    unittest.addModuleCleanup(kill_workers)
+    cluster.start()
+
+
+def start_worker(version=1):
+    log = pathlib.Path(cluster.directory, f"worker-{next(numbers)}.log")
+    variables = {name: value for name, value in os.environ.items()
+                 if not name.startswith("TROUPE_")}
+    variables |= {"TROUPE_ENDPOINTS": ",".join(node.http_address for node in cluster.nodes),
+                  "CONFORMANCE_VERSION": str(version)}
+    with log.open("wb") as output:
+        worker = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], env=variables,
+                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+    worker.log = log
+    workers.append(worker)
+    return worker
+
+
+def kill_workers():
+    while workers:
+        worker = workers.pop()
+        worker.kill()
+        worker.wait()
+
+
+def request(method, path, body=None, headers=None):
+    """(status, JSON). Repeats a request that met a failed node, under one idempotency key."""
+    if method == "POST":
+        headers = {"Idempotency-Key": uuid.uuid4().hex, **(headers or {})}
+
+    def attempt():
+        connection = http.client.HTTPConnection(cluster.running()[-1].http_address,
+                                                timeout=PATIENCE_S)
+        with contextlib.closing(connection), contextlib.suppress(ConnectionError):
+            connection.request(method, f"/actors/v1/conformance/{path}",
+                               None if body is None else json.dumps(body), headers or {})
+            response = connection.getresponse()
+            result = json.loads(response.read() or "null")
+            if response.status not in (429, 503, 504):
+                return response.status, result
+        return None
+
+    return wait_until(attempt, f"a response to {method} {path}")
+
+
+class Actor:
+    def __init__(self, kind, key=None):
+        self.key = key or f"key-{next(numbers)}"
+        self.path = f"{kind}/{urllib.parse.quote(self.key, safe='')}"
+
+    def post(self, name, params=None, headers=None):
+        return request("POST", f"{self.path}/{name}", params or {}, headers)
+
+    def call(self, name, **params):
+        status, result = self.post(name, params)
+        assert status == 200, f"{self.path}/{name}: {status} {result}"
+        return result
+
+    def submit(self, name, **params):
+        status, result = self.post(name, params, {"Prefer": "respond-async"})
+        assert status == 202, f"{self.path}/{name}: {status} {result}"
+
+    def state(self):
+        status, result = request("GET", self.path)
+        return result["state"] if status == 200 else None
+
+    def events(self):
+        _, page = request("GET", f"{self.path}/events?cursor=0-0-0&wait_ms=1")
+        return [event["value"] for event in page["events"]]
+
+    def wait_for(self, field, value):
+        wait_until(lambda: (self.state() or {}).get(field) == value,
+                   f"{field} of {self.path} is {value!r}")
+
+    def reaches(self, phase):
+        self.wait_for("phase", phase)
+        return self.call("status")
+
+    def steps(self, *fields):
+        return [tuple(step[field] for field in fields) for step in self.call("steps")["steps"]]
+
+
+def started(workflow, **params):
+    run = Actor(workflow)
+    assert run.call("start", **params) is None
+    return run
+
+
+def lines_of(path, count=1):
+    """Waits for that many lines, and returns all as (process ID, key)."""
+    def read():
+        lines = path.read_text().splitlines() if path.exists() else []
+        return len(lines) >= count and [(int(line.split()[0]), line.split()[1]) for line in lines]
+    return wait_until(read, f"{count} lines in {path}")
+
+
+class Case(unittest.TestCase):
+    """Every test starts with three nodes and one worker."""
+
+    def setUp(self):
+        for node in cluster.nodes:
+            if not node.is_running():
+                node.start()
+                cluster.wait_ready()
+        if len(workers) != 1 or workers[0].poll() is not None:
+            kill_workers()
+            start_worker()
+        self.worker = workers[0]
+        self.counter = Actor("Counter")
+        self.file = pathlib.Path(cluster.directory, f"file-{next(numbers)}")
+
+        def is_serving():
+            self.assertIsNone(self.worker.poll(), self.worker.log.read_text())
+            return self.counter.post("get")[0] == 200
+
+        wait_until(is_serving, "the worker serves the app")
+
+    def assert_fails(self, response, status, text):
+        self.assertEqual(response[0], status, response)
+        self.assertIn(text, response[1]["message"])
+
+
+class ActorsTest(Case):
+    def test_commands_change_the_state_and_publish_events(self):
+        counter = Actor("Counter", "a key/with ü & %")
+        self.assertEqual([counter.call("add"), counter.call("add", by=4)], [1, 5])
+        self.assertEqual(counter.call("get"), 5)
+        self.assertEqual(counter.events(), [{"count": 1}, {"count": 5}])
+
+    def test_a_repeated_idempotency_key_gets_the_first_result(self):
+        for _ in range(2):
+            self.assertEqual(self.counter.post("add", {}, {"Idempotency-Key": "k"}), (200, 1))
+
+    def test_the_schema_rejects_bad_calls(self):
+        self.assert_fails(self.counter.post("take"), 400, "by")
+        self.assert_fails(self.counter.post("add", {"by": "many"}), 400, "by")
+        self.assert_fails(self.counter.post("add", {"amount": 1}), 400, "amount")
+        self.assert_fails(self.counter.post("tick"), 400, "tick")
+
+    def test_a_failed_item_changes_nothing_for_the_next_one_of_its_turn(self):
+        self.counter.submit("wait", ms=300)
+        for name, params in (("take", {"by": 9}), ("add", {}), ("fail", {}), ("add", {})):
+            self.counter.submit(name, **params)
+        self.assertEqual(self.counter.call("add"), 4)
+        self.assertEqual(self.counter.events(), [{"count": 2}, {"count": 3}, {"count": 4}])
+
+    def test_the_caller_gets_the_text_of_a_rejection_or_exception(self):
+        status, error = self.counter.post("take", {"by": 1})
+        self.assertEqual((status, error["code"], error["message"]), (422, "refused", "too few"))
+        self.assert_fails(self.counter.post("fail"), 422, "boom")
+
+    def test_a_retry_discards_the_changes(self):
+        self.assertEqual(self.counter.call("retry", times=2), 3)
+        self.assertEqual(self.counter.call("get"), 1)
+
+    def test_the_item_after_a_destruction_starts_from_the_defaults(self):
+        self.counter.submit("wait", ms=300)
+        self.counter.submit("add")
+        self.counter.submit("destroy")
+        self.assertEqual(self.counter.call("add", by=10), 10)
+        self.counter.call("destroy")
+        self.assertIsNone(self.counter.state())
+
+    def test_concurrent_calls_of_one_actor_each_count_once(self):
+        with concurrent.futures.ThreadPoolExecutor(16) as clients:
+            results = clients.map(lambda _: self.counter.call("add"), range(100))
+        self.assertEqual(sorted(results), list(range(1, 101)))
+
+    def test_values_survive_and_an_idle_actor_expires(self):
+        sample = {"flag": True, "big": 2**63 - 1, "real": 0.1, "text": "é\U0001F3AD\x00\"",
+                  "data": "AP/+", "color": "green", "maybe": "", "numbers": [-2**63, 2**53 + 1, 0],
+                  "names": {"__proto__": "a", "": "b"}}
+        store = Actor("Store")
+        self.assertIsNone(store.call("get"))
+        store.call("put", sample=sample)
+        self.assertEqual(store.call("get"), sample)
+        wait_until(lambda: store.state() is None, "the actor expires")
+
+    def test_messages_arrive_at_once_or_after_their_delay(self):
+        other = Actor("Counter")
+        self.counter.call("forward", to=other.key, by=100, delay_ms=HOUR_MS)
+        self.counter.call("forward", to=other.key, by=10, delay_ms=50)
+        self.counter.call("forward", to=other.key, by=1)
+        other.wait_for("count", 11)
+
+    def test_a_request_gets_a_value_or_an_error(self):
+        other = Actor("Counter")
+        other.call("add", by=5)
+        self.counter.call("ask", to=other.key, by=2)
+        self.counter.wait_for("answer", "value 3")
+        self.counter.call("ask", to=other.key, by=4)
+        self.counter.wait_for("answer", "error too few")
+
+    def test_timers_fire_repeat_and_can_be_cancelled(self):
+        self.counter.call("schedule", ms=20)
+        self.counter.wait_for("count", 1)
+        self.counter.call("schedule", ms=1000, repeat=True)
+        wait_until(lambda: self.counter.call("get") >= 3, "the timer repeats")
+        self.counter.call("unschedule")
+        self.assertEqual(request("GET", self.counter.path)[1]["pending"], [])
+
+    def test_the_start_message_arrives_once(self):
+        Actor("Counter", "started").wait_for("count", 7)
+
+    def test_actors_are_listed_by_an_indexed_field(self):
+        self.counter.call("set_label", label="listed")
+        Actor("Counter").call("set_label", label="other")
+        self.assertEqual(request("GET", "Counter?label=listed")[1]["keys"], [self.counter.key])
+
+    def test_slow_handlers_keep_their_leases_and_delay_no_other_actor(self):
+        slow = [Actor("Counter") for _ in range(100)]
+        for each in slow:
+            each.submit("wait", ms=HOUR_MS, path=str(self.file))
+        self.addCleanup(kill_workers)
+        lines_of(self.file, len(slow))
+        self.assertEqual(slow[0].call("get"), 0)
+        self.assertEqual(self.counter.call("wait", ms=2000), self.worker.pid)  # Two leases.
+        self.assertEqual(len(lines_of(self.file)), len(slow))
+
+
+class FailuresTest(Case):
+    def test_another_worker_repeats_the_item_of_a_killed_one(self):
+        self.counter.submit("wait", ms=1000, path=str(self.file))
+        lines_of(self.file)
+        self.worker.kill()
+        other = start_worker()
+        (_, key), repeated = lines_of(self.file, 2)
+        self.assertEqual(repeated, (other.pid, key))
+        self.assertEqual(self.counter.call("add"), 2)
+
+    def test_the_late_result_of_a_paused_worker_changes_nothing(self):
+        self.counter.submit("wait", ms=1000, path=str(self.file))
+        lines_of(self.file)
+        self.worker.send_signal(signal.SIGSTOP)
+        other = start_worker()
+        self.assertEqual(self.counter.call("add"), 2)
+        self.worker.send_signal(signal.SIGCONT)
+        other.kill()
+        self.assertEqual(self.counter.call("add"), 3)
+
+    def test_the_worker_survives_the_loss_of_each_node(self):
+        for count, node in enumerate(cluster.nodes, 1):
+            self.counter.submit("wait", ms=200)
+            node.kill()
+            self.assertEqual(self.counter.call("add"), 2 * count)
+            node.start()
+            cluster.wait_ready()
+
+    def test_the_worker_registers_again_after_all_nodes_restart(self):
+        self.counter.call("add")
+        cluster.kill_all()
+        cluster.start()
+        self.assertEqual(self.counter.call("add"), 2)
+
+    def test_an_item_that_kills_workers_fails_and_spares_the_others(self):
+        def supervise():
+            if workers[-1].poll() is not None:
+                start_worker()
+            return crashing.done()
+
+        bystander = Actor("Counter")
+        bystander.submit("wait", ms=1000)
+        with concurrent.futures.ThreadPoolExecutor(1) as client:
+            crashing = client.submit(self.counter.post, "crash")
+            wait_until(supervise, "the item becomes a dead letter")
+        self.assertEqual(crashing.result()[0], 422)
+        self.assertEqual(bystander.call("add"), 2)
+
+
+class StoppingTest(Case):
+    def test_after_sigterm_the_worker_finishes_its_turns(self):
+        self.counter.submit("wait", ms=1500, path=str(self.file))
+        lines_of(self.file)
+        self.worker.terminate()
+        self.assertEqual(self.worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.counter.state()["count"], 1)
+
+
+class WorkflowsTest(Case):
+    def effect(self, text):
+        self.write(text)
+        return started("Effect", path=str(self.file))
+
+    def write(self, text):
+        self.file.with_suffix(".new").write_text(text)
+        self.file.with_suffix(".new").replace(self.file)
+
+    def test_status_and_steps_have_the_common_form(self):
+        run = Actor("Sum")
+        empty = {"phase": "", "version": 0, "result": None, "error": "", "cancel_requested": False,
+                 "started_ms": None, "ended_ms": None, "steps": 0, "queued_signals": 0,
+                 "waiting_for": []}
+        self.assertEqual(run.call("status"), empty)
+        run.call("start", count=3)
+        status = run.reaches("completed")
+        self.assertLess(abs(status["started_ms"] / 1000 - time.time()), 600)
+        self.assertLessEqual(status["started_ms"], status["ended_ms"])
+        self.assertEqual(status | {"started_ms": None, "ended_ms": None},
+                         empty | {"phase": "completed", "version": 1, "result": 12, "steps": 3})
+        page = run.call("steps", **{"from": 2, "limit": 1})
+        self.assertEqual((json.loads(page["input"]), page["next"]), ({"count": 3}, 3))
+        step, = page["steps"]
+        self.assertLessEqual(step.pop("started_ms"), step.pop("ended_ms"))
+        self.assertIsInstance(step.pop("arguments"), (str, type(None)))
+        self.assertEqual(step, {"number": 2, "kind": "effect", "name": "double", "target": "",
+                                "state": "completed", "due_ms": None, "result": "4", "error": "",
+                                "truncated": False})
+        self.assertEqual(run.post("steps", {"limit": 101})[0], 400)
+        self.assertEqual(run.events(), [{"phase": "running", "error": ""},
+                                        {"phase": "completed", "error": ""}])
+
+    def test_only_the_same_input_may_start_a_run_again(self):
+        run = started("Sum", count=1)
+        run.reaches("completed")
+        self.assertEqual(run.post("start", {"count": 1}), (200, None))
+        self.assertEqual(run.post("start", {"count": 2})[0], 422)
+
+    def test_steps_that_start_before_a_wait_run_in_parallel(self):
+        status = started("Fan", count=100, ms=1000).reaches("completed")
+        self.assertEqual(status["result"], 100)
+
+    def test_a_signal_counts_only_while_the_run_is_unfinished(self):
+        run = Actor("Approval")
+        for name, params in (("approve", {"ok": True}), ("cancel", {}), ("resume", {})):
+            self.assertEqual(run.post(name, params)[0], 422)
+        run.call("start", timeout_ms=HOUR_MS)
+        signal_wait, deadline = run.call("status")["waiting_for"]
+        self.assertEqual(signal_wait, {"number": 1, "kind": "signal", "name": "approve",
+                                       "target": "", "due_ms": None})
+        self.assertEqual((deadline["kind"], deadline["name"]), ("sleep", "deadline"))
+        self.assertIn(run.key, request("GET", "Approval?phase=running")[1]["keys"])
+        run.call("approve", ok=False)
+        self.assertEqual(run.reaches("completed")["result"], "denied")
+        self.assertEqual(run.steps("state"), [("completed",), ("abandoned",)])
+        self.assertEqual(run.post("approve", {"ok": True})[0], 422)
+
+    def test_a_deadline_ends_a_wait(self):
+        run = started("Approval", timeout_ms=20)
+        self.assertEqual(run.reaches("completed")["result"], "timed out")
+
+    def test_a_cancellation_reaches_the_child_which_compensates(self):
+        run = started("Guardian")
+        child = Actor("Approval", f"{run.key}.child")
+        child.reaches("running")
+        run.call("cancel")
+        for each in (run, child):
+            status = each.reaches("failed")
+            self.assertEqual((status["error"], status["cancel_requested"]),
+                             ("the run was cancelled", True))
+        self.assertEqual(child.steps("name", "state")[-1], ("undo", "completed"))
+
+    def test_a_child_whose_key_is_taken_fails(self):
+        run = Actor("Guardian")
+        Actor("Approval", f"{run.key}.child").call("start", timeout_ms=HOUR_MS)
+        run.call("start")
+        run.reaches("failed")
+
+    def test_calls_sends_races_and_children(self):
+        run = started("Parent", count=2)
+        self.assertEqual(run.reaches("completed")["result"], 8)
+        counter = f"Counter/{run.key}"
+        self.assertEqual(run.steps("kind", "name", "target", "state"), [
+            ("call", "add", counter, "completed"), ("send", "add", counter, "completed"),
+            ("sleep", "", "", "abandoned"), ("sleep", "", "", "completed"),
+            ("child", "Sum", f"Sum/{run.key}.child", "completed")])
+        Actor("Counter", run.key).wait_for("count", 5)
+
+    def test_a_restart_empties_the_journal(self):
+        run = started("Loop", left=3)
+        status = run.reaches("completed")
+        self.assertEqual((status["result"], status["steps"]), ("done", 0))
+        self.assertEqual(run.post("start", {"left": 3}), (200, None))
+
+    def test_a_rejected_step_fails_the_run_without_a_retry(self):
+        self.assertEqual(self.effect("reject").reaches("failed")["error"], "declined")
+        self.assertEqual(len(lines_of(self.file.with_suffix(".log"))), 1)
+
+    def test_an_uncertain_step_makes_the_run_stuck_and_resumes_with_its_key(self):
+        run = self.effect("throw")
+        self.assertIn("boom", run.reaches("stuck")["error"])
+        self.assertEqual(run.steps("state"), [("uncertain",)])
+        self.write("fixed")
+        run.call("resume")
+        self.assertEqual(run.reaches("completed")["result"], "fixed")
+        attempts = lines_of(self.file.with_suffix(".log"))
+        self.assertEqual(attempts, [attempts[0]] * 4)
+
+    def test_a_cancellation_spares_a_step_which_another_worker_repeats(self):
+        run = self.effect("hang")
+        lines_of(self.file.with_suffix(".log"))
+        run.call("cancel")
+        self.write("finished")
+        self.worker.kill()
+        other = start_worker()
+        self.assertEqual(run.reaches("completed")["result"], "finished")
+        (_, key), repeated = lines_of(self.file.with_suffix(".log"))
+        self.assertEqual(repeated, (other.pid, key))
+
+
+class UpgradeTest(Case):
+    def test_a_new_version_replaces_the_worker_and_migrates_the_state(self):
+        self.counter.call("add")
+        run = started("Approval", timeout_ms=HOUR_MS)
+        start_worker(version=2)
+        self.assertEqual(self.worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.counter.post("take", {"by": 9})[0], 422)
+        self.assertEqual(self.counter.call("take", by=0), 1)
+        self.assertEqual(self.counter.state()["migrated_from"], 1)
+        run.call("approve", ok=True)
+        status = run.reaches("completed")
+        self.assertEqual((status["result"], status["version"]), ("approved", 1))
+        self.assertNotEqual(start_worker(version=1).wait(PATIENCE_S), 0)
+
+
+def load_tests(loader, *_):
+    # The upgrade is last, because it cannot be undone.
+    cases = (ActorsTest, WorkflowsTest, StoppingTest, FailuresTest, UpgradeTest)
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+
+
+if __name__ == "__main__":
+    if "--" not in sys.argv[:-1]:
+        sys.exit(__doc__)
+    divider = sys.argv.index("--")
+    command += sys.argv[divider + 1:]
+    unittest.main(argv=sys.argv[:divider])
