@@ -26,6 +26,9 @@ def test_the_client_calls_lists_and_fails_over(troupe_cluster):
     for number in range(150):
         client.ref(Counter, f"p/{number:03}").send(Counter.add)
     wait_until(lambda: list(client.keys(Counter, prefix="p/")) == [f"p/{n:03}" for n in range(150)])
+    client.ref(Counter, "p/007").call(Counter.set_label, "a & b")
+    (key, state), = client.states(Counter, label="a & b")
+    assert (key, state.count) == ("p/007", 1)
     once = client.ref(Counter, "a").options(idempotency_key="once")
     assert once.call(Counter.add, 2) == 2
     troupe_cluster.nodes[0].pause()

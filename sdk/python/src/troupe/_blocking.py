@@ -68,6 +68,11 @@ class Client:
         """The keys of a type's actors that have this prefix and these values of indexed fields."""
         return self._iterate(self._client.keys(actor, prefix=prefix, **indexed))
 
+    def states(self, actor: type[A], /, *, prefix: str = "",
+               **indexed: object) -> Iterator[tuple[str, A]]:
+        """Like `keys`, and gives each key with a copy of its actor's fields."""
+        return self._iterate(self._client.states(actor, prefix=prefix, **indexed))
+
     def _wait(self, work: Coroutine[Any, Any, R]) -> R:
         future = asyncio.run_coroutine_threadsafe(work, self._loop)
         try:

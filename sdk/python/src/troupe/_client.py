@@ -107,14 +107,36 @@ class AsyncClient:
         """The keys of a type's actors that have this prefix and these values of indexed fields."""
         target = _target(f"{actor._app.name}/{actor.name}" if isinstance(actor, WorkflowType)
                          else actor)
-        if target.declared:
-            indexed |= target.declared.state.encode(indexed)
-        query = {name: value if isinstance(value, str) else to_json(value).decode()
-                 for name, value in indexed.items()} | ({"prefix": prefix} if prefix else {})
-        while True:
-            page = (await self._request("GET", target.path, query, None, self._timeout)).body
+        async for page in self._pages(target, {"prefix": prefix}, indexed):
             for key in page["keys"]:
                 yield key
+
+    async def states(self, actor: type[A], /, *, prefix: str = "",
+                     **indexed: object) -> AsyncGenerator[tuple[str, A], None]:
+        """Like `keys`, and gives each key with a copy of its actor's fields."""
+        declared = type_of(actor)
+        async for page in self._pages(_target(actor), {"prefix": prefix, "states": "true"},
+                                      indexed):
+            for key, state in zip(page["keys"], page["states"]):
+                if state is None:
+                    raise Error("too_large", f"the state of {key!r} is too large as JSON")
+                yield key, declared.load(state)
+
+    async def _pages(self, target: _Target, query: dict[str, Any],
+                     indexed: dict[str, Any]) -> AsyncGenerator[Any, None]:
+        state = target.declared.state if target.declared else None
+        encoded = indexed | state.encode(indexed) if state else encode_untyped(indexed)
+        for name, value in encoded.items():
+            kind = state.schema.get(name, {}).get("type") if state else None
+            if value is None:
+                query.setdefault("unset", []).append(name)
+            elif isinstance(value, str) and kind in (None, "string", {"optional": "string"}):
+                query[f"where.{name}"] = value
+            else:
+                query[f"where.{name}"] = to_json(value).decode()
+        while True:
+            page = (await self._request("GET", target.path, query, None, self._timeout)).body
+            yield page
             if page["next"] is None:
                 return
             query["from"] = page["next"]
@@ -129,7 +151,7 @@ class AsyncClient:
             seconds = min(max(deadline - time.monotonic(), 0.001), 60,
                           _FIRST_ATTEMPT_SECONDS << min(attempt, 5))
             parameters = urlencode({**query, "timeout_ms": math.ceil(seconds * 1000)},
-                                   quote_via=quote)
+                                   doseq=True, quote_via=quote)
             try:
                 return await self._connection.request(
                     endpoint, method, f"{path}?{parameters}", body,
