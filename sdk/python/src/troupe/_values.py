@@ -369,7 +369,7 @@ class Types:
         if origin is Annotated:
             return self._annotated(arguments[0], arguments[1:])
         if origin in (typing.Union, types.UnionType):
-            others = [each for each in arguments if each is not types.NoneType]
+            others = [each for each in arguments if each not in (None, type(None))]
             if len(others) == 1:
                 return _optional(self.codec(others[0]))
         elif origin is Literal:
