@@ -90,7 +90,8 @@ def prepare(directory):
     os.chdir(directory)
     os.mkdir("build")
     os.symlink(BUILD.resolve(), "build/release")
-    for name in ("run", "scripts", "examples", "deploy"):
+    os.symlink(ROOT / "build/sdk", "build/sdk")
+    for name in ("run", "scripts", "examples", "deploy", "sdk"):
         os.symlink(ROOT / name, name)
 
 
