@@ -42,7 +42,8 @@ function definitionOf(schema: Schema): z.core.$ZodTypes["_zod"]["def"] {
 
 /** A name of at most 64 characters that depends only on the place of a struct. */
 function structName(path: string): string {
-  const name = path.replaceAll(".", "_");
+  // An actor type's own name is taken.
+  const name = path.includes(".") ? path.replaceAll(".", "_") : `${path}_value`;
   if (name.length <= 64) return name;
   let hash = 0;
   for (const character of name) hash = (Math.imul(hash, 31) + character.charCodeAt(0)) >>> 0;

@@ -51,6 +51,7 @@ export const DOUBLE = scalar(
   "0",
   (value: number) => (Number.isFinite(value) ? writeNumber(value) : `"${value}"`),
   (json) => {
+    if (json === null) return NaN;  // from a C++ actor
     const isSpecial = json === "NaN" || json === "Infinity" || json === "-Infinity";
     return isSpecial || typeof json === "bigint" ? Number(json) : json;
   },

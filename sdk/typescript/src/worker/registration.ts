@@ -33,8 +33,7 @@ class Structs {
     const [own, fields] = codec.structs.at(-1) ?? ["", {}];
     const isRecursive = JSON.stringify(codec.structs).includes(`{"struct":"${own}"}`);
     for (const [name, inner] of codec.structs) {
-      const isState = !mayRequire && name === codec.path;
-      if (inner !== fields || (isRecursive && !isState)) this.#add(name, inner, codec);
+      if (inner !== fields || isRecursive) this.#add(name, inner, codec);
     }
     return fieldsOf(fields, mayRequire);
   }

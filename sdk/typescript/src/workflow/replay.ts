@@ -59,6 +59,8 @@ interface Wait {
   reject(error: unknown): void;
 }
 
+const SLEEP_MS_MAX = 36_500 * 86_400_000;
+
 const codecs = new WeakMap<z.ZodType, Codec>();
 
 export function resultCodec(schema: z.ZodType): Codec {
@@ -175,6 +177,7 @@ export class Replay {
   sleep(ms: number, name = ""): ReplayedStep {
     // A time that has already passed is a natural result of subtracting w.now.
     const delayMs = milliseconds(ms < 0 ? 0 : ms, "a sleep");
+    if (delayMs > SLEEP_MS_MAX) throw new RangeError(`a sleep of ${ms} ms exceeds 100 years`);
     const step = this.#start({ kind: "sleep", name, args: String(delayMs) }, () => null);
     step.record.dueMs = step.record.startedMs + delayMs;
     return step;

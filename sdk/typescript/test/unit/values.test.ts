@@ -89,6 +89,8 @@ test("the registration describes fields, defaults and recursive structs", () => 
     state: z.object({ n: z.int64().default(2n ** 60n), tree: Tree, old: retired(z.string()) }),
     api: { put: { params: z.object({ a: z.string(), b: z.int().optional() }), result: z.int() } },
   });
+  const rooted = new App("a").actor(actor("B", { state: Tree }), {}).program().schema;
+  assert.match(rooted, /"structs":\{"B_value":/);
   const { schema } = new App("a", { shards: 2 }).actor(A, { put: () => 1 }).program();
   assert.deepEqual(parseJson(schema), {
     version: 1,

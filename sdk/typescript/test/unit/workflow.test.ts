@@ -223,6 +223,7 @@ test("a mistake or a limit makes the run stuck, with its cause", async () => {
     [async (w) => Promise.all(Array.from({ length: 1001 }, () => w.sleep(1))), /1000 steps/],
     [async (w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
     [async (w) => w.sleep(NaN), /milliseconds/],
+    [async (w) => w.sleep(Number.MAX_SAFE_INTEGER), /100 years/],
   ];
   for (const [body, cause] of cases) {
     const { phase, error } = await (await Runs.started(body)).status();
