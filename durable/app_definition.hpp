@@ -132,6 +132,8 @@ struct app_definition {
   by_name<effect_definition> effects;
   durable::schema schema;  ///< of `version`
   std::uint32_t shard_count = 1;
+  /// Its handlers run in workers. It then has only a name and a shard count.
+  bool has_workers = false;
 
   /// Null if there is none.
   [[nodiscard]] const actor_definition* find_actor(std::string_view type) const;

@@ -25,7 +25,22 @@ void fields(auto& f, codec::is<call_command> auto& m) {
   f.require(m.id.lane.empty() || m.id.lane.size() == lane_bytes, "lane: must have 0 or 16 bytes");
   f("sequence", m.id.sequence);
   f("position", m.id.position);
-  f("trace", m.trace, as_final_trace{});
+  if (!final_part(f, !m.trace.empty() || m.is_async)) return;
+  f("trace", m.trace, codec::as::binary{trace_link_bytes});
+  const bool has_flag = final_part(f, m.is_async);
+  f.require(m.trace.size() == trace_link_bytes || (m.trace.empty() && has_flag),
+            "trace: must have 56 bytes");
+  if (!has_flag) return;
+  f("is_async", m.is_async);
+  f.require(m.is_async, "is_async: must be left out if it is false");
+}
+
+void fields(auto& f, codec::is<turn_done_command> auto& m) {
+  f("turns", m.turns, codec::as::binary{});
+}
+
+void fields(auto& f, codec::is<turns_query> auto& m) {
+  f("search", m.search, codec::as::binary{});
 }
 
 void fields(auto& f, codec::is<declare_command> auto& m) {
@@ -257,9 +272,9 @@ constexpr std::size_t command_header_bytes = 18;
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
 static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
-              static_cast<std::size_t>(operation::record_row_type));
+              static_cast<std::size_t>(operation::turn_done));
 static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
-              static_cast<std::size_t>(operation::list_paused));
+              static_cast<std::size_t>(operation::read_turns));
 
 /// Which alternative of `Variant` the bytes claim to be.
 template <class Variant>
@@ -311,13 +326,14 @@ std::optional<operation> operation_of(std::string_view request) {
 codec::group_level level_of(const shard_command& command) {
   const auto is_new_kind = [](const channel_message& message) {
     return message.item && (message.item->kind > work_kind::effect ||
-                            message.item->has_deadline() || !message.item->schedule.empty());
+                            message.item->has_deadline() || optional_fields_of(*message.item) > 1);
   };
+  const auto* const call = std::get_if<call_command>(&command);
   const auto* const done = std::get_if<effect_done_command>(&command);
   const auto* const batch = std::get_if<receive_command>(&command);
   const bool is_new =
       first_command + command.index() >= static_cast<std::size_t>(operation::control) ||
-      (done != nullptr && done->is_rejection) ||
+      (call != nullptr && call->is_async) || (done != nullptr && done->is_rejection) ||
       (batch != nullptr &&
        (batch->restore != 0 || std::ranges::any_of(batch->messages, is_new_kind)));
   return is_new ? codec::group_level::level_3 : codec::group_level::level_2;
@@ -434,8 +450,8 @@ bool has_update(const poll_query& query, const poll_reply& reply) {
 }
 
 std::string_view name_of(work_kind kind) {
-  constexpr std::array<std::string_view, 7> names{"message", "request", "response", "timer",
-                                                  "effect",  "charge",  "refund"};
+  constexpr std::array<std::string_view, 8> names{"message", "request", "response", "timer",
+                                                  "effect",  "charge",  "refund",   "call"};
   return names.at(static_cast<std::size_t>(kind));
 }
 

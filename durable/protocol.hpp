@@ -34,6 +34,7 @@ enum class operation : std::uint8_t {
   receive = 9,
   acknowledge = 10,
   record_row_type = 18,
+  turn_done = 19,
   // Commands of administrators.
   resolve = 6,
   reset_time = 7,
@@ -59,6 +60,7 @@ enum class operation : std::uint8_t {
   list_channels = 72,
   read_batches = 73,
   list_paused = 74,
+  read_turns = 75,
 };
 
 /// Nullopt if the bytes do not start like a request. Does not validate the rest.
@@ -144,6 +146,7 @@ enum class work_kind : std::uint8_t {
   // the shard that sends this.
   charge = 5,
   refund = 6,
+  call = 7,  ///< only in a worker app; `id` is the sequence of its lane
 };
 std::string_view name_of(work_kind kind);
 
@@ -158,7 +161,7 @@ struct work_item {
   std::string payload{};
   error failure{};  ///< a response's error
   std::string timer_name{};
-  std::string effect_key{};  ///< attempt::key
+  std::string effect_key{};  ///< attempt::key; in a worker app, turn_item::key
   // Only in a dead letter.
   std::uint64_t dead_letter_id = 0;
   std::uint64_t failed_ms = 0;
@@ -167,6 +170,10 @@ struct work_item {
 
   std::string trace{};     ///< see trace_link.hpp
   std::string schedule{};  ///< of a repeating timer; see shard/schedule.hpp
+  // Only in a worker app.
+  std::string tag{};        ///< of a request, which its response repeats
+  std::string caller{};     ///< of a call
+  std::string reply_row{};  ///< the key of a call's lane or idempotency row, if it has one
 
   /// A request with a deadline, and each response to it, has deadline_mark as its timer_name.
   [[nodiscard]] bool has_deadline() const {
@@ -186,7 +193,8 @@ struct call_command {
   std::string caller{};           ///< set by the node that authenticated the client
   std::string idempotency_key{};  ///< if not empty, `id` is ignored
   call_id id{};
-  std::string trace{};  ///< see trace_link.hpp
+  std::string trace{};    ///< see trace_link.hpp
+  bool is_async = false;  ///< the reply may be pending; only for a worker app
 };
 
 /// One message of a channel, the queue from one shard to another.
@@ -329,12 +337,17 @@ struct row_type_command {
   std::string structs{};  ///< row_type::structs
 };
 
+/// Commits the results of workers; see turns.hpp. The reply is empty.
+struct turn_done_command {
+  std::string turns{};
+};
+
 using shard_command =
     std::variant<call_command, declare_command, deliver_command, tick_command, effect_done_command,
                  resolve_command, reset_time_command, start_command, receive_command,
                  acknowledge_command, hold_command, release_command, resync_command,
                  control_command, cancel_effect_command, resolve_all_command, restore_command,
-                 row_type_command>;
+                 row_type_command, turn_done_command>;
 
 /// The lowest feature level at which a shard applies the command.
 codec::group_level level_of(const shard_command& command);
@@ -360,7 +373,7 @@ struct poll_query {
   std::uint32_t limit = page_items_max;
   std::uint32_t wait_ms = 0;
 };
-/// Reply: the bytes of the active schema, for decode_schema().
+/// Reply: the bytes of the active schema, for decode_schema(). Empty until a worker app has one.
 struct schema_query {};
 /// Reply: shard_status.
 struct status_query {};
@@ -407,9 +420,14 @@ struct paused_query {
   std::uint32_t limit = 100;
 };
 
-using shard_query =
-    std::variant<actor_query, poll_query, schema_query, status_query, actors_query, inspect_query,
-                 effects_query, dead_letters_query, channels_query, batches_query, paused_query>;
+/// Only for a worker app; see turns.hpp. Reply: found_turns.
+struct turns_query {
+  std::string search{};
+};
+
+using shard_query = std::variant<actor_query, poll_query, schema_query, status_query, actors_query,
+                                 inspect_query, effects_query, dead_letters_query, channels_query,
+                                 batches_query, paused_query, turns_query>;
 
 // Replies.
 
@@ -421,6 +439,9 @@ struct call_reply {
   event_cursor cursor{};       ///< just after the handler's own events
   std::uint64_t revision = 0;  ///< differs whenever the actor has changed; 0 if it does not exist
   std::uint64_t position = 0;  ///< shard_status::position
+  /// Not empty while the call waits for a worker: the key of its item. The leader holds such a
+  /// reply, unless the call is_async.
+  std::string pending_key{};
 };
 
 struct published_event {

@@ -60,15 +60,6 @@ void fields(auto& f, codec::is<queue_size> auto& m) {
   f("bytes", m.bytes);
 }
 
-void fields(auto& f, codec::is<call_reply> auto& m) {
-  f("is_stale", m.is_stale);
-  f("failure", m.failure, as_error{});
-  f("value", m.value, codec::as::binary{});
-  f("cursor", m.cursor);
-  f("revision", m.revision);
-  f("position", m.position);
-}
-
 void fields(auto& f, codec::is<shard_place> auto& m) {
   f("shard", m.index);
   f("shard count", m.count);
@@ -87,6 +78,18 @@ inline bool final_part(codec::field_writer& /*w*/, bool is_needed) {
 }
 inline bool final_part(codec::field_reader& r, bool /*is_needed*/) {
   return r.bytes_left() > 0;
+}
+
+void fields(auto& f, codec::is<call_reply> auto& m) {
+  f("is_stale", m.is_stale);
+  f("failure", m.failure, as_error{});
+  f("value", m.value, codec::as::binary{});
+  f("cursor", m.cursor);
+  f("revision", m.revision);
+  f("position", m.position);
+  if (!final_part(f, !m.pending_key.empty())) return;
+  f("pending_key", m.pending_key);
+  f.require(!m.pending_key.empty(), "pending_key: must be left out if it is empty");
 }
 
 inline constexpr codec::as::at_most as_shard_index{shard_count_max - 1};
@@ -197,7 +200,7 @@ void fields(auto& f, codec::is<shard_status> auto& m) {
 }
 
 void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
-  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::refund)});
+  f("kind", m.kind, codec::as::at_most{static_cast<std::uint64_t>(work_kind::call)});
   f("id", m.id);
   f("time_ms", m.time_ms);
   f("actor", m.actor);
@@ -213,32 +216,48 @@ void fields_before_trace(auto& f, codec::is<work_item> auto& m) {
   f("can_retry", m.can_retry);
 }
 
-void fields(auto& f, codec::is<work_item> auto& m) {
-  fields_before_trace(f, m);
-  if (!final_part(f, !m.trace.empty() || !m.schedule.empty())) return;
-  f("trace", m.trace, codec::as::binary{trace_link_bytes});
-  if (final_part(f, !m.schedule.empty())) {
-    f("schedule", m.schedule);
-    f.require(!m.schedule.empty(), "schedule: must be left out if it is empty");
-  }
-  f.require(m.trace.size() == trace_link_bytes || (m.trace.empty() && !m.schedule.empty()),
-            "trace: must have 56 bytes");
+/// How many fields from the trace on an item has: they end with the last that it needs.
+inline std::size_t optional_fields_of(const work_item& m) {
+  if (!m.tag.empty() || !m.caller.empty() || !m.reply_row.empty()) return 5;
+  if (!m.schedule.empty()) return 2;
+  return m.trace.empty() ? 0 : 1;
 }
 
-/// In a list, the length of an item's array says whether it has a trace and a schedule.
+/// `has(n)` says whether at least n of these fields are present.
+void fields_from_trace(auto& f, codec::is<work_item> auto& m, const auto& has) {
+  if (!has(1)) return;
+  f("trace", m.trace, codec::as::binary{trace_link_bytes});
+  const bool has_schedule = has(2);
+  f.require(m.trace.size() == trace_link_bytes || (m.trace.empty() && has_schedule),
+            "trace: must have 56 bytes");
+  if (!has_schedule) return;
+  f("schedule", m.schedule);
+  if (!has(5)) return f.require(!m.schedule.empty(), "schedule: must be left out if it is empty");
+  f("tag", m.tag);
+  f("caller", m.caller);
+  f("reply_row", m.reply_row, codec::as::binary{});
+  f.require(optional_fields_of(m) == 5, "tag: must be left out if the rest is empty");
+}
+
+void fields(auto& f, codec::is<work_item> auto& m) {
+  fields_before_trace(f, m);
+  fields_from_trace(f, m, [&](std::size_t n) { return final_part(f, optional_fields_of(m) >= n); });
+}
+
+/// In a list, the length of an item's array says which of the optional fields it has.
 struct as_listed_item {
   static constexpr std::size_t untraced_fields = 18;
 
   static void write(codec::field_writer& w, const work_item& item) {
-    const std::size_t trace_fields = item.trace.empty() ? 0 : 1;
-    w.array(untraced_fields + (item.schedule.empty() ? trace_fields : 2));
+    w.array(untraced_fields + optional_fields_of(item));
     fields(w, item);
   }
   static void read(codec::field_reader& r, std::string_view field, work_item& item) {
-    const auto count = r.array(field, untraced_fields + 2);
+    const auto count = r.array(field, untraced_fields + 5);
     r.require(count >= untraced_fields, "item: has too few fields");
-    count == untraced_fields + 2 ? fields(r, item) : fields_before_trace(r, item);
-    if (count == untraced_fields + 1) as_final_trace::read(r, "trace", item.trace);
+    fields_before_trace(r, item);
+    fields_from_trace(r, item, [&](std::size_t n) { return count >= untraced_fields + n; });
+    r.require(count == untraced_fields + optional_fields_of(item), "item: has too few fields");
   }
 };
 

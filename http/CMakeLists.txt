@@ -6,7 +6,7 @@ target_link_libraries(troupe_http_client PRIVATE troupe::raft Boost::headers)
 target_compile_options(troupe_http_client PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
 troupe_unit(serving * access/* dialect/* wire/*)
-troupe_unit(actor_routes actors/* kv/*)
+troupe_unit(actor_routes actors/* kv/* workers/*)
 troupe_unit(operating COLD admin/* cluster/* health/* metrics/* placement/* access/*_routes)
 troupe_merge_units(serving actor_routes)
 troupe_folder(http DEPENDS troupe::processors troupe::durable nlohmann_json::nlohmann_json

@@ -19,10 +19,12 @@
 #include "http/health/health_extension.hpp"
 #include "http/placement/placement_extension.hpp"
 #include "http/server.hpp"
+#include "http/workers/workers_extension.hpp"
 #include "node/node.hpp"
 #include "node/node_internals.hpp"
 #include "node/node_membership.hpp"
 #include "node/node_poll.hpp"
+#include "node/worker_apps.hpp"
 #include "persistence/descriptor_share.hpp"
 #include "persistence/memory_share.hpp"
 #include "processors/accounts.hpp"
@@ -180,9 +182,14 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
   if (parts.directory) {
     parts.extensions.push_back(http::placement_extension(placement_source_of(running)));
   }
-  parts.extensions.push_back(http::actors_extension(
-      {[running](const std::string& name) { return durable::find_app(*running, name); },
-       [running] { return durable::apps_of(*running); }}));
+  const http::app_source apps{
+      [running](const std::string& name) { return durable::find_app(*running, name); },
+      [running] { return durable::apps_of(*running); }};
+  parts.extensions.push_back(http::actors_extension(apps));
+  parts.extensions.push_back(http::workers_extension(
+      apps, [running](const std::string& name, auto shard_count, auto instance, auto done) {
+        groups::register_worker_app(*running, {name, shard_count, instance}, std::move(done));
+      }));
   return parts;
 }
 

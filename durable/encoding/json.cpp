@@ -3,6 +3,7 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <limits>
 #include <nlohmann/json.hpp>
 
 #include "codec/base64.hpp"
@@ -10,6 +11,7 @@
 #include "durable/encoding/schema_lookup.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_writer.hpp"
+#include "durable/encoding/worker_json.hpp"
 
 namespace troupe::durable {
 
@@ -54,9 +56,16 @@ double shortest_double(float value) {
   return value_path().to_float(shortest) == value ? shortest : value;
 }
 
+constexpr auto real_infinity = std::numeric_limits<double>::infinity();
+constexpr std::array<std::pair<std::string_view, double>, 3> special_reals{
+    {{"NaN", std::numeric_limits<double>::quiet_NaN()},
+     {"Infinity", real_infinity},
+     {"-Infinity", -real_infinity}}};
+
 class json_importer {
  public:
-  json_importer(const schema& active, value_writer& out) : active_(active), out_(out) {}
+  json_importer(const schema& active, value_writer& out, bool is_worker)
+      : active_(active), out_(out), is_worker_(is_worker) {}
 
   void write(const schema_type& type, const nlohmann::json& value, const value_path& at) {
     switch (type.kind) {
@@ -70,10 +79,16 @@ class json_importer {
       case type_kind::unsigned_integer:
         return write_integer(type, value, at);
       case type_kind::real:
+        if (is_worker_ && type.bits == 0 && value.is_string()) {
+          for (const auto& [name, number] : special_reals) {
+            if (value.get_ref<const std::string&>() == name) return out_.real(number);
+          }
+        }
         if (!value.is_number()) at.fail("must be a number");
         if (type.bits != 0) return out_.single(at.to_float(value.get<double>()));
         return out_.real(value.get<double>());
       case type_kind::text:
+        if (type.unit == json_unit) return write_json_text(value, at);
         if (!value.is_string()) at.fail("must be a string");
         return out_.text(value.get_ref<const std::string&>());
       case type_kind::bytes: {
@@ -157,7 +172,7 @@ class json_importer {
     std::vector<std::string> entries;
     for (const auto& [key, element] : members_of(value, at)) {
       value_writer entry;
-      json_importer inner(active_, entry);
+      json_importer inner(active_, entry, is_worker_);
       const auto member = at.field(key);
       inner.write_checked(key_type, integer_in(key_type, key, true), member.field("(key)"));
       inner.write(type.element.front(), element, member);
@@ -171,7 +186,7 @@ class json_importer {
     std::vector<std::string> entries;
     for (std::size_t i = 0; i < value.size(); ++i) {
       value_writer entry;
-      json_importer(active_, entry).write(element, value[i], at.element(i));
+      json_importer(active_, entry, is_worker_).write(element, value[i], at.element(i));
       entries.push_back(std::move(entry).take());
     }
     if (!out_.sorted(type_kind::set, element.kind, entries)) at.fail("has an element twice");
@@ -187,6 +202,14 @@ class json_importer {
     write(type.element[position], members.begin()->second, at.field(name));
   }
 
+  void write_json_text(const nlohmann::json& value, const value_path& at) {
+    const auto text = value.dump();
+    if (json_nests_deeper(text, value_depth_max)) {
+      at.fail("is nested more than " + std::to_string(value_depth_max) + " levels deep");
+    }
+    out_.text(text);
+  }
+
   void write_fields(const schema_type& type, const nlohmann::json& value, const value_path& at) {
     auto open = out_.begin_struct();
     for (const auto& member : members_of(value, at)) {
@@ -195,10 +218,14 @@ class json_importer {
                  [&] { write(field.type, member.second, at.field(member.first)); });
     }
     out_.end_struct(open);
+    for (const auto& [name, field] : active_.structs.at(type.name)) {
+      if (field.is_required && !value.contains(name)) at.field(name).fail("is required");
+    }
   }
 
   const schema& active_;
   value_writer& out_;
+  bool is_worker_;
 };
 
 struct json_too_large {};
@@ -206,8 +233,8 @@ struct json_too_large {};
 /// Builds text instead of a tree, and counts each byte when it is first written.
 class json_exporter {
  public:
-  json_exporter(const schema& active, std::size_t bytes_max, int64_form wide)
-      : active_(active), bytes_left_(bytes_max), wide_(wide) {}
+  json_exporter(const schema& active, std::size_t bytes_max, int64_form wide, bool is_worker)
+      : active_(active), bytes_left_(bytes_max), wide_(wide), is_worker_(is_worker) {}
 
   std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
     // Defaults add levels below the stored ones.
@@ -222,9 +249,9 @@ class json_exporter {
       case type_kind::unsigned_integer:
         return scalar(integer_of(type, in, at, type.bits == 64 && wide_ == int64_form::string));
       case type_kind::real:
-        return scalar(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
+        return real_of(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
       case type_kind::text:
-        return scalar(in.text(at));
+        return type.unit == json_unit ? json_in(in.text(at)) : scalar(in.text(at));
       case type_kind::bytes:
         return scalar(codec::to_base64(in.binary(at)));
       case type_kind::optional:
@@ -265,12 +292,26 @@ class json_exporter {
  private:
   using member_texts = std::map<std::string_view, std::string>;
 
-  static nlohmann::json integer_of(const schema_type& type, value_reader& in, const value_path& at,
-                                   bool is_string) {
+  std::string real_of(double value) {
+    if (!is_worker_ || std::isfinite(value)) return scalar(value);
+    if (std::isnan(value)) return scalar("NaN");
+    return scalar(value > 0 ? "Infinity" : "-Infinity");
+  }
+
+  /// A native client can send any text, which then counts as a string.
+  std::string json_in(std::string_view text) {
+    const auto parsed = read_json<nlohmann::json, value_depth_max>(text).value;
+    return parsed.is_discarded() ? scalar(text) : scalar(parsed);
+  }
+
+  nlohmann::json integer_of(const schema_type& type, value_reader& in, const value_path& at,
+                            bool is_string) const {
+    constexpr std::uint64_t exact_max = (std::uint64_t{1} << 53U) - 1;
     const auto number = in.integer(at, type.kind == type_kind::signed_integer, type.bits);
     const auto named = type.names.find(static_cast<std::int64_t>(number.bits));
     if (named != type.names.end()) return named->second;
-    if (is_string) return number.text();
+    const auto size = number.is_negative ? 0 - number.bits : number.bits;
+    if (is_string || (is_worker_ && size > exact_max)) return number.text();
     if (number.is_negative) return static_cast<std::int64_t>(number.bits);
     return number.bits;
   }
@@ -342,7 +383,41 @@ class json_exporter {
   const schema& active_;
   std::size_t bytes_left_;
   int64_form wide_;
+  bool is_worker_;
 };
+
+/// `tree` returns the JSON value, and may throw bad_value.
+raft::expected<std::string, error> import_json(const schema& active, const schema_type& type,
+                                               const auto& tree, bool is_worker) {
+  try {
+    value_writer out;
+    json_importer(active, out, is_worker).write(type, tree(), {});
+    auto bytes = std::move(out).take();
+    auto failure = check_value(active, type, bytes);
+    if (failure.code != error_code::ok) return raft::unexpected(std::move(failure));
+    return bytes;
+  } catch (const bad_value& bad) {
+    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
+  }
+}
+
+raft::expected<std::string, error> export_json(const schema& active, const schema_type& type,
+                                               std::string_view bytes, std::size_t bytes_max,
+                                               int64_form wide, bool is_worker) {
+  try {
+    value_reader in(bytes);
+    auto text = json_exporter(active, bytes_max, wide, is_worker).text_of(type, in, {});
+    in.finish();
+    return text;
+  } catch (const json_too_large&) {
+    return raft::unexpected(
+        error{error_code::too_large,
+              "the value exceeds the limit of " + std::to_string(bytes_max) + " bytes as JSON",
+              {}});
+  } catch (const bad_value& bad) {
+    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
+  }
+}
 
 }  // namespace
 
@@ -354,34 +429,25 @@ raft::expected<std::string, error> value_from_json(const schema& active, const s
                                       " bytes; the limit is " + std::to_string(json_text_bytes_max),
                                   {}});
   }
-  try {
-    value_writer out;
-    json_importer(active, out).write(type, parse_json_text(text), {});
-    auto bytes = std::move(out).take();
-    auto failure = check_value(active, type, bytes);
-    if (failure.code != error_code::ok) return raft::unexpected(std::move(failure));
-    return bytes;
-  } catch (const bad_value& bad) {
-    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
-  }
+  return import_json(
+      active, type, [&] { return parse_json_text(text); }, false);
 }
 
 raft::expected<std::string, error> value_to_json(const schema& active, const schema_type& type,
                                                  std::string_view bytes, std::size_t bytes_max,
                                                  int64_form wide) {
-  try {
-    value_reader in(bytes);
-    auto text = json_exporter(active, bytes_max, wide).text_of(type, in, {});
-    in.finish();
-    return text;
-  } catch (const json_too_large&) {
-    return raft::unexpected(
-        error{error_code::too_large,
-              "the value exceeds the limit of " + std::to_string(bytes_max) + " bytes as JSON",
-              {}});
-  } catch (const bad_value& bad) {
-    return raft::unexpected(error{error_code::invalid_argument, bad.message, {}});
-  }
+  return export_json(active, type, bytes, bytes_max, wide, false);
+}
+
+raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
+                                                     const nlohmann::json& value) {
+  return import_json(
+      active, type, [&]() -> const nlohmann::json& { return value; }, true);
+}
+
+raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
+                                                    std::string_view bytes) {
+  return export_json(active, type, bytes, json_output_bytes_max, int64_form::number, true);
 }
 
 }  // namespace troupe::durable

@@ -102,6 +102,7 @@ class openapi_types {
       case type_kind::real:
         return real_schema(type, direction);
       case type_kind::text:
+        if (type.unit == json_unit) return {{"nullable", true}, {"description", "Any JSON value."}};
         return {{"type", "string"}};
       case type_kind::bytes:
         return {{"type", "string"}, {"format", "byte"}};
@@ -193,10 +194,13 @@ class openapi_types {
 
   document struct_schema(const by_name<schema_field>& fields, json_direction direction) {
     auto properties = document::object();
+    auto required = document::array();
     for (const auto& [name, field] : fields) {
       if (field.is_retired) continue;
       auto& property = properties[name] = describe(field.type, direction);
-      if (field.type.kind > type_kind::text) continue;  // generators differ on other defaults
+      if (field.is_required) required.push_back(name);
+      // Generators differ on other defaults.
+      if (field.is_required || field.type.kind > type_kind::text) continue;
       const auto text = value_to_json(active_, field.type, field.default_value.view(),
                                       json_output_bytes_max, wide_);
       if (!text || *text == "null") continue;
@@ -206,7 +210,10 @@ class openapi_types {
         property["default"] = std::move(value);
       }
     }
-    return {{"type", "object"}, {"additionalProperties", false}, {"properties", properties}};
+    document out = {
+        {"type", "object"}, {"additionalProperties", false}, {"properties", properties}};
+    if (!required.empty()) out["required"] = std::move(required);
+    return out;
   }
 
   const schema& active_;

@@ -66,7 +66,7 @@ std::string name_of(const schema_type& type) {
     case type_kind::real:
       return type.bits == 0 ? "double" : "float";
     case type_kind::text:
-      return "string";
+      return type.unit == json_unit ? "json" : "string";
     case type_kind::bytes:
       return "bytes";
     case type_kind::optional:

@@ -20,6 +20,10 @@ namespace troupe::durable {
 template <class T>
 using by_name = std::map<std::string, T, std::less<>>;
 
+/// The unit of a string that holds JSON text, which JSON then has in place of the string. Only
+/// workers declare it.
+inline constexpr std::string_view json_unit = "json";
+
 struct schema_type {
   type_kind kind = type_kind::nothing;
   std::uint8_t bits = 0;  ///< of an integer; 32 for a float, 0 for a double
@@ -37,7 +41,8 @@ struct schema_field {
   schema_type type;
   raft::bytes default_value;  ///< encoded
   bool is_retired = false;
-  TROUPE_FIELDS(schema_field, type, default_value, is_retired)
+  bool is_required = false;  ///< in JSON; encoded values leave it out like any other
+  TROUPE_FIELDS(schema_field, type, default_value, is_retired, is_required)
 };
 
 struct schema_handler {

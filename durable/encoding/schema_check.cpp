@@ -68,7 +68,8 @@ bool is_well_formed(const schema_type& type) {
   const bool has_valid_key = type.key.empty() || (kind == type_kind::map && type.key.size() == 1 &&
                                                   is_integer(type.key.front().kind));
   return kind <= type_kind::variant && has_valid_bits && has_valid_elements && has_valid_key &&
-         (type.unit.empty() || (is_integer(kind) && is_plain_text(type.unit, 64))) &&
+         (type.unit.empty() || (is_integer(kind) && is_plain_text(type.unit, 64)) ||
+          (kind == type_kind::text && type.unit == json_unit)) &&
          (type.name.empty() || kind == type_kind::structure) &&
          (type.length == 0 || (kind == type_kind::list && type.length <= value_bytes_max)) &&
          (type.names.empty() || is_variant || is_integer(kind));
@@ -138,8 +139,11 @@ class default_checker {
 
 void check_structs(const schema& in) {
   for (const auto& [name, fields] : in.structs) {
+    // A worker's message is the struct TYPE.HANDLER.
     const auto what = labelled("struct", name);
-    require_wire_name(what, name);
+    const auto dot = name.find('.');
+    require_wire_name(what, name.substr(0, dot));
+    if (dot != std::string::npos) require_wire_name(what, name.substr(dot + 1));
     if (name == error_struct_name) fail_schema(what, "has a reserved name");
     for (const auto& [field_name, field] : fields) {
       const auto field_what = labelled("field", field_name) + " of " + name;

@@ -8,6 +8,7 @@
 #include "codec/group_name.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
+#include "durable/host/worker_host.hpp"
 #include "durable/shard/restore_mark.hpp"
 #include "durable/shard/type_options.hpp"
 #include "durable/trace_link.hpp"
@@ -52,7 +53,63 @@ app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::
 
 void app_replica::stop() {
   shard_gate::stop();
+  std::unique_lock lock(workers_mutex_);
+  const bool is_first = !std::exchange(has_stopped_, true);
+  lock.unlock();
+  update_workers(nullptr);
+  if (is_first && workers() != nullptr) workers()->abandon_calls(index_);
   stopped_(*this);
+}
+
+void app_replica::lead(bool is_leading) {
+  set_leading(is_leading);
+  update_workers(nullptr);
+}
+
+void app_replica::agreed(const codec::agreement& on) {
+  shard_gate::agreed(on);
+  update_workers(nullptr);
+}
+
+void app_replica::update_workers(const commit_summary* summary) {
+  if (workers() == nullptr) return;
+  const bool is_reloaded = summary != nullptr && summary->is_reloaded;
+  std::unique_lock lock(workers_mutex_);
+  if (summary != nullptr) schema_hash_ = summary->schema_hash;
+  const auto replica = view();
+  const bool has_turns = !has_stopped_ && replica.is_leading && replica.status &&
+                         !replica.status->is_stopped(replica.agreement.lineage);
+  if (has_turns && (!has_turns_ || is_reloaded)) {
+    workers()->lead(index_, replica.status->schema_version, schema_hash_);
+  } else if (!has_turns && has_turns_) {
+    workers()->follow(index_);
+  }
+  has_turns_ = has_turns;
+  lock.unlock();
+  if (is_reloaded) workers()->abandon_calls(index_);
+  if (summary != nullptr) workers()->committed(index_, *summary);
+}
+
+bool app_replica::hold_query(const raft::bytes& request, const query_options& options,
+                             completion& done) {
+  if (workers() == nullptr || operation_of(request.view()) != operation::query) {
+    return shard_gate::hold_query(request, options, done);
+  }
+  auto sent = decode_query(request.view());
+  if (!sent) return false;
+  workers()->query(index_, std::get<actor_query>(*std::move(sent)), options, std::move(done));
+  return true;
+}
+
+bool app_replica::may_hold_reply(const raft::bytes& command) const {
+  if (workers() == nullptr || operation_of(command.view()) != operation::call) return false;
+  const auto sent = decode_command(command.view());
+  return sent && !std::get<call_command>(sent->command).is_async;
+}
+
+completion app_replica::hold_reply(std::chrono::steady_clock::time_point deadline,
+                                   completion done) {
+  return workers()->hold_reply(index_, deadline, std::move(done));
 }
 
 std::shared_ptr<processor> app_replica::shard_processor() {
@@ -70,6 +127,7 @@ void app_replica::committed(const commit_summary& summary) {
   }
   is_declared_ = summary.status.schema_version != 0;
   observe(summary.status, summary.is_reloaded);
+  update_workers(&summary);
   polls().committed(summary);
   log_failures(summary);
   log_warnings(summary);
@@ -159,6 +217,8 @@ std::string app_replica::not_ready() const {
   // Raising the level takes a rolling restart, which waits for each node to be ready.
   if (level.code == error_code::refused) return {};
   if (level.code != error_code::ok) return std::move(level.message);
+  // A registration without a worker must not make the node unready.
+  if (app()->has_workers) return {};
   const bool is_declared = replica.status && replica.status->schema_version != 0;
   const bool is_blocked = !is_declared && replica.agreement.level < codec::group_level::level_3 &&
                           level_3_type_of(app()->schema);  // likewise
@@ -191,6 +251,9 @@ shard_report app_replica::report() {
   r.problem = check_level(replica.agreement).message;
   if (r.status.restore.is_unfinished) r.problem = unfinished_restore(app()->name).message;
   if (r.problem.empty()) r.problem = not_ready();
+  if (r.problem.empty() && r.status.schema_version == 0 && app()->has_workers) {
+    r.problem = "waits for a worker to store the schema";
+  }
   if (r.problem.empty() && r.status.schema_version < app()->version &&
       replica.agreement.level < codec::group_level::level_3) {
     if (const auto type = level_3_type_of(app()->schema)) r.problem = level_3_message(*type);

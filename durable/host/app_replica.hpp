@@ -11,11 +11,12 @@
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "durable/shard/shard.hpp"
+#include "groups/reply_gate.hpp"
 
 namespace troupe::durable {
 
 /// Create it with std::make_shared.
-class app_replica final : public shard_gate {
+class app_replica final : public shard_gate, public groups::reply_gate {
  public:
   /// `stopped` is called by stop().
   app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
@@ -36,19 +37,30 @@ class app_replica final : public shard_gate {
   [[nodiscard]] std::string skipped_prefix() const override { return {skipped_mark}; }
   [[nodiscard]] bool is_unused() const override;
   [[nodiscard]] std::string not_ready() const override;
+  bool hold_query(const raft::bytes& request, const query_options& options,
+                  completion& done) override;
+  void agreed(const codec::agreement& on) override;
   void stop() override;
+
+  // reply_gate
+  [[nodiscard]] bool may_hold_reply(const raft::bytes& command) const override;
+  [[nodiscard]] completion hold_reply(std::chrono::steady_clock::time_point deadline,
+                                      completion done) override;
 
  private:
   class reporting_shard final : public shard {
    public:
     explicit reporting_shard(app_replica& host);
-    void leader_started(raft::term /*term*/) override { host_.set_leading(true); }
-    void leader_stopped() override { host_.set_leading(false); }
+    void leader_started(raft::term /*term*/) override { host_.lead(true); }
+    void leader_stopped() override { host_.lead(false); }
 
    private:
     app_replica& host_;
   };
 
+  void lead(bool is_leading);
+  /// Starts or ends the turns of a worker app's shard, and passes on the commit, if there is one.
+  void update_workers(const commit_summary* summary);
   void committed(const commit_summary& summary);
   void log_failures(const commit_summary& summary) const;
   void log_warnings(const commit_summary& summary);
@@ -64,6 +76,10 @@ class app_replica final : public shard_gate {
   bool has_warned_of_level_ = false;
   mutable std::mutex mutex_;
   app_counters counters_;
+  std::mutex workers_mutex_;
+  std::uint64_t schema_hash_ = 0;
+  bool has_turns_ = false;  ///< the worker_host knows that this replica leads
+  bool has_stopped_ = false;
 };
 
 }  // namespace troupe::durable

@@ -11,6 +11,7 @@
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/host/app_replica.hpp"
+#include "durable/host/worker_host.hpp"
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/requests/level_check.hpp"
@@ -44,6 +45,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   void stop();
 
   [[nodiscard]] const app_definition& definition() const override { return *app_; }
+  [[nodiscard]] std::shared_ptr<worker_host> workers() const override { return shared_.workers; }
   [[nodiscard]] std::shared_ptr<const schema> active_schema(std::uint32_t shard) const override;
   [[nodiscard]] bool knows_schema(std::uint32_t shard) const override;
   void fetch_schema(std::uint32_t shard, std::function<void(error)> done) override;
@@ -67,6 +69,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   };
 
   void remove(app_replica& stopped);
+  void keep_schema(std::uint32_t shard, std::shared_ptr<const schema> fetched);
   [[nodiscard]] std::vector<std::shared_ptr<app_replica>> local_shards() const;
   /// Null unless this node's replica serves the shard's requests.
   [[nodiscard]] std::shared_ptr<app_replica> serving(std::uint32_t shard,
@@ -82,8 +85,11 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
 
   const std::shared_ptr<const app_definition> app_;
   const host_services node_;
-  const shared_capacity shared_;
+  shared_capacity shared_;  ///< constant
   const std::shared_ptr<remote_polls> remote_polls_;
+  // For a worker app.
+  std::atomic<std::shared_ptr<const schema>> newest_fetched_;
+  std::atomic<std::uint64_t> refetch_ms_{0};  ///< monotonic
   std::vector<std::string> groups_;  ///< by shard; constant
 
   mutable std::mutex mutex_;
@@ -99,6 +105,9 @@ app_on_node::app_on_node(std::shared_ptr<const app_definition> app, host_service
       shared_(node_),
       remote_polls_(std::make_shared<remote_polls>(shared_.polls)),
       slots_(app_->shard_count) {
+  if (app_->has_workers) {
+    shared_.workers = std::make_shared<worker_host>(app_->name, app_->shard_count, node_);
+  }
   for (std::uint32_t shard = 0; shard < app_->shard_count; ++shard) {
     groups_.push_back(codec::shard_group_name(app_->name, shard, app_->shard_count));
   }
@@ -140,6 +149,7 @@ void app_on_node::stop() {
   lock.unlock();
   remote_polls_->release();
   for (const auto& shard : local_shards()) shard->stop();
+  if (shared_.workers) shared_.workers->stop();
   shared_.effects->stop();
 }
 
@@ -161,7 +171,7 @@ std::shared_ptr<app_replica> app_on_node::serving(std::uint32_t shard,
 
 std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) const {
   const auto local = slots_.at(shard).local.load();
-  const auto known = slots_[shard].fetched.load();
+  const auto known = (app_->has_workers ? newest_fetched_ : slots_[shard].fetched).load();
   auto stored = local ? local->stored_schema() : nullptr;
   // A replica that is catching up may have an older one.
   if (stored && (!known || stored->version >= known->version)) return stored;
@@ -170,19 +180,36 @@ std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) co
 
 // Only during an upgrade does each request to a shard on other nodes have to ask.
 bool app_on_node::knows_schema(std::uint32_t shard) const {
+  if (app_->has_workers) {
+    // Its version can change at any time.
+    const auto local = serving(shard, groups::group_entry::service::local_reads);
+    return (local && local->stored_schema()) || read_local_time().monotonic_ms < refetch_ms_;
+  }
   if (app_->oldest_version == app_->version) return true;
   const auto fetched = slots_.at(shard).fetched.load();
   return (fetched && fetched->version >= app_->version) ||
          serving(shard, groups::group_entry::service::local_reads);
 }
 
+void app_on_node::keep_schema(std::uint32_t shard, std::shared_ptr<const schema> fetched) {
+  if (!app_->has_workers) return slots_[shard].fetched.store(std::move(fetched));
+  const std::lock_guard lock(mutex_);
+  const auto known = newest_fetched_.load();
+  if (!known || fetched->version >= known->version) newest_fetched_.store(std::move(fetched));
+  refetch_ms_ = read_local_time().monotonic_ms + 1'000;
+}
+
 void app_on_node::fetch_schema(std::uint32_t shard, std::function<void(error)> done) {
-  query(shard, schema_query{}, {.consistency = consistency::local},
+  query(shard, schema_query{},
+        {.consistency = app_->has_workers ? consistency::linearizable : consistency::local},
         [self = shared_from_this(), shard, done = std::move(done)](const result& r) {
           if (!r) return done(r.error());
+          if (r->data.size() == 0) {
+            return done({error_code::no_leader, "the app is starting: it waits for a worker", {}});
+          }
           auto decoded = decode_schema(r->data.view());
           if (!decoded) return done(decoded.error());
-          self->slots_[shard].fetched.store(std::make_shared<const schema>(*std::move(decoded)));
+          self->keep_schema(shard, std::make_shared<const schema>(*std::move(decoded)));
           done({});
         });
 }
@@ -220,6 +247,7 @@ std::function<void()> app_on_node::poll(const poll_query& query, const query_opt
 }
 
 void app_on_node::release_polls() {
+  if (shared_.workers) shared_.workers->drain();
   remote_polls_->release();
   for (const auto& shard : local_shards()) shard->drain();
 }
@@ -424,6 +452,7 @@ groups::app_spec spec_of_app(const std::shared_ptr<const app_definition>& app,
         .gate = shard};
   };
   serve_app_reports(parts);
+  if (const auto workers = host->workers()) workers->start(parts.system());
   return {.name = app->name,
           .shard_count = app->shard_count,
           .versions = {app->oldest_version, app->version},

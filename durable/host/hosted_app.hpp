@@ -24,6 +24,8 @@ class node;
 
 namespace troupe::durable {
 
+class worker_host;
+
 /// Runs of one handler or effect. For an effect, `failed` counts the attempts that threw.
 struct run_counts {
   std::uint64_t returned = 0;
@@ -69,13 +71,15 @@ class hosted_app {
   virtual ~hosted_app() = default;
 
   [[nodiscard]] virtual const app_definition& definition() const = 0;
+  /// Null unless it is a worker app.
+  [[nodiscard]] virtual std::shared_ptr<worker_host> workers() const { return nullptr; }
   [[nodiscard]] std::uint32_t shard_count() const { return definition().shard_count; }
   [[nodiscard]] std::uint32_t shard_of(const actor_address& actor) const {
     return durable::shard_of(actor.type, actor.key, shard_count());
   }
 
   /// See shard::active_schema(). For a shard on other nodes, the last that fetch_schema() got, and
-  /// before that the program's own.
+  /// before that the program's own. For a worker app, the newest that this node knows of any shard.
   [[nodiscard]] virtual std::shared_ptr<const schema> active_schema(std::uint32_t shard) const = 0;
   /// False if active_schema() needs fetch_schema() first.
   [[nodiscard]] virtual bool knows_schema(std::uint32_t shard) const = 0;

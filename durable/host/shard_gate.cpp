@@ -249,7 +249,7 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
     work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);
     work_driver_ = replica.drivers;
   }
-  const bool may_upgrade = replica.status->schema_version < app_->version;
+  const bool may_upgrade = !app_->has_workers && replica.status->schema_version < app_->version;
   const auto active = may_upgrade ? watched->facts().version.active : app_->version;
   const auto wake_ms = work_->run(status_for_driver(replica), active, now_ms);
   // A new active version sends no notice. Only the first schema is urgent.

@@ -109,6 +109,12 @@ error admit_call(shard_write& w, const handler_run& run) {
   return check_shard(w);
 }
 
+error admit_to_inbox(shard_write& w, const actor_address& actor) {
+  auto why = check_not_paused(w, actor);
+  if (why.code == error_code::ok) why = check_receiver(w, actor);
+  return why.code == error_code::ok ? check_shard(w) : why;
+}
+
 error admit_retry(shard_write& w, const work_item& letter) {
   if (w.has_level_3()) return check_shard(w);
   const queues_of_level_2 queues(w, true);

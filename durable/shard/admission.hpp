@@ -27,5 +27,7 @@ namespace troupe::durable {
 /// the messages to each shard. A handler that adds to a full one fails. Error: too_large.
 [[nodiscard]] error admit_at_level_2(const shard_write& w, const handler_run& run,
                                      const work_item& item, std::uint64_t response_bytes);
+/// For a call to a worker's actor. Error: overloaded.
+[[nodiscard]] error admit_to_inbox(shard_write& w, const actor_address& actor);
 
 }  // namespace troupe::durable

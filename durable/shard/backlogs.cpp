@@ -4,7 +4,9 @@
 #include <cstdlib>
 #include <utility>
 
+#include "codec/checksum.hpp"
 #include "durable/shard/channels.hpp"
+#include "durable/shard/timer_table.hpp"
 
 namespace troupe::durable {
 
@@ -79,7 +81,7 @@ void add_charge(shard_write& w, const actor_address& payer, work_kind kind, std:
 }
 
 void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
-  if (!w.has_level_3() || item.kind == work_kind::timer) return;
+  if (!w.has_level_3() || item.kind == work_kind::timer || item.kind == work_kind::call) return;
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
   if (payer.type.empty()) return;  // a start message
@@ -167,13 +169,45 @@ void store_backlogs(shard_write& w) {
 // ---- inboxes -----------------------------------------------------------------------------------
 
 bool must_wait(shard_write& w, const actor_address& actor) {
+  if (w.has_workers) return true;
   const auto& all = w.record.status.backlogs;
   if (all.inboxes.count == 0 && all.paused(pause_reason::by_operator).count == 0) return false;
   const auto& b = backlog_of(w, actor);
   return b.inbox.count > 0 || b.pause == pause_reason::by_operator;
 }
 
+bool is_place_of_timer(const work_item& item) {
+  return item.kind == work_kind::timer && item.name.empty();
+}
+
+bool may_become_obsolete(const work_item& item) {
+  return is_place_of_timer(item) || (item.kind == work_kind::response && item.has_deadline());
+}
+
+bool is_obsolete(const state_view& view, const work_item& item) {
+  if (!may_become_obsolete(item)) return false;
+  if (item.kind == work_kind::response) return !find_delayed(view, item.actor, item.id);
+  const auto timer = find_timer(view, item.actor, item.timer_name);
+  return !timer || timer->id != item.id;
+}
+
+bool may_have_turn(const backlog& of) {
+  return of.inbox.count > 0 && of.first >= of.purged_to && of.pause == pause_reason::none;
+}
+
+std::string next_item_key(const shard_write& w) {
+  std::string input = "i";
+  append_number(input, w.record.status.backlogs.items_added);
+  return hex_of_number(codec::checksum64(w.entry_id, input)) +
+         hex_of_number(codec::checksum64(input, w.entry_id));
+}
+
 void add_to_inbox(shard_write& w, const work_item& item) {
+  if (w.has_workers && item.effect_key.empty()) {
+    auto keyed = item;
+    keyed.effect_key = next_item_key(w);
+    return add_to_inbox(w, keyed);
+  }
   auto& status = w.record.status;
   auto& b = change_backlog(w, item.actor);
   // No inbox has reached this number, so an actor's numbers are never reused.
@@ -184,7 +218,9 @@ void add_to_inbox(shard_write& w, const work_item& item) {
     add_to(*queue, size_of(item));
   }
   charge(w, item);
-  if (b.pause == pause_reason::none) add_turn(w, item.actor);
+  if (b.pause != pause_reason::none || (w.has_workers && b.inbox.count > 1)) return;
+  if (!w.has_workers || is_obsolete(w.batch, item)) return add_turn(w, item.actor);
+  w.summary.turns.woken.push_back(item.actor);
 }
 
 std::string first_inbox_key(const backlog& of) {
@@ -192,7 +228,11 @@ std::string first_inbox_key(const backlog& of) {
 }
 
 work_item first_in_inbox(const state_view& view, const backlog& of) {
-  return get_row<work_item>(view, first_inbox_key(of));
+  return item_in_inbox(view, of, 0);
+}
+
+work_item item_in_inbox(const state_view& view, const backlog& of, std::uint64_t offset) {
+  return get_row<work_item>(view, inbox_key(of.actor, of.first + offset));
 }
 
 void remove_from_inbox(shard_write& w, const work_item& first) {
@@ -301,6 +341,7 @@ void end_pause(shard_write& w, const actor_address& actor) {
 }
 
 void try_again(shard_write& w, const actor_address& actor) {
+  if (w.has_workers) return add_turn(w, actor);
   const auto is_reason = [&](pause_reason reason) {
     return w.record.status.backlogs.paused(reason).count > 0 &&
            backlog_of(w, actor).pause == reason;

@@ -28,6 +28,8 @@ bool must_wait(shard_write& w, const actor_address& actor);
 void add_to_inbox(shard_write& w, const work_item& item);
 /// The inbox must not be empty.
 work_item first_in_inbox(const state_view& view, const backlog& of);
+/// `offset` is below the inbox's count.
+work_item item_in_inbox(const state_view& view, const backlog& of, std::uint64_t offset);
 void remove_from_inbox(shard_write& w, const work_item& first);
 std::string first_inbox_key(const backlog& of);
 /// Marks all that is in the inbox now, for the actor's next turns to discard. Returns how many
@@ -37,6 +39,20 @@ std::uint64_t purge_inbox(shard_write& w, const actor_address& actor, bool is_de
 bool has_inbox_space(const shard_write& w);
 /// The messages that are left in the shard's single queue.
 std::uint64_t messages_of_level_2(const shard_status& status);
+
+/// A due timer waits in an inbox as an item without a handler. The timer itself stays where it is,
+/// so that an earlier item's handler can still cancel or replace it.
+bool is_place_of_timer(const work_item& item);
+bool may_become_obsolete(const work_item& item);
+/// Whether its timer was cancelled or replaced, or its request has had another response.
+bool is_obsolete(const state_view& view, const work_item& item);
+
+// In a worker app all work waits in inboxes, and the commit_summary names the actors that have
+// some. Their turns in the shard's queue only discard the items that no worker may get.
+
+bool may_have_turn(const backlog& of);
+/// The key that add_to_inbox() gives the next item that has none.
+std::string next_item_key(const shard_write& w);
 
 // Turns.
 

@@ -60,11 +60,48 @@ void drop_oldest_response(shard_write& w) {
   w.record.first_response = position + 1;
 }
 
+void store_with_key(shard_write& w, const std::string& key, const idempotency_record& record,
+                    std::uint64_t ttl_ms) {
+  const auto bytes = row_overhead_bytes + 2 * key.size() + record.response.size();
+  w.batch.put(key, encode_fields(record));
+  schedule_expiry(w, key, w.now_ms() + ttl_ms, bytes);
+  add_to(w.record.status.idempotency_keys, bytes);
+}
+
+void store_in_lane(shard_write& w, const std::string& key, const std::optional<lane_record>& before,
+                   std::uint64_t sequence, const std::string& response) {
+  lane_record next{sequence, w.record.status.position, w.now_ms() + w.limits.lane_ttl_ms};
+  if (before) {
+    erase_large_response(w, before->position, before->large_bytes);
+  } else {
+    ++w.record.status.lanes;
+    schedule_expiry(w, key, next.expires_ms, 0);
+  }
+  if (response.size() <= w.limits.inline_response_bytes_max) {
+    next.response = response;
+  } else {
+    next.large_bytes = row_overhead_bytes + response.size();
+    w.batch.put(row_key(row_kind::response, next.position), response);
+    w.batch.put(row_key(row_kind::response_index, next.position),
+                encode_fields(size_record{next.large_bytes}));
+    w.record.response_bytes += next.large_bytes;
+    while (w.record.response_bytes > w.limits.large_response_bytes_max) drop_oldest_response(w);
+  }
+  w.batch.put(key, encode_fields(next));
+}
+
+std::string pending_key_in(const lane_record& lane) {
+  return lane.large_bytes == 0 ? decode_row<call_reply>(lane.response).pending_key : "";
+}
+
 /// A lane is indexed when it is created, and again here if it was used since, which saves every
 /// call two writes.
 void expire_lane(shard_write& w, std::string_view key) {
   const auto lane = get_row<lane_record>(w.batch, key);
   if (lane.expires_ms > w.now_ms()) return schedule_expiry(w, key, lane.expires_ms, 0);
+  if (w.has_workers && !pending_key_in(lane).empty()) {
+    return schedule_expiry(w, key, w.now_ms() + w.limits.lane_ttl_ms, 0);
+  }
   erase_large_response(w, lane.position, lane.large_bytes);
   w.batch.erase(key);
   --w.record.status.lanes;
@@ -133,33 +170,30 @@ std::optional<reply> call_record::find_by_lane() {
 
 void call_record::store(const std::string& response, std::uint64_t key_ttl_ms) {
   if (key_.empty()) return;
-  if (call_.idempotency_key.empty()) return store_in_lane(response);
-  const auto bytes = row_overhead_bytes + 2 * key_.size() + response.size();
-  w_.batch.put(key_, encode_fields(idempotency_record{command_hash_, response}));
-  schedule_expiry(w_, key_, w_.now_ms() + key_ttl_ms, bytes);
-  add_to(w_.record.status.idempotency_keys, bytes);
+  if (call_.idempotency_key.empty()) {
+    return store_in_lane(w_, key_, lane_, call_.id.sequence, response);
+  }
+  store_with_key(w_, key_, {command_hash_, response}, key_ttl_ms);
 }
 
-void call_record::store_in_lane(const std::string& response) {
-  lane_record next{call_.id.sequence, w_.record.status.position,
-                   w_.now_ms() + w_.limits.lane_ttl_ms};
-  if (lane_) {
-    erase_large_response(w_, lane_->position, lane_->large_bytes);
-  } else {
-    ++w_.record.status.lanes;
-    schedule_expiry(w_, key_, next.expires_ms, 0);
+void call_record::store_pending(const std::string& response) {
+  if (call_.idempotency_key.empty()) return store(response, 0);
+  w_.batch.put(key_, encode_fields(idempotency_record{command_hash_, response}));
+}
+
+void complete_call_record(shard_write& w, const work_item& call, const std::string& response,
+                          std::uint64_t key_ttl_ms) {
+  const auto& key = call.reply_row;
+  if (key.empty()) return;
+  if (!key.starts_with(static_cast<char>(row_kind::lane))) {
+    const auto pending = get_row<idempotency_record>(w.batch, key);
+    return store_with_key(w, key, {pending.command_hash, response}, key_ttl_ms);
   }
-  if (response.size() <= w_.limits.inline_response_bytes_max) {
-    next.response = response;
-  } else {
-    next.large_bytes = row_overhead_bytes + response.size();
-    w_.batch.put(row_key(row_kind::response, next.position), response);
-    w_.batch.put(row_key(row_kind::response_index, next.position),
-                 encode_fields(size_record{next.large_bytes}));
-    w_.record.response_bytes += next.large_bytes;
-    while (w_.record.response_bytes > w_.limits.large_response_bytes_max) drop_oldest_response(w_);
-  }
-  w_.batch.put(key_, encode_fields(next));
+  const auto lane = find_row<lane_record>(w.batch, key);
+  if (!lane || pending_key_in(*lane) != call.effect_key) return;
+  // A large response is stored under the position, and one entry can have several.
+  if (response.size() > w.limits.inline_response_bytes_max) ++w.record.status.position;
+  store_in_lane(w, key, lane, lane->sequence, response);
 }
 
 std::uint64_t expire_call_records(shard_write& w, std::uint64_t rows_max) {

@@ -27,11 +27,14 @@ class call_record {
   [[nodiscard]] std::optional<reply> find_reply();
   /// After find_reply() found none. `response` is an encoded call_reply.
   void store(const std::string& response, std::uint64_t key_ttl_ms);
+  /// Instead of store(), for a reply that is pending. It does not expire.
+  void store_pending(const std::string& response);
+  /// After find_reply(). Empty if the call is not deduplicated.
+  [[nodiscard]] const std::string& row() const { return key_; }
 
  private:
   std::optional<reply> find_by_key();
   std::optional<reply> find_by_lane();
-  void store_in_lane(const std::string& response);
 
   shard_write& w_;
   const call_command& call_;
@@ -39,6 +42,10 @@ class call_record {
   std::uint64_t command_hash_ = 0;
   std::optional<lane_record> lane_;
 };
+
+/// Replaces the pending reply of a call that has waited in an inbox, unless its lane has moved on.
+void complete_call_record(shard_write& w, const work_item& call, const std::string& response,
+                          std::uint64_t key_ttl_ms);
 
 /// Deletes expired lanes and idempotency keys, and returns how many rows it visited.
 std::uint64_t expire_call_records(shard_write& w, std::uint64_t rows_max);

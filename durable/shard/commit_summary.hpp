@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "durable/protocol.hpp"
+#include "raft/bytes.hpp"
 
 namespace troupe::durable {
 
@@ -29,6 +31,27 @@ struct handler_report {
   std::uint64_t elapsed_ms = 0;  ///< on this machine; 0 without shard::set_handler_clock()
 };
 
+/// A worker's turn has committed or was stale, or items have left the inbox without one.
+struct ended_turn {
+  actor_address actor{};
+  std::uint64_t lease = 0;  ///< from the turn_done_command, if there was one
+  std::uint64_t next = 0;   ///< the number of the inbox's first item now
+  bool has_more = false;    ///< the actor can have another turn
+  std::optional<std::uint64_t> retry_ms{};
+};
+
+struct finished_call {
+  std::string key{};    ///< call_reply::pending_key
+  raft::bytes reply{};  ///< an encoded call_reply
+};
+
+/// Only in a worker app.
+struct turn_summary {
+  std::vector<ended_turn> ended{};
+  std::vector<actor_address> woken{};  ///< they have work for a turn
+  std::vector<finished_call> calls{};
+};
+
 struct commit_summary {
   shard_status status{};
   /// The state was loaded or replaced, or the app was started, so any actor may have changed.
@@ -37,6 +60,8 @@ struct commit_summary {
   std::uint64_t dead_letters_added = 0;
   std::uint64_t dead_letters_dropped = 0;
   std::vector<backlog> paused{};  ///< the actors that the shard itself has paused
+  std::uint64_t schema_hash = 0;
+  turn_summary turns{};
 };
 
 }  // namespace troupe::durable

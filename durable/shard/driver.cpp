@@ -86,7 +86,7 @@ std::size_t driver::count(purpose why) const {
 void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   // Only a program of the active version knows that version's schema.
   const auto version = std::max(active_version_, status_->version);
-  if (app_->version == version && status_->schema_version < version &&
+  if (!app_->has_workers && app_->version == version && status_->schema_version < version &&
       count(purpose::declare) == 0) {
     send(out, purpose::declare,
          encode(declare_command{encode_schema(app_->schema), status_->place}));

@@ -44,7 +44,10 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
   ++status.position;
   status.now_ms = std::max(status.now_ms, stamp.time_ms);
   status.origin = stamp.origin;
-  status.version = entry.version;
+  w.has_workers = app.has_workers;
+  w.entry_id = entry_id_;
+  // The processor of a worker app has only one version.
+  status.version = app.has_workers ? active.version : entry.version;
   status.level = std::max(status.level, entry.level);
   w.record.last_index = entry.index.value();
   w.record.last_term = entry.term.value();
@@ -86,10 +89,12 @@ reply entry_run::operator()(const call_command& call) {
   if (!target) return failed_reply(std::move(target).error());
 
   begin_writing();
-  const auto called = work_.run_call(call, *target);
+  const auto called =
+      w_.has_workers ? work_.queue_call(call, record.row()) : work_.run_call(call, *target);
   if (!called) return failed_reply(called.error());
   auto response = encode_reply(*called);
-  record.store(response, active_.idempotency_key_ttl_ms);
+  w_.has_workers ? record.store_pending(response)
+                 : record.store(response, active_.idempotency_key_ttl_ms);
   work_.deliver_own_messages();
   finish_writing();
   return reply::ok(std::move(response));
@@ -138,15 +143,27 @@ reply entry_run::operator()(const declare_command& declare) {
     w_.record.status.place = declare.place;
     w_.record.status.next_id = declare.place.count + declare.place.index;
   }
-  if (w_.record.status.schema_version < entry_.version) {
+  auto& version = w_.record.status.version;
+  if (w_.has_workers) version = decode_schema(declare.schema).value().version;
+  if (w_.record.status.schema_version < version) {
     w_.batch.put(row_key(row_kind::schema), declare.schema);
     w_.record.schema_hash = hash_of_schema(declare.schema);
-    w_.record.status.schema_version = entry_.version;
+    w_.record.status.schema_version = version;
     // The new version may have repaired the handler before which an actor is paused.
     if (w_.has_level_3()) w_.record.status.backlogs.retry_position = w_.record.status.position;
     adopt(decode_schema(declare.schema).value());
   }
   return finish_with_status();
+}
+
+reply entry_run::operator()(const turn_done_command& done) {
+  if (!w_.has_workers) return reply::refused("the app has no workers");
+  auto sent = decode_turns<finished_turns>(done.turns);
+  if (!sent) return failed_reply(std::move(sent).error());
+  begin_writing();
+  for (const auto& one : sent->turns) work_.finish_turn(one);
+  finish_writing();
+  return reply::ok();
 }
 
 reply entry_run::operator()(const row_type_command& described) {

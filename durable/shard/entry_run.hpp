@@ -34,6 +34,7 @@ class entry_run {
     return reply::refused("an app with one shard is restored in one step");
   }
   reply operator()(const row_type_command& described);
+  reply operator()(const turn_done_command& done);
   // In operator_commands.cpp.
   reply operator()(const resolve_command& resolve);
   reply operator()(const resolve_all_command& resolve);

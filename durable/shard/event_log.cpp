@@ -51,14 +51,14 @@ void drop_oldest_event(shard_write& w) {
   remove_from(w.record.status.events, index.bytes);
 }
 
+}  // namespace
+
 bool is_in_history(const state_view& view, const shard_record& shard, const event_cursor& cursor) {
   const auto end = cursor.epoch == shard.cursor.epoch
                        ? shard.cursor
                        : find_row<event_cursor>(view, row_key(row_kind::epoch, cursor.epoch));
   return end && end->history == cursor.history && cursor.event <= end->event;
 }
-
-}  // namespace
 
 bool starts_epoch(const shard_record& shard, const command& entry) {
   const auto index = entry.index.value();

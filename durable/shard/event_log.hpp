@@ -27,4 +27,7 @@ using event_filter = std::function<bool(std::string& value)>;
 poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
                        const event_filter& select = {});
 
+/// False for a cursor from a history that a restore or rescue has lost.
+bool is_in_history(const state_view& view, const shard_record& shard, const event_cursor& cursor);
+
 }  // namespace troupe::durable

@@ -233,9 +233,8 @@ void handler_run::set_deadline(std::uint64_t request_id, std::int64_t due_ms) {
     return one.kind == work_kind::request && one.id == request_id;
   });
   const bool is_open = request != messages_.rend() && !request->has_deadline();
-  const auto* const type = is_open ? scope_.app.find_actor(request->actor.type) : nullptr;
-  const auto* const handler = type == nullptr ? nullptr : type->find_handler(request->name);
-  if (handler == nullptr) {
+  const auto* const name = is_open ? response_name_for(scope_.app, *request) : nullptr;
+  if (name == nullptr) {
     throw handler_failure(error_code::invalid_argument, "a deadline needs a new request");
   }
   work_item timeout{
@@ -244,12 +243,13 @@ void handler_run::set_deadline(std::uint64_t request_id, std::int64_t due_ms) {
       .time_ms = static_cast<std::uint64_t>(std::max(due_ms, now_ms())),
       .actor = actor_,
       .sender = request->actor,
-      .name = handler->response_name,
+      .name = *name,
       .failure = {error_code::outcome_unknown,
                   "no response came before the deadline; the request may still be handled",
                   {}},
       .timer_name = std::string(deadline_mark),
-      .trace = trace_};
+      .trace = trace_,
+      .tag = request->tag};
   charge(size_of(timeout));
   request->timer_name = deadline_mark;
   deadlines_.push_back(std::move(timeout));
@@ -392,6 +392,13 @@ void handler_run::erase_row(std::string_view table, std::string_view key) {
   change_row(table, key, std::nullopt);
 }
 
+const std::string* response_name_for(const app_definition& app, const work_item& request) {
+  if (app.has_workers) return &request.name;
+  const auto* const type = app.find_actor(request.actor.type);
+  const auto* const handler = type == nullptr ? nullptr : type->find_handler(request.name);
+  return handler == nullptr ? nullptr : &handler->response_name;
+}
+
 error check_address(const schema& active, const actor_address& actor) {
   if (auto found = find_actor(active, actor.type); !found) return std::move(found).error();
   return check_key("actor key", actor.key);
@@ -423,6 +430,7 @@ raft::expected<public_handler, error> check_request(const app_definition& app, c
   }
   auto problem = check_value(active, (*described)->message, message);
   if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
+  if (app.has_workers) return public_handler{};
   const auto* type = app.find_actor(actor.type);
   const auto* handler = type == nullptr ? nullptr : type->find_handler(name);
   if (handler == nullptr) return invalid(" is missing from this node's program");

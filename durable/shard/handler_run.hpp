@@ -17,6 +17,9 @@
 
 namespace troupe::durable {
 
+struct item_result;
+struct worker_action;
+
 /// What the handlers of one entry or query share.
 struct run_scope {
   const app_definition& app;
@@ -33,6 +36,7 @@ struct run_result {
   handler_report::result how = handler_report::result::returned;
   error failure{};  ///< unless it returned
   std::string response{};
+  std::uint64_t revision = 0;  ///< the actor's, after the commit
 };
 
 class handler_run final : public context_backend {
@@ -49,6 +53,8 @@ class handler_run final : public context_backend {
   /// schema_conflict if this replica's program misreads a table.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
                     handler_input input);
+  /// Instead of invoke(), for a result that has passed check_result().
+  run_result adopt(const item_result& given, std::uint32_t worker_version);
   /// Writes what the handler did. Returns whether the actor's revision changed.
   bool commit(shard_write& w, outbox& messages);
   /// Before commit(), for an actor that was destroyed earlier: it must not be stored again.
@@ -74,7 +80,7 @@ class handler_run final : public context_backend {
   [[nodiscard]] const std::string& key() const override { return actor_.key; }
   [[nodiscard]] std::int64_t now_ms() const override;
   [[nodiscard]] const std::string& caller() const override { return caller_; }
-  [[nodiscard]] std::uint32_t version() const override { return scope_.shard.status.version; }
+  [[nodiscard]] std::uint32_t version() const override { return version_; }
   [[nodiscard]] bool has_level_3() const override { return scope_.shard.status.has_level_3(); }
   [[nodiscard]] const schema& active_schema() const override { return scope_.active; }
   [[nodiscard]] const actor_address* sender() const override { return sender_; }
@@ -126,6 +132,7 @@ class handler_run final : public context_backend {
   std::uint64_t new_id() { return take_id(next_id_, scope_.shard.status.place); }
   void warn_if_destroyed(std::string_view what, std::string_view name);
   void require_level_3(std::string_view what) const;
+  void perform(const worker_action& action);
   void post(work_item message);
   void start_timer(std::string_view name, std::uint64_t due_ms, std::string schedule,
                    const handler_definition& handler, std::string message);
@@ -137,6 +144,7 @@ class handler_run final : public context_backend {
   const actor_address& actor_;
   const std::string& caller_;
   const std::uint64_t ordinal_;
+  std::uint32_t version_ = scope_.shard.status.version;
   actor_record record_;
   table_checks tables_{scope_, actor_.type};
   mutable actor_tables rows_{scope_.view, record_.tables_id, scope_.shard.status.has_level_3()};
@@ -162,7 +170,7 @@ class handler_run final : public context_backend {
   std::map<std::string, timer_change, std::less<>> timers_;
 };
 
-/// A public handler of both the active schema and this program.
+/// A public handler of both the active schema and this program. Null in a worker app.
 struct public_handler {
   const actor_definition* type = nullptr;
   const handler_definition* handler = nullptr;
@@ -173,6 +181,9 @@ raft::expected<public_handler, error> check_request(const app_definition& app, c
                                                     const actor_address& actor,
                                                     std::string_view name, std::string_view message,
                                                     bool is_query);
+/// The name of the response to this request; null if its receiver has no such handler. In a worker
+/// app it is the request's own.
+const std::string* response_name_for(const app_definition& app, const work_item& request);
 /// Error: invalid_argument.
 [[nodiscard]] error check_address(const schema& active, const actor_address& actor);
 /// Like check_address(), and the shard must own the actor.

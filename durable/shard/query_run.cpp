@@ -7,6 +7,7 @@
 #include "durable/shard/channel_check.hpp"
 #include "durable/shard/channels.hpp"
 #include "durable/shard/event_log.hpp"
+#include "durable/shard/turn_reads.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -25,7 +26,20 @@ class query_run {
  public:
   query_run(const run_scope& scope, const schema& active) : scope_(scope), active_(active) {}
 
+  reply operator()(const turns_query& query) const {
+    if (!scope_.app.has_workers) return reply::refused("the app has no workers");
+    const auto search = decode_turns<turn_search>(query.search);
+    if (!search) return failed_reply(search.error());
+    if (search->query && scope_.shard.status.schema_version == 0) {
+      return failed_reply(error_code::no_leader, "no worker has stored the app's schema yet");
+    }
+    const auto found = read_turns(scope_, *search);
+    return found ? reply::ok(encode_turns(*found)) : failed_reply(found.error());
+  }
+
   reply operator()(const actor_query& query) const {
+    // The gate turns it into a turns_query.
+    if (scope_.app.has_workers) return failed_reply(error_code::unreachable, "it needs a worker");
     auto problem = check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
     auto target = check_request(scope_.app, active_, query.actor, query.name, query.message, true);
@@ -46,7 +60,8 @@ class query_run {
   }
 
   reply operator()(const schema_query& /*query*/) const {
-    return reply::ok(encode_schema(active_));
+    const bool has_none = scope_.app.has_workers && scope_.shard.status.schema_version == 0;
+    return reply::ok(has_none ? "" : encode_schema(active_));
   }
 
   reply operator()(const status_query& /*query*/) const {

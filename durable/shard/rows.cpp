@@ -73,7 +73,8 @@ std::uint64_t size_of(const work_item& item) {
   return row_overhead_bytes + item.actor.type.size() + item.actor.key.size() +
          item.sender.type.size() + item.sender.key.size() + item.name.size() + item.payload.size() +
          item.failure.message.size() + item.timer_name.size() + item.effect_key.size() +
-         item.reason.message.size() + item.trace.size() + item.schedule.size();
+         item.reason.message.size() + item.trace.size() + item.schedule.size() + item.tag.size() +
+         item.caller.size() + item.reply_row.size();
 }
 
 }  // namespace troupe::durable

@@ -18,8 +18,9 @@ namespace {
 constexpr std::size_t reserved_reports_max = 64;
 
 /// Whether the shard is in a state to apply this command.
-error check_running(const std::string& app, const shard_status& status,
+error check_running(const app_definition& defined, const shard_status& status,
                     const stamped_command& sent) {
+  const auto& app = defined.name;
   if (sent.stamp.time_ms == 0) {
     return {error_code::no_leader, "the leader of app " + app + " has no cluster time yet", {}};
   }
@@ -31,6 +32,9 @@ error check_running(const std::string& app, const shard_status& status,
             {}};
   }
   if (status.schema_version == 0 && !std::holds_alternative<declare_command>(sent.command)) {
+    if (defined.has_workers) {
+      return {error_code::no_leader, "app " + app + " is starting: it waits for a worker", {}};
+    }
     return {error_code::no_leader,
             "app " + app +
                 " is starting: it needs a leader whose program has the active version as its "
@@ -49,7 +53,8 @@ bool is_for_backup(const shard_status& status, const shard_command& sent) {
 
 /// Whether the reply would pass on the actors' data. The other queries are for diagnosis.
 bool acts_on_state(const shard_query& sent) {
-  return std::holds_alternative<actor_query>(sent) || std::holds_alternative<batches_query>(sent);
+  return std::holds_alternative<actor_query>(sent) || std::holds_alternative<batches_query>(sent) ||
+         std::holds_alternative<turns_query>(sent);
 }
 
 bool runs_handlers(const shard_command& sent) {
@@ -57,15 +62,30 @@ bool runs_handlers(const shard_command& sent) {
          std::holds_alternative<deliver_command>(sent) ||
          std::holds_alternative<receive_command>(sent) ||
          std::holds_alternative<tick_command>(sent) ||
-         std::holds_alternative<effect_done_command>(sent);
+         std::holds_alternative<effect_done_command>(sent) ||
+         std::holds_alternative<turn_done_command>(sent);
 }
 
 /// The declared schema, if it may replace `stored`, which is null in a new shard.
 raft::expected<schema, error> check_declared(const declare_command& declare, const command& entry,
-                                             const std::string& app, const schema* stored) {
+                                             const app_definition& defined, const schema* stored) {
+  const auto& app = defined.name;
   auto declared = decode_schema(declare.schema);
   if (!declared) return declared;
-  if (declared->app != app || declared->version != entry.version) {
+  if (defined.has_workers && entry.level < codec::group_level::level_3) {
+    return raft::unexpected(
+        error{error_code::no_leader, "the shard is not at feature level 3 yet", {}});
+  }
+  // Any later version is the next of a worker app. An equal one must have an equal schema.
+  const bool is_next = stored == nullptr || declared->version > stored->version ||
+                       (defined.has_workers && encode_schema(*stored) == declare.schema);
+  if (defined.has_workers && !is_next) {
+    return raft::unexpected(error{error_code::invalid_argument,
+                                  "schema: the shard has another one, of version " +
+                                      std::to_string(stored->version) + "; register again",
+                                  {}});
+  }
+  if (declared->app != app || (!defined.has_workers && declared->version != entry.version)) {
     return raft::unexpected(
         error{error_code::invalid_argument,
               "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
@@ -125,7 +145,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
     return reply::ok(encode_reply(reported(w.record.status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
-  auto problem = check_running(app_->name, w.record.status, *sent);
+  auto problem = check_running(*app_, w.record.status, *sent);
   if (problem.code != error_code::ok) {
     const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(w.record.status, sent->command);
     return is_done ? reply::ok(encode_reply(w.record.status)) : failed_reply(std::move(problem));
@@ -133,7 +153,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
 
   if (const auto* declare = std::get_if<declare_command>(&sent->command)) {
     const auto* stored = applied_->hash == 0 ? nullptr : applied_->active.get();
-    auto declared = check_declared(*declare, entry, app_->name, stored);
+    auto declared = check_declared(*declare, entry, *app_, stored);
     if (!declared) return failed_reply(std::move(declared).error());
     const auto conflict = conflict_with(*declared, declare->place);
     if (conflict.code != error_code::ok) {
@@ -157,6 +177,12 @@ reply shard::apply(const command& entry, state_batch& rows) {
     std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
               std::back_inserter(uncommitted_.handlers));
   }
+  if (app_->has_workers) {
+    auto& turns = uncommitted_.turns;
+    std::ranges::move(w.summary.turns.ended, std::back_inserter(turns.ended));
+    std::ranges::move(w.summary.turns.woken, std::back_inserter(turns.woken));
+    std::ranges::move(w.summary.turns.calls, std::back_inserter(turns.calls));
+  }
   batch.keep(w.record);  // last, because an exception undoes the entry
   return response;
 }
@@ -168,7 +194,8 @@ reply shard::query(std::string_view request, const state_view& view) const {
   if (record.status.restore.is_unfinished && acts_on_state(*sent)) {
     return failed_reply(unfinished_restore(app_->name));
   }
-  if (query_clock_ && std::holds_alternative<actor_query>(*sent)) {
+  if (query_clock_ &&
+      (std::holds_alternative<actor_query>(*sent) || std::holds_alternative<turns_query>(*sent))) {
     record.status.now_ms = std::max(record.status.now_ms, query_clock_());
   }
   const auto current = schema_of(record, view);
@@ -181,6 +208,11 @@ reply shard::query(std::string_view request, const state_view& view) const {
 
 bool shard::query_may_scan(std::string_view request) const {
   const auto what = operation_of(request);
+  if (what == operation::read_turns) {
+    const auto sent = decode_query(request);
+    const auto search = decode_turns<turn_search>(sent ? std::get<turns_query>(*sent).search : "");
+    return search && search->list_from;
+  }
   return what == operation::list_actors || what == operation::inspect ||
          what == operation::list_dead_letters || what == operation::list_channels ||
          what == operation::list_paused;
@@ -201,6 +233,7 @@ void shard::committed() {
   publish(applied_);
   auto summary = std::exchange(uncommitted_, {});
   summary.status = reported(std::move(summary.status));
+  summary.schema_hash = applied_->hash;
   summary.status.unrecorded = unrecorded_->first();
   // The next batch is likely to be as large.
   uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
@@ -250,7 +283,8 @@ bool shard::checked_schema::is_of(const shard_record& record) const {
 }
 
 error shard::conflict_with(const schema& declared, const shard_place& place) const {
-  if (place == place_) return check_compatible(declared, app_->schema);
+  if (place == place_)
+    return app_->has_workers ? error{} : check_compatible(declared, app_->schema);
   const auto describe = [](const shard_place& one) {
     return "shard " + std::to_string(one.index) + " of " + std::to_string(one.count);
   };

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "durable/shard/commit_summary.hpp"
@@ -37,6 +38,8 @@ struct shard_write {
   std::map<actor_address, std::int64_t> remote_charges{};
   unrecorded_row_types* unrecorded = nullptr;  ///< this replica's; not part of the state
   std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
+  bool has_workers = false;
+  std::string_view entry_id{};  ///< see run_scope
 
   [[nodiscard]] bool has_level_3() const { return record.status.has_level_3(); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }

@@ -74,6 +74,7 @@ work_item repeat_timer(shard_write& w, const work_item& timer) {
   if (!due_ms) throw std::runtime_error("a shard row is corrupt: " + due_ms.error().message);
   auto next = timer;
   next.time_ms = *due_ms;
+  next.effect_key.clear();
   next.trace.clear();  // or the trace would never end
   remove_timer(w, timer);
   add_timer(w, next);

@@ -12,8 +12,7 @@
 namespace troupe::durable {
 namespace {
 
-/// A due timer waits in an inbox as this item without a handler. The timer itself stays where it
-/// is, so that an earlier item's handler can still cancel or replace it.
+/// See is_place_of_timer().
 work_item place_of(const work_item& timer) {
   return {.kind = work_kind::timer,
           .id = timer.id,
@@ -22,32 +21,36 @@ work_item place_of(const work_item& timer) {
           .timer_name = timer.timer_name};
 }
 
-bool is_place_of_timer(const work_item& item) {
-  return item.kind == work_kind::timer && item.name.empty();
-}
-
 /// Nullopt if it has been cancelled or replaced.
 std::optional<work_item> current_timer(const state_view& view, const timer_ref& wanted) {
   auto timer = find_timer(view, wanted.actor, wanted.name);
   return timer && timer->id == wanted.id ? timer : std::nullopt;
 }
 
-work_item response_to_request(const work_item& request, const handler_definition& handler,
+work_item response_to_request(const work_item& request, const std::string& name,
                               std::uint64_t now_ms, run_result result, std::string trace) {
   return {.kind = work_kind::response,
           .id = request.id,
           .time_ms = now_ms,
           .actor = request.sender,
           .sender = request.actor,
-          .name = handler.response_name,
+          .name = name,
           .payload = std::move(result.response),
           .failure = std::move(result.failure),
           .timer_name = request.timer_name,
-          .trace = std::move(trace)};
+          .trace = std::move(trace),
+          .tag = request.tag};
 }
 
 run_result failed_with(error why) {
   return {handler_report::result::failed, std::move(why)};
+}
+
+run_result skipped_run(const shard_write& w) {
+  return failed_with({error_code::refused,
+                      "an operator skipped entry " + std::to_string(w.record.last_index) +
+                          ", because one of its handlers crashed the process",
+                      {}});
 }
 
 }  // namespace
@@ -90,10 +93,7 @@ run_result work_run::invoke(handler_run& run, const actor_definition& type,
     clock_ms_ += elapsed_ms_;
     return result;
   }
-  return failed_with({error_code::refused,
-                      "an operator skipped entry " + std::to_string(w_.record.last_index) +
-                          ", because one of its handlers crashed the process",
-                      {}});
+  return skipped_run(w_);
 }
 
 void work_run::conclude(handler_run& run, const run_result& result, handler_report report) {
@@ -149,15 +149,23 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   const auto ordinal = handlers_++;
   message_bytes_ += size_of(item);
   const auto* const handler = handler_of(item);
-  if (handler == nullptr) {
+  if (handler == nullptr && worker_.given == nullptr) {
     return failed_with({error_code::refused, item.actor.type + " has no handler " + item.name, {}});
   }
   const std::string no_caller;
   handler_run run(scope_, item.actor, no_caller, ordinal);
   run.set_trace(next_trace_link(item.trace, span, w_.has_level_3()));
   run.set_sender(item.sender);
-  auto result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
-                       {.message = item.payload, .request_id = item.id, .failure = item.failure});
+  run_result result;
+  if (worker_.given == nullptr) {
+    result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
+                    {.message = item.payload, .request_id = item.id, .failure = item.failure});
+  } else {
+    result = is_skipped_ ? skipped_run(w_) : run.adopt(*worker_.given, worker_.version);
+    if (worker_.given->how == result_kind::returned) {
+      worker_.is_in_step = result.how == handler_report::result::returned;
+    }
+  }
   if (result.how == handler_report::result::returned && !w_.has_level_3()) {
     auto full = admit_at_level_2(w_, run, item, result.response.size());
     if (full.code != error_code::ok) result = failed_with(std::move(full));
@@ -170,15 +178,17 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
     if (item.kind == work_kind::response && run.revision() == 0 &&
         item.id < backlog_of(w_, item.actor).destroyed_id) {
       run.keep_destroyed();
+      worker_.is_in_step = false;
     }
   }
   conclude(run, result,
            {.actor = item.actor,
-            .name = item.name,
-            .kind = item.kind,
+            .name = w_.has_workers && item.kind == work_kind::response ? "response" : item.name,
+            .kind = item.kind == work_kind::call ? std::nullopt : std::optional(item.kind),
             .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
             .trace = item.trace,
             .span = span});
+  result.revision = run.revision();
   return result;
 }
 
@@ -191,7 +201,13 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   if (!result) return result.error();
   const auto how = result->how;
   const auto failure = result->failure;
-  const auto* const answering = item.kind == work_kind::request ? handler_of(item) : nullptr;
+  if (item.kind == work_kind::call) {
+    finish_call(item, *std::move(result));
+    if (worker_.given->how == result_kind::lost) add_dead_letter(w_, item, failure, false);
+    return pause_reason::none;
+  }
+  const auto* const answering =
+      item.kind == work_kind::request ? response_name_for(scope_.app, item) : nullptr;
   if (answering != nullptr) {
     messages_.push(response_to_request(item, *answering, w_.now_ms(), *std::move(result),
                                        next_trace_link(item.trace, span, w_.has_level_3())));
@@ -263,6 +279,7 @@ void work_run::deliver_waiting_work() {
 // ---- inboxes -----------------------------------------------------------------------------------
 
 void work_run::run_turn(const actor_address& actor) {
+  if (w_.has_workers) return skip_to_work({actor});
   const auto& own = backlog_of(w_, actor);
   for (std::uint64_t items = 0; own.inbox.count > 0; ++items) {
     const bool is_purged = own.first < own.purged_to;
@@ -283,8 +300,10 @@ void work_run::run_turn(const actor_address& actor) {
 
 pause_reason work_run::try_first_in_inbox(const work_item& first) {
   if (!is_place_of_timer(first)) return try_item(first, true);
-  const auto timer = current_timer(w_.batch, {first.actor, first.timer_name, first.id});
-  return timer ? try_timer(*timer) : pause_reason::none;
+  auto timer = current_timer(w_.batch, {first.actor, first.timer_name, first.id});
+  if (!timer) return pause_reason::none;
+  timer->effect_key = first.effect_key;  // for its dead letter
+  return try_timer(*timer);
 }
 
 void work_run::discard(const work_item& item, bool is_deleted) {
@@ -296,6 +315,12 @@ void work_run::discard(const work_item& item, bool is_deleted) {
       written_bytes_ += count_timer(w_, item.actor, false);
     }
     return;
+  }
+  if (item.kind == work_kind::call) {
+    return finish_call(item, failed_with({error_code::refused,
+                                          is_deleted ? "an operator deleted the actor"
+                                                     : "an operator purged the call",
+                                          {}}));
   }
   const bool is_response = item.kind == work_kind::response;
   if (!is_response && item.kind != work_kind::request) return;
@@ -317,8 +342,8 @@ void work_run::discard(const work_item& item, bool is_deleted) {
       error_code::refused,
       is_deleted ? "an operator deleted the receiver" : "an operator purged the request",
       {}};
-  if (const auto* const handler = handler_of(item)) {
-    messages_.push(response_to_request(item, *handler, w_.now_ms(), failed_with(why), item.trace));
+  if (const auto* const name = response_name_for(scope_.app, item)) {
+    messages_.push(response_to_request(item, *name, w_.now_ms(), failed_with(why), item.trace));
   }
 }
 

@@ -7,6 +7,7 @@
 
 #include "durable/shard/handler_run.hpp"
 #include "durable/shard/timer_table.hpp"
+#include "durable/turns.hpp"
 
 namespace troupe::durable {
 
@@ -36,10 +37,32 @@ class work_run {
   /// `why` takes the place of a handler's name in the report.
   void delete_actor(const actor_address& actor, const char* why = "(delete)");
 
+  // For a worker app, in worker_results.cpp.
+  /// Returns a pending reply. Error: overloaded.
+  raft::expected<call_reply, error> queue_call(const call_command& call,
+                                               const std::string& reply_row);
+  /// Changes nothing if the turn is stale.
+  void finish_turn(const finished_turn& done);
+
   /// Writes the work that is left. Call it once, at the end of the entry.
   void store();
 
  private:
+  /// The result that takes the place of the next handler.
+  struct worker_result {
+    const item_result* given = nullptr;
+    std::uint32_t version = 0;
+    /// False once the actor's state differs from the one that the worker's next item started from.
+    bool is_in_step = true;
+  };
+
+  [[nodiscard]] bool holds(const turn_basis& basis);
+  /// For the first item of the inbox. Returns whether the turn may continue.
+  bool adopt_first(const turn_basis& basis, const item_result& given);
+  /// Discards the first items if they are purged or obsolete, and reports what is left.
+  void skip_to_work(ended_turn end);
+  void finish_call(const work_item& call, run_result result);
+
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   run_result invoke(handler_run& run, const actor_definition& type,
                     const handler_definition& handler, handler_input input);
@@ -64,6 +87,7 @@ class work_run {
   shard_write& w_;
   const bool is_skipped_;
   outbox messages_;
+  worker_result worker_;
   std::uint64_t clock_ms_;        ///< the last reading of shard_write::handler_clock
   std::uint64_t elapsed_ms_ = 0;  ///< in the last handler
 

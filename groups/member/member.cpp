@@ -12,6 +12,7 @@
 #include "codec/session_codec.hpp"
 #include "groups/member/prepared_state.hpp"
 #include "groups/replicas/problems.hpp"
+#include "groups/reply_gate.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/group_agreement.hpp"
 #include "raft/term_runs.hpp"
@@ -236,7 +237,17 @@ bool member::pass_gate(std::vector<propose_request>& batch, std::vector<raft::by
                                       "group '" + spec_.name + "' does not support sessions",
                                       {}}
                               : spec_.gate->stamp(commands);
-  if (why.code == error_code::ok) return true;
+  if (why.code == error_code::ok) {
+    auto* const holder = dynamic_cast<reply_gate*>(spec_.gate.get());
+    for (auto& r : batch) {
+      if (holder == nullptr || !holder->may_hold_reply(r.command)) continue;
+      auto answer = [promised = r.done](result outcome) { promised->answer(std::move(outcome)); };
+      r.done = std::make_shared<actors::promise>(
+          holder->hold_reply(r.deadline, std::move(answer)),
+          error{error_code::no_leader, "the member was restarted", {}});
+    }
+    return true;
+  }
   commands.clear();
   for (auto& r : std::exchange(batch, {})) {
     if (!in_session && !spec_.gate->needs_stamp(r.command.view())) {

@@ -31,6 +31,9 @@ std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
   auto last = text.rfind(':');
   for (const auto kind : kinds) last = std::min(last, text.find(kind));
   const auto id = text.substr(0, first);
+  if (id == worker_namespace && first != std::string_view::npos && first == text.rfind(':')) {
+    return resource_pattern{std::string(id), std::string(text.substr(first + 1)), {}};
+  }
   // An actor's key may contain anything, but an app's name has no colon.
   if (id == actor_namespace) last = text.find(':', id.size() + 1);
   if (last == std::string_view::npos || last <= first) return std::nullopt;
@@ -41,6 +44,7 @@ std::optional<resource_pattern> resource_pattern::parse(std::string_view text) {
 
 bool resource_pattern::covers(const resource& r) const {
   if (r.is_actor != (namespace_id == actor_namespace)) return false;
+  if (r.is_worker != (namespace_id == worker_namespace && name.empty())) return false;
   return matches_wildcard(namespace_id, r.namespace_id) && matches_wildcard(group, r.group) &&
          matches_wildcard(name, r.name);
 }

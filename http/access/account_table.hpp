@@ -23,10 +23,13 @@ struct resource {
   std::string group;
   std::string name;       ///< with its kind: "naming/orders", "config/app.yaml"
   bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
+  bool is_worker = false;  ///< then `group` is the app
 };
 
 /// Starts the permissions for durable actors. No wildcard matches it.
 inline constexpr std::string_view actor_namespace = "@actor";
+/// Starts the permission of an app's workers, "@worker:APP". No wildcard matches it.
+inline constexpr std::string_view worker_namespace = "@worker";
 
 enum class access_mode : std::uint8_t { read, write };
 

@@ -1,5 +1,8 @@
 #include "http/actors/actor_calls.hpp"
 
+#include <algorithm>
+#include <boost/beast/core/string.hpp>
+
 #include "durable/encoding/json.hpp"
 #include "durable/trace_link.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -23,7 +26,9 @@ struct called_handler {
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
                                                     std::size_t json_bytes_max) const {
     std::optional<response> out;
-    if (reply.failure.code != error_code::ok) {
+    if (!reply.pending_key.empty()) {
+      out = response{202, {}, {}, {{"Preference-Applied", "respond-async"}}};
+    } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
     } else if (auto text = json_of_value(*active, described->result, reply.value, json_bytes_max)) {
       out = json_text_response(*std::move(text));
@@ -72,6 +77,20 @@ void send_actor_query(const exchange_ptr& call, durable::hosted_app& app, const 
             given->options, respond_to_call(call, called));
 }
 
+/// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
+bool prefers_async(const request& r) {
+  return std::ranges::any_of(r.headers, [](const auto& header) {
+    if (!boost::beast::iequals({header.first.data(), header.first.size()}, "Prefer")) return false;
+    for (auto rest = header.second; !rest.empty();) {
+      rest.remove_prefix(std::min(rest.size(), rest.find_first_not_of(" \t,")));
+      const auto token = rest.substr(0, rest.find_first_of(" \t,;="));
+      if (boost::beast::iequals({token.data(), token.size()}, "respond-async")) return true;
+      rest.remove_prefix(std::min(rest.size(), rest.find(',')));
+    }
+    return false;
+  });
+}
+
 void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
                         const called_handler& called, std::string message) {
   const auto query = read_query(call->request(), propose_options{}.timeout);
@@ -82,6 +101,7 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
     if (problem.code != error_code::ok) return call->respond(answer_of(problem));
     command.idempotency_key = *key;
   }
+  command.is_async = app.definition().has_workers && prefers_async(call->request());
   propose_options options;
   options.timeout = query->timeout;
   options = with_trace(call, options);
@@ -92,33 +112,53 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   app.propose(app.shard_of(path.actor), std::move(command), options, respond_to_call(call, called));
 }
 
-/// On the connection's strand.
-void send_actor_call(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
-                     const called_handler& called, durable::encoded_outcome message) {
-  if (!message) return call->respond(answer_of(message.error()));
-  const auto send = names_query(app.definition(), path) ? send_actor_query : send_actor_command;
-  send(call, app, path, called, *std::move(message));
-}
-
 durable::encoded_outcome message_in(const request& r, const called_handler& called) {
   return durable::value_from_json(*called.active, called.described->message, r.body);
+}
+
+/// `may_be_behind`: the shard may have a newer schema, which accepts what this node's rejects.
+void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                    bool may_be_behind);
+
+void reject_call(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                 bool may_be_behind, const error& why) {
+  if (!may_be_behind) return call->respond(answer_of(why));
+  app->fetch_schema(app->shard_of(path.actor), [call, app, path](const error& /*failure*/) {
+    call->post([call, app, path] { call_by_schema(call, app, path, false); });
+  });
+}
+
+/// On the connection's strand.
+void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                     const called_handler& called, bool may_be_behind,
+                     durable::encoded_outcome message) {
+  if (!message) return reject_call(call, app, path, may_be_behind, message.error());
+  const auto send = called.described->is_query ? send_actor_query : send_actor_command;
+  send(call, *app, path, called, *std::move(message));
+}
+
+void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                    bool may_be_behind) {
+  auto active = app->active_schema(app->shard_of(path.actor));
+  const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
+  if (!described) return reject_call(call, app, path, may_be_behind, described.error());
+  const called_handler called{std::move(active), *described};
+  if (call->request().body.size() <= inline_json_bytes_max) {
+    return send_actor_call(call, app, path, called, may_be_behind,
+                           message_in(call->request(), called));
+  }
+  post_aside(call, [call, app, path, called, may_be_behind] {
+    call->post([call, app, path, called, may_be_behind,
+                message = message_in(call->request(), called)]() mutable {
+      send_actor_call(call, app, path, called, may_be_behind, std::move(message));
+    });
+  });
 }
 
 }  // namespace
 
 void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
-  auto active = app->active_schema(app->shard_of(path.actor));
-  const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
-  if (!described) return call->respond(answer_of(described.error()));
-  const called_handler called{std::move(active), *described};
-  if (call->request().body.size() <= inline_json_bytes_max) {
-    return send_actor_call(call, *app, path, called, message_in(call->request(), called));
-  }
-  post_aside(call, [call, app, path, called] {
-    call->post([call, app, path, called, message = message_in(call->request(), called)]() mutable {
-      send_actor_call(call, *app, path, called, std::move(message));
-    });
-  });
+  call_by_schema(call, app, path, app->definition().has_workers);
 }
 
 }  // namespace troupe::http

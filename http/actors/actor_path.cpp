@@ -65,14 +65,19 @@ std::optional<actor_path> parse_actor_path(const request& r) {
   return path;
 }
 
-bool names_query(const durable::app_definition& app, const actor_path& path) {
-  const auto* const type = app.find_actor(path.actor.type);
+bool names_query(const durable::hosted_app& app, const actor_path& path) {
+  if (app.definition().has_workers) {
+    const auto active = app.active_schema(app.shard_of(path.actor));
+    const auto called = durable::find_public_handler(*active, path.actor.type, path.name);
+    return called && (*called)->is_query;
+  }
+  const auto* const type = app.definition().find_actor(path.actor.type);
   const auto* const called = type == nullptr ? nullptr : type->find_handler(path.name);
   return called != nullptr && called->is_query;
 }
 
 access_need actor_need_of(const request& r, const actor_path& path,
-                          const durable::app_definition* app) {
+                          const durable::hosted_app* app) {
   auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
   // A state may have fields that its queries withhold, so a type opts in by declaring an index.

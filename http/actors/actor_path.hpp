@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "durable/app_definition.hpp"
+#include "durable/host/hosted_app.hpp"
 #include "durable/protocol.hpp"
 #include "http/access/access_rules.hpp"
 
@@ -32,10 +32,9 @@ struct actor_path {
 std::optional<actor_path> parse_actor_path(const request& r);
 
 /// Decides both the permission and how the call is sent, so the two cannot disagree.
-bool names_query(const durable::app_definition& app, const actor_path& path);
+bool names_query(const durable::hosted_app& app, const actor_path& path);
 
 /// `app` is null if the node has no app of that name.
-access_need actor_need_of(const request& r, const actor_path& path,
-                          const durable::app_definition* app);
+access_need actor_need_of(const request& r, const actor_path& path, const durable::hosted_app* app);
 
 }  // namespace troupe::http

@@ -89,7 +89,7 @@ extension actors_extension(const app_source& apps) {
     const auto path = parse_actor_path(r);
     if (!path) return std::nullopt;
     const auto app = apps.find(path->app);
-    return actor_need_of(r, *path, app ? &app->definition() : nullptr);
+    return actor_need_of(r, *path, app.get());
   };
   added.add_metrics = [apps](const node_status& node, std::vector<prometheus::MetricFamily>& all) {
     add_app_metrics(apps.all(), node, all);

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "durable/encoding/json.hpp"
+#include "durable/shard/result_check.hpp"
 #include "durable/trace_link.hpp"
 #include "http/actors/across_shards.hpp"
 #include "http/actors/app_operations.hpp"
@@ -32,6 +33,11 @@ const durable::schema_type* payload_type(const durable::schema& active,
   if (item.kind == durable::work_kind::effect) {
     const auto effect = active.effects.find(item.name);
     return effect == active.effects.end() ? nullptr : &effect->second.request;
+  }
+  // A worker's response has the name of its request. That of a C++ actor is no wire name.
+  if (item.kind == durable::work_kind::response) {
+    const auto requested = durable::find_handler(active, item.sender.type, item.name);
+    if (requested && item.name.find('<') == std::string::npos) return &(*requested)->result;
   }
   const auto type = active.actors.find(item.actor.type);
   if (type == active.actors.end()) return nullptr;
@@ -136,7 +142,8 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
 response describe_page(const app_ptr& app, const durable::work_reply& page,
                        const progress_by_id* progress) {
   // The shards may be at different versions.
-  const auto& newest = app->definition().schema;
+  const auto stored = app->definition().has_workers ? app->active_schema(0) : nullptr;
+  const auto& newest = stored ? *stored : app->definition().schema;
   return json_text_response(with_json_member({{"next", page.has_more ? json(page.next) : json()}},
                                              "items", describe_work(newest, page.items, progress)));
 }

@@ -35,7 +35,7 @@ or_refusal<read_parameters> parameters_of_read(const request& r) {
 }
 
 std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::uint32_t shard) {
-  if (app->knows_schema(shard)) return app->active_schema(shard);
+  if (app->definition().has_workers || app->knows_schema(shard)) return app->active_schema(shard);
   return {app, &app->definition().schema};
 }
 

@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "codec/group_name.hpp"
+#include "durable/host/worker_host.hpp"
 
 namespace troupe::http {
 
@@ -106,19 +107,53 @@ nlohmann::ordered_json describe_app(const durable::hosted_app& app,
   return out;
 }
 
+/// A shard whose leader has not responded has nulls.
+void add_workers(nlohmann::ordered_json& app, const durable::turns_report& report) {
+  const auto describe = [](const durable::shard_turns& one) {
+    return nlohmann::ordered_json{{"waiting_actors", one.waiting_actors},
+                                  {"waiting_ms", one.waiting_ms},
+                                  {"running_turns", one.running_turns},
+                                  {"retrying_actors", one.retrying_actors}};
+  };
+  app["workers"] = nlohmann::ordered_json::array();
+  for (const auto& one : report.workers) {
+    app["workers"].push_back(
+        {{"name", one.name}, {"version", one.version}, {"running_turns", one.running_turns}});
+  }
+  auto unknown = describe({});
+  for (auto& value : unknown) value = nullptr;
+  unknown["worker_count"] = nullptr;
+  for (auto& shard : app["shards"]) shard.update(unknown);
+  durable::shard_turns total;
+  for (const auto& one : report.shards) {
+    if (one.shard >= app["shards"].size()) continue;
+    app["shards"][one.shard].update(describe(one));
+    app["shards"][one.shard]["worker_count"] = one.workers;
+    total.waiting_actors += one.waiting_actors;
+    total.waiting_ms = std::max(total.waiting_ms, one.waiting_ms);
+    total.running_turns += one.running_turns;
+    total.retrying_actors += one.retrying_actors;
+  }
+  app.update(describe(total));
+}
+
 struct app_listing {
   explicit app_listing(const std::vector<app_ptr>& listed)
-      : apps(listed), shards(listed.size()), missing(listed.size()) {}
+      : apps(listed), shards(listed.size()), turns(listed.size()) {}
 
   [[nodiscard]] response described() const {
     auto all = nlohmann::ordered_json::array();
-    for (std::size_t i = 0; i < apps.size(); ++i) all.push_back(describe_app(*apps[i], shards[i]));
+    for (std::size_t i = 0; i < apps.size(); ++i) {
+      all.push_back(describe_app(*apps[i], shards[i]));
+      if (apps[i]->definition().has_workers) add_workers(all.back(), turns[i]);
+    }
     return json_answer({{"apps", std::move(all)}});
   }
 
   const std::vector<app_ptr> apps;
   std::vector<std::vector<durable::shard_report>> shards;  ///< of each app
-  std::atomic<std::size_t> missing;
+  std::vector<durable::turns_report> turns;                ///< likewise
+  std::atomic<std::size_t> missing{1};
 };
 
 }  // namespace
@@ -131,14 +166,27 @@ durable::shard_report local_total_of(const durable::app_report& report) {
 
 void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps) {
   const auto listing = std::make_shared<app_listing>(apps);
-  if (apps.empty()) return call->respond(listing->described());
+  const auto add_part = [call, listing] {
+    if (--listing->missing != 0) return;
+    post_aside(call, [call, listing] { call->respond(listing->described()); });
+  };
   for (std::size_t i = 0; i < apps.size(); ++i) {
-    apps[i]->survey([call, listing, i](std::vector<durable::shard_report> shards) {
+    const auto workers = apps[i]->workers();
+    const bool needs_schema = workers && !apps[i]->knows_schema(0);
+    listing->missing += 1 + (workers ? 1 : 0);
+    apps[i]->survey([add_part, listing, i](std::vector<durable::shard_report> shards) {
       listing->shards[i] = std::move(shards);
-      if (--listing->missing != 0) return;
-      post_aside(call, [call, listing] { call->respond(listing->described()); });
+      add_part();
+    });
+    if (!workers) continue;
+    // Not awaited, because the shard may have no leader. The surveys usually take longer.
+    if (needs_schema) apps[i]->fetch_schema(0, [](const error& /*why*/) {});
+    workers->survey([add_part, listing, i](durable::turns_report turns) {
+      listing->turns[i] = std::move(turns);
+      add_part();
     });
   }
+  add_part();
 }
 
 }  // namespace troupe::http

@@ -23,6 +23,16 @@ set(fuzz_target_sources
   ${root}/durable/protocol.cpp
   ${root}/durable/shard/schedule.cpp
   ${root}/durable/shard_report.cpp
+  ${root}/durable/turns.cpp
+  ${root}/durable/app_definition.cpp
+  ${root}/durable/trace_link.cpp
+  ${root}/durable/shard/result_check.cpp
+  ${root}/durable/shard/rows.cpp
+  ${root}/durable/shard/schedule.cpp
+  ${root}/durable/workers/exchange_json.cpp
+  ${root}/durable/workers/json_object.cpp
+  ${root}/durable/workers/registration.cpp
+  ${root}/durable/workers/takes.cpp
   ${root}/durable/testing/explore/plan.cpp
   ${root}/nacos/state/configuration/configuration_messages.cpp
   ${root}/nacos/state/configuration/configuration_queries.cpp
@@ -76,6 +86,8 @@ set(fuzz_target_sources
   ${root}/server/options_sources.cpp
   ${root}/server/options_table.cpp
   ${root}/server/options_values.cpp)
+file(GLOB encoding_sources CONFIGURE_DEPENDS ${root}/durable/encoding/*.cpp)
+list(APPEND fuzz_target_sources ${encoding_sources})
 add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
 target_link_libraries(fuzz_targets PUBLIC troupe::placement msgpackc-cxx CLI11::CLI11

@@ -2,6 +2,7 @@
 #include "durable/protocol.hpp"
 #include "durable/shard/schedule.hpp"
 #include "durable/shard_report.hpp"
+#include "durable/workers/takes.hpp"
 #include "tests/fuzz/demands.hpp"
 
 using namespace troupe;
@@ -54,6 +55,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto due_ms = durable::next_due_ms(kind + std::string(bytes), 1, 2);
     fuzz::demand(!due_ms || *due_ms > 2, "a schedule's next time is in the future");
   }
+  using durable::decode_take, durable::decode_turns, durable::encode_take;
+  check(bytes, decode_turns<durable::finished_turns>,
+        [](const auto& m) { return command_of(m).turns; });
+  check(bytes, decode_turns<durable::turn_search>,
+        [](const auto& m) { return query_of(m).search; });
+  check(bytes, decode_turns<durable::found_turns>, durable::encode_turns<durable::found_turns>);
+  check(bytes, decode_take<durable::take_request>, encode_take<durable::take_request>);
+  check(bytes, decode_take<durable::take_reply>, encode_take<durable::take_reply>);
+  check(bytes, decode_take<durable::turns_report>, encode_take<durable::turns_report>);
   check_replies<durable::call_reply, durable::poll_reply, durable::shard_status,
                 durable::actors_reply, durable::inspect_reply, durable::work_reply,
                 durable::receive_reply, durable::acknowledge_reply, durable::channels_reply,

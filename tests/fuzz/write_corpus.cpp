@@ -231,6 +231,19 @@ void write_actor_protocol(const seeds& to) {
   to.add("cursor", to_string(durable::event_cursor{1, 2, 3}));
 }
 
+void write_worker_json(const seeds& to) {
+  to.add("registration",
+         R"({"structs":{"S":{"s":{"type":{"optional":{"struct":"S"}}}}},"actors":{"T":{"fiel)"
+         R"(ds":{"f":{"type":{"enum":["a"]},"default":"a"}},"indexes":["f"],"handlers":{"h":)"
+         R"({"kind":"api"}}}},"starts":[{"type":"T","key":"k","name":"h"}]})");
+  to.add("exchange",
+         R"({"worker":"w","registration":"r","running":["AQLCoVShawABAAEAAAAAkaFo"],"finishe)"
+         R"(d":[{"id":"AQLCoVShawABAAEAAAAAkaFo","results":[{"value":"v","state":{"f":["NaN")"
+         R"(]},"actions":[{"do":"request","type":"T","key":"k","name":"h","tag":"t"},{"do":")"
+         R"(set_timer","timer":"t","name":"h","cron":"* * * * *"},{"do":"publish","event":[1)"
+         R"(]}]}]}]})");
+}
+
 void write_membership_bodies(const seeds& to) {
   to.add("changes", R"({"transition":"implicit","changes":[
 {"op":"add","id":4,"address":"127.0.0.1:7104","voter":true},{"op":"promote","id":3},
@@ -322,6 +335,7 @@ int main(int argc, char** argv) {
   write_membership_bodies(seeds(corpus / "membership_body"));
   write_replica_reports(seeds(corpus / "replica_reports"));
   write_actor_protocol(seeds(corpus / "actor_protocol"));
+  write_worker_json(seeds(corpus / "worker_json"));
   fuzz::write_directory_corpus(seeds(corpus / "directory"));
   write_options(seeds(corpus / "server_options"));
   write_copies_messages(seeds(corpus / "copies_messages"));

@@ -1,0 +1,20 @@
+// worker_json: the JSON form of values between nodes and workers (docs/specification/workers.md).
+// It is that of json.hpp, but loses nothing: NaN, infinity and integers beyond 2^53 are strings.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+
+#include "durable/encoding/schema.hpp"
+
+namespace troupe::durable {
+
+/// Like value_from_json(). The caller has limited the nesting of `value`.
+raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
+                                                     const nlohmann::json& value);
+/// Like value_to_json().
+raft::expected<std::string, error> value_for_worker(const schema& active, const schema_type& type,
+                                                    std::string_view bytes);
+
+}  // namespace troupe::durable

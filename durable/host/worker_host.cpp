@@ -1,0 +1,395 @@
+#include "durable/host/worker_host.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <random>
+
+#include "actors/callback.hpp"
+#include "actors/deadline.hpp"
+#include "actors/gather.hpp"
+#include "actors/logging.hpp"
+#include "codec/group_name.hpp"
+#include "durable/protocol_fields.hpp"
+
+namespace troupe::durable {
+namespace {
+
+/// An app's name follows. The request is a take_request, and the response a take_reply. An empty
+/// request asks for a turns_report.
+constexpr std::string_view workers_part = "#workers ";
+constexpr std::chrono::milliseconds take_timeout{take_wait_ms + 1'000};
+constexpr std::chrono::seconds result_timeout{5};
+constexpr std::uint64_t enrolment_ms = 10'000;
+
+std::uint64_t ms_of(std::chrono::steady_clock::time_point time) {
+  return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds{1});
+}
+
+std::uint64_t steady_ms() {
+  return ms_of(std::chrono::steady_clock::now());
+}
+
+/// Small enough never to wrap around.
+std::uint64_t random_lease() {
+  std::random_device source;
+  return std::uniform_int_distribution<std::uint64_t>(1, std::uint64_t{1} << 62U)(source);
+}
+
+raft::unexpected<error> host_is_stopping() {
+  return raft::unexpected(error{error_code::shutting_down, "the node or the app is stopping", {}});
+}
+
+/// Error: see worker_host::enroll().
+error compare_with_stored(const registration& own, std::string_view stored_bytes,
+                          const schema& stored) {
+  const auto version = std::to_string(stored.version);
+  if (stored.version > own.schema.version) {
+    return {error_code::term_mismatch,
+            "version " + version + " of app " + stored.app + " is active, and this worker has " +
+                std::to_string(own.schema.version) + "; to go back, deploy the old logic with " +
+                "the schema and number of version " + version,
+            {}};
+  }
+  auto conflict = check_compatible(stored, own.schema);
+  if (conflict.code != error_code::ok) return conflict;
+  if (stored.version < own.schema.version || stored_bytes == own.encoded_schema) return {};
+  return {error_code::invalid_argument,
+          "app " + stored.app + ": the schema differs from the stored version " + version +
+              "; undo this change, or give the app a version above " + version,
+          {}};
+}
+
+}  // namespace
+
+worker_host::worker_host(std::string app, std::uint32_t shard_count, host_services node)
+    : app_(std::move(app)),
+      shard_count_(shard_count),
+      node_(std::move(node)),
+      dispatcher_(node_.facts->self.value(), random_lease()),
+      relay_(shard_count) {}
+
+template <class Change>
+void worker_host::update(const Change& change) {
+  std::unique_lock lock(mutex_);
+  change(steady_ms());
+  lock.unlock();
+  loop_.wake();
+}
+
+std::string worker_host::group_of(std::uint32_t shard) const {
+  return codec::shard_group_name(app_, shard, shard_count_);
+}
+
+void worker_host::start(caf::actor_system& system) {
+  auto respond = [weak = weak_from_this()](const raft::bytes& request, completion done) {
+    const auto self = weak.lock();
+    if (!self) return done(host_is_stopping());
+    if (request.size() == 0)
+      return done(response{raft::bytes(encode_take(self->report())), {}, {}});
+    auto sent = decode_take<take_request>(request.view());
+    if (!sent) return done(raft::unexpected(sent.error()));
+    self->take(*std::move(sent), [done = std::move(done)](const auto& reply) {
+      if (!reply) return done(raft::unexpected(reply.error()));
+      done(response{raft::bytes(encode_take(*reply)), {}, {}});
+    });
+  };
+  node_.nodes->serve(std::string(workers_part) + app_, std::move(respond));
+  loop_.start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
+    const auto now_ms = steady_ms();
+    const auto wake_ms = self->step(now_ms);
+    if (wake_ms == never_ms) return actors::loop_actor::idle;
+    return now + std::chrono::milliseconds(wake_ms - std::min(wake_ms, now_ms));
+  });
+}
+
+void worker_host::drain() {
+  std::unique_lock lock(mutex_);
+  is_draining_ = true;
+  const auto waiting = std::exchange(exchanges_, {});
+  relay_.abandon_all();
+  lock.unlock();
+  loop_.wake();
+  for (const auto& [id, done] : waiting) done(exchange_reply{});
+}
+
+void worker_host::stop() {
+  drain();
+  loop_.stop();
+  waiting_calls::replies ended;
+  std::unique_lock lock(mutex_);
+  is_stopped_ = true;
+  calls_.expire(never_ms, ended);
+  const auto takes = std::exchange(takes_, {});
+  const auto queries = std::exchange(queries_, {});
+  const auto later = std::exchange(later_, {});
+  lock.unlock();
+  for (auto& [done, outcome] : ended) actors::call_back(done, std::move(outcome));
+  for (const auto& [id, done] : takes) done(host_is_stopping());
+  for (const auto& [id, query] : queries) actors::call_back(query.done, host_is_stopping());
+  for (const auto& [due_ms, again] : later) again();
+}
+
+// ---- registration ------------------------------------------------------------------------------
+
+struct worker_host::enrolment {
+  registration_ptr app;
+  std::function<void(error)> done;
+  std::uint64_t until_ms = 0;
+  std::atomic<std::uint32_t> declared{0};
+  std::atomic<bool> has_ended{false};
+
+  void end(const error& why) {
+    if (!has_ended.exchange(true)) done(why);
+  }
+};
+
+void worker_host::enroll(registration_ptr app, std::function<void(error)> done) {
+  compare(std::make_shared<enrolment>(std::move(app), std::move(done), steady_ms() + enrolment_ms));
+}
+
+void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
+                        std::function<void()> again) {
+  constexpr std::uint64_t pause_ms = 25;
+  bool is_late = why.code > error_code::unknown_group;
+  update([&](std::uint64_t now_ms) {
+    is_late = is_late || is_stopped_ || now_ms >= e->until_ms;
+    if (!is_late) later_.emplace(now_ms + pause_ms, std::move(again));
+  });
+  if (!is_late) return;
+  // The shards of a new app take a moment to appear.
+  const bool is_new = why.code == error_code::unknown_group;
+  e->end(is_new ? error{error_code::no_leader, "app " + app_ + " has no shards yet", {}} : why);
+}
+
+void worker_host::compare(const std::shared_ptr<enrolment>& e) {
+  node_.query(group_of(0), raft::bytes(encode(schema_query{})), {},
+              [self = shared_from_this(), e](const result& r) {
+                if (!r) return self->retry(e, r.error(), [self, e] { self->compare(e); });
+                if (r->data.size() == 0) return self->declare_first(e, 0);
+                const auto stored = decode_schema(r->data.view());
+                const auto why =
+                    stored ? compare_with_stored(*e->app, r->data.view(), *stored) : stored.error();
+                if (why.code == error_code::ok) self->remember(e->app);
+                e->end(why);
+              });
+}
+
+/// Shard 0 is first; see relay::activate().
+void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
+  const declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
+  send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
+    if (!r) return self->retry(e, r.error(), [self, e, shard] { self->declare_first(e, shard); });
+    for (std::uint32_t other = 1; shard == 0 && other < self->shard_count_; ++other) {
+      self->declare_first(e, other);
+    }
+    if (++e->declared < self->shard_count_) return;
+    self->remember(e->app);
+    e->end({});
+  });
+}
+
+void worker_host::remember(const registration_ptr& app) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(registrations_, [&](const auto& one) { return one->hash == app->hash; });
+  registrations_.push_front(app);
+  if (registrations_.size() > registrations_max) registrations_.pop_back();
+}
+
+registration_ptr worker_host::find(const std::string& name) const {
+  const std::lock_guard lock(mutex_);
+  const auto found =
+      std::ranges::find_if(registrations_, [&](const auto& one) { return one->name() == name; });
+  return found == registrations_.end() ? nullptr : *found;
+}
+
+// ---- inputs ------------------------------------------------------------------------------------
+
+std::function<void()> worker_host::exchange(worker_exchange request, exchange_callback done) {
+  std::uint64_t id = 0;
+  auto worker = request.worker;
+  update([&](std::uint64_t now_ms) {
+    if (is_draining_) return;
+    id = ++last_id_;
+    exchanges_.emplace(id, std::exchange(done, {}));
+    relay_.exchange(id, std::move(request), now_ms);
+  });
+  if (done) done(host_is_stopping());
+  return [weak = weak_from_this(), id, worker = std::move(worker)] {
+    const auto self = weak.lock();
+    if (self) self->update([&](std::uint64_t /*now_ms*/) { self->relay_.abandon(id, worker); });
+  };
+}
+
+void worker_host::take(take_request request, take_callback done) {
+  update([&](std::uint64_t now_ms) {
+    if (is_stopped_) return;
+    takes_.emplace(++last_id_, std::exchange(done, {}));
+    dispatcher_.take(last_id_, std::move(request), now_ms);
+  });
+  if (done) done(host_is_stopping());
+}
+
+void worker_host::lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash) {
+  update([&](std::uint64_t /*now_ms*/) { dispatcher_.lead(shard, version, schema_hash); });
+}
+
+void worker_host::follow(std::uint32_t shard) {
+  update([&](std::uint64_t /*now_ms*/) { dispatcher_.follow(shard); });
+}
+
+void worker_host::committed(std::uint32_t shard, const commit_summary& summary) {
+  waiting_calls::replies ready;
+  std::unique_lock lock(mutex_);
+  calls_.committed(summary.turns.calls, ready);
+  const bool has_work = dispatcher_.committed(shard, summary, steady_ms());
+  lock.unlock();
+  if (has_work) loop_.wake();
+  for (auto& [done, outcome] : ready) actors::call_back(done, std::move(outcome));
+}
+
+void worker_host::abandon_calls(std::uint32_t shard) {
+  update([&](std::uint64_t /*now_ms*/) { calls_.abandon(shard); });
+}
+
+completion worker_host::hold_reply(std::uint32_t shard,
+                                   std::chrono::steady_clock::time_point deadline,
+                                   completion done) {
+  const std::lock_guard begin(mutex_);
+  return [self = shared_from_this(), ticket = calls_.begin(), shard, deadline_ms = ms_of(deadline),
+          done = std::move(done)](result outcome) mutable {
+    waiting_calls::replies ready;
+    std::unique_lock lock(self->mutex_);
+    self->calls_.applied(ticket, std::move(outcome), shard, deadline_ms, std::move(done), ready);
+    if (self->is_stopped_) self->calls_.expire(never_ms, ready);
+    const bool is_earlier = deadline_ms < self->wake_ms_;
+    lock.unlock();
+    if (is_earlier) self->loop_.wake();
+    for (auto& [then, reply] : ready) actors::call_back(then, std::move(reply));
+  };
+}
+
+void worker_host::query(std::uint32_t shard, actor_query sent, const query_options& options,
+                        completion done) {
+  const auto deadline = deadline_after(std::chrono::steady_clock::now(), options.timeout);
+  auto hold = [self = shared_from_this(), deadline, done = std::move(done)](result r) mutable {
+    if (!r) return done(std::move(r));
+    auto found = decode_turns<found_turns>(r->data.view());
+    if (!found) return done(raft::unexpected(found.error()));
+    self->update([&](std::uint64_t /*now_ms*/) {
+      if (self->is_stopped_) return;
+      const auto id = ++self->last_id_;
+      self->queries_.emplace(id, held_query{{{}, r->index, r->term}, std::exchange(done, {})});
+      self->dispatcher_.query(id, std::move((*found).turns.at(0)), ms_of(deadline));
+    });
+    if (done) done(host_is_stopping());
+  };
+  node_.query(group_of(shard), raft::bytes(encode(query_of({.query = std::move(sent)}))), options,
+              std::move(hold));
+}
+
+// ---- the loop ----------------------------------------------------------------------------------
+
+void worker_host::send(shard_request sent, completion done) const {
+  raft::bytes bytes(std::move(sent.bytes));
+  if (sent.is_query) {
+    node_.query(group_of(sent.shard), std::move(bytes), {.consistency = consistency::local},
+                std::move(done));
+  } else {
+    node_.propose(group_of(sent.shard), std::move(bytes), {result_timeout, {}}, std::move(done));
+  }
+}
+
+void worker_host::send(node_take sent) {
+  take_callback done = [self = shared_from_this(), id = sent.id](auto reply) {
+    self->update([&](std::uint64_t now_ms) { self->relay_.taken(id, std::move(reply), now_ms); });
+  };
+  if (sent.node == node_.facts->self.value()) return take(std::move(sent.request), std::move(done));
+  node_.nodes->ask(raft::node_id(sent.node), std::string(workers_part) + app_,
+                   raft::bytes(encode_take(sent.request)), take_timeout,
+                   [done = std::move(done)](const result& r) {
+                     if (!r) return done(raft::unexpected(r.error()));
+                     done(decode_take<take_reply>(r->data.view()));
+                   });
+}
+
+/// Returns when to run again.
+std::uint64_t worker_host::step(std::uint64_t now_ms) {
+  if (now_ms >= nodes_until_ms_) {
+    nodes_ = {node_.facts->self.value()};
+    for (const auto& other : node_.nodes->others()) nodes_.push_back(other.node.value());
+    nodes_until_ms_ = now_ms + take_wait_ms / 4;
+  }
+  std::vector<std::function<void()>> calls;  // after leaving the lock
+  const auto finish = [&](auto& table, std::uint64_t id, auto& outcome) {
+    auto found = table.extract(id);
+    if (!found) return;
+    calls.emplace_back([done = std::move(found.mapped()), outcome = std::move(outcome)]() mutable {
+      done(std::move(outcome));
+    });
+  };
+  waiting_calls::replies ready;
+  std::unique_lock lock(mutex_);
+  auto handed = dispatcher_.take_output(now_ms);
+  auto relayed = relay_.take_output(nodes_, now_ms);
+  for (auto& [id, reply] : handed.takes) finish(takes_, id, reply);
+  for (auto& [id, reply] : relayed.replies) finish(exchanges_, id, reply);
+  for (const auto& [id, reply] : handed.queries) {
+    auto held = queries_.extract(id);
+    if (!held) continue;
+    auto& [read, done] = held.mapped();
+    if (reply) read.data = raft::bytes(encode_reply(*reply));
+    ready.emplace_back(std::move(done), reply ? result(read) : raft::unexpected(reply.error()));
+  }
+  for (const auto& app : relayed.withdrawn) std::erase(registrations_, app);
+  while (!later_.empty() && later_.begin()->first <= now_ms) {
+    calls.push_back(std::move(later_.extract(later_.begin()).mapped()));
+  }
+  const auto wake_ms = wake_ms_ =
+      std::min({handed.wake_ms, relayed.wake_ms, calls_.expire(now_ms, ready),
+                later_.empty() ? never_ms : later_.begin()->first});
+  lock.unlock();
+
+  const auto self = shared_from_this();
+  for (auto& sent : relayed.proposals) {
+    const auto id = sent.id;
+    send(std::move(sent), [self, id](const result& r) {
+      self->update([&](std::uint64_t then_ms) { self->relay_.completed(id, r, then_ms); });
+    });
+  }
+  for (auto& sent : handed.requests) {
+    const auto id = sent.id;
+    send(std::move(sent), [self, id](const result& r) {
+      self->update([&](std::uint64_t then_ms) { self->dispatcher_.completed(id, r, then_ms); });
+    });
+  }
+  for (auto& sent : relayed.takes) send(std::move(sent));
+  for (const auto& call : calls) call();
+  for (auto& [done, outcome] : ready) actors::call_back(done, std::move(outcome));
+  if (!handed.warnings.empty() && now_ms >= quiet_until_ms_) {
+    quiet_until_ms_ = now_ms + 1'000;
+    actors::log_warning("app {}: {}; {} turns ended without a result", app_,
+                        handed.warnings.front(), handed.warnings.size());
+  }
+  return wake_ms;
+}
+
+// ---- reports -----------------------------------------------------------------------------------
+
+turns_report worker_host::report() const {
+  const std::lock_guard lock(mutex_);
+  return dispatcher_.report(steady_ms());
+}
+
+void worker_host::survey(std::function<void(turns_report)> done) const {
+  const actors::gather<turns_report> all(std::move(done), report());
+  const auto add = [all](const result& r) {
+    const auto sent = decode_take<turns_report>(r ? r->data.view() : std::string_view());
+    if (sent) all.update([&](turns_report& total) { add_report(total, *sent); });
+  };
+  for (const auto& other : node_.nodes->others()) {
+    node_.nodes->ask(other.node, std::string(workers_part) + app_, {}, std::chrono::seconds{1},
+                     add);
+  }
+}
+
+}  // namespace troupe::durable

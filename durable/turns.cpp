@@ -1,0 +1,84 @@
+#include "durable/turns.hpp"
+
+#include "durable/turn_fields.hpp"
+
+namespace troupe::durable {
+
+// The field lists are found by argument-dependent lookup, so they cannot have internal linkage.
+
+void fields(auto& f, codec::is<finished_turn> auto& m) {
+  f("basis", m.basis);
+  f("lease", m.lease);
+  f("results", m.results, codec::as::list{worker_items_max, "result", codec::as::tuple{7}});
+}
+
+void fields(auto& f, codec::is<finished_turns> auto& m) {
+  f("turns", m.turns, codec::as::list{entry_results_max, "turn", codec::as::tuple{12}});
+  std::size_t results = 0;
+  for (const auto& one : m.turns) results += one.results.size();
+  f.require(results <= entry_results_max, "turns: have too many results");
+}
+
+void fields(auto& f, codec::is<wanted_turn> auto& m) {
+  f("actor", m.actor);
+  f("single_until", m.single_until);
+}
+
+void fields(auto& f, codec::is<turn_search> auto& m) {
+  f("wanted", m.wanted, codec::as::list{read_turns_max, "actor", codec::as::tuple{3}});
+  f("query", m.query, codec::as::optional{codec::as::tuple{5}});
+  f("list_from", m.list_from, codec::as::optional{codec::as::binary{}});
+}
+
+void fields(auto& f, codec::is<found_turns> auto& m) {
+  f("turns", m.turns, as_turn_list);
+  f("searched", m.searched);
+  f("listed", m.listed, codec::as::list{page_items_max, "actor", codec::as::tuple{2}});
+  f("next", m.next, codec::as::binary{});
+}
+
+/// More than the fields around the strings of a turn, item, result or action take.
+constexpr std::size_t part_overhead_bytes = 64;
+
+std::size_t turn::bytes() const {
+  auto total = part_overhead_bytes + basis.actor.key.size() + state.size();
+  for (const auto& item : items) {
+    total += 3 * part_overhead_bytes + item.payload.size() + item.failure.message.size() +
+             item.sender.key.size() + item.caller.size() + item.label.size();
+  }
+  return total;
+}
+
+std::size_t item_result::bytes() const {
+  auto total = part_overhead_bytes + failure.message.size() + value.size() + state.size();
+  for (const auto& action : actions) {
+    total += part_overhead_bytes + action.to.type.size() + action.to.key.size() +
+             action.name.size() + action.payload.size() + action.label.size() + action.cron.size();
+  }
+  return total;
+}
+
+turn_done_command command_of(const finished_turns& done) {
+  return {encode_fields(done)};
+}
+
+turns_query query_of(const turn_search& search) {
+  return {encode_fields(search)};
+}
+
+template <class Message>
+std::string encode_turns(const Message& message) {
+  return encode_fields(message);
+}
+
+template <class Message>
+raft::expected<Message, error> decode_turns(std::string_view bytes) {
+  return decode_fields<Message>(bytes);
+}
+
+template std::string encode_turns(const found_turns&);
+template raft::expected<finished_turns, error> decode_turns(std::string_view);
+template raft::expected<turn_search, error> decode_turns(std::string_view);
+template raft::expected<found_turns, error> decode_turns(std::string_view);
+
+}  // namespace troupe::durable

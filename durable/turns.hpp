@@ -1,0 +1,157 @@
+// turns: what a shard gives to workers and takes back from them, and its bytes
+// (docs/internals/actor-format.md). Independent of JSON, leases and how rows are stored.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "durable/protocol.hpp"
+
+namespace troupe::durable {
+
+inline constexpr std::uint32_t worker_items_max = 128;  ///< in one turn
+inline constexpr std::size_t entry_results_max = 256;   ///< in one turn_done_command
+inline constexpr std::size_t read_turns_max = 1024;     ///< in one turns_query
+inline constexpr std::size_t result_actions_max = 65'536;
+inline constexpr std::size_t tag_bytes_max = 256;
+inline constexpr std::uint64_t retry_ms_max = 86'400'000;
+/// The end of the year 9999, so that adding two times cannot overflow.
+inline constexpr std::uint64_t action_ms_max = 253'402'300'799'999;
+
+/// What a turn was computed from. Its results commit only if all of it still holds.
+struct turn_basis {
+  actor_address actor{};
+  std::uint64_t first = 0;  ///< the number of its first inbox item
+  std::uint32_t items = 0;
+  std::uint64_t revision = 0;
+  std::uint32_t version = 0;  ///< of the schema
+  event_cursor cursor{};
+  /// Of the state and the last item's key. After a rollback, the numbers above can recur with other
+  /// contents, and a cursor shows that only if events were lost.
+  std::uint64_t digest = 0;
+};
+
+enum class item_kind : std::uint8_t { message, request, response, timer, call, query };
+
+struct turn_item {
+  item_kind kind = item_kind::message;
+  std::string name{};  ///< of the handler; for a response, of the sender's
+  std::string payload{};
+  error failure{};  ///< a response's error
+  actor_address sender{};
+  std::string caller{};
+  std::string label{};  ///< a timer's name, or a response's tag
+  std::string key{};    ///< the same for every run of this item
+  std::uint64_t time_ms = 0;
+  std::string trace{};
+};
+
+struct turn {
+  turn_basis basis{};
+  std::string state{};  ///< empty if the actor does not exist
+  std::uint32_t state_version = 0;
+  std::uint64_t now_ms = 0;
+  std::uint64_t position = 0;  ///< shard_status::position
+  std::vector<turn_item> items{};
+
+  // Set by the dispatcher that hands it out.
+  std::uint64_t node = 0;
+  std::uint64_t lease = 0;
+  std::uint32_t attempt = 1;  ///< of the first item
+  bool is_alone = false;
+
+  [[nodiscard]] bool is_query() const { return items.front().kind == item_kind::query; }
+  [[nodiscard]] std::size_t bytes() const;
+};
+
+/// The values are in the log: never renumber them.
+enum class action_kind : std::uint8_t {
+  send = 0,
+  request = 1,
+  set_timer = 2,
+  cancel_timer = 3,
+  publish = 4,
+  destroy = 5,
+};
+
+/// Fields that its kind does not use are empty.
+struct worker_action {
+  action_kind kind = action_kind::send;
+  actor_address to{};
+  std::string name{};  ///< of the handler
+  std::string payload{};
+  std::string label{};  ///< a timer's name, or a request's tag
+  /// A send's delay, a request's timeout, or the time until a timer is due.
+  std::uint64_t after_ms = 0;
+  std::uint64_t at_ms = 0;
+  std::uint64_t every_ms = 0;
+  std::string cron{};
+};
+
+/// The values are in the log: never renumber them.
+enum class result_kind : std::uint8_t {
+  returned = 0,
+  rejected = 1,
+  failed = 2,
+  retry = 3,
+  lost = 4,  ///< like `failed`, and even a call becomes a dead letter
+};
+
+struct item_result {
+  result_kind how = result_kind::returned;
+  error failure{};
+  std::string value{};
+  std::string state{};  ///< empty if it is unchanged
+  std::uint64_t retry_ms = 0;
+  std::vector<worker_action> actions{};
+
+  [[nodiscard]] std::size_t bytes() const;
+};
+
+struct finished_turn {
+  turn_basis basis{};
+  std::uint64_t lease = 0;  ///< only passed on to the commit_summary
+  std::vector<item_result> results{};
+};
+
+/// The contents of a turn_done_command.
+struct finished_turns {
+  std::vector<finished_turn> turns{};
+};
+
+struct wanted_turn {
+  actor_address actor{};
+  /// If its first item has a lower number, the turn has no other item.
+  std::uint64_t single_until = 0;
+};
+
+/// The contents of a turns_query. It asks for one of three things.
+struct turn_search {
+  std::vector<wanted_turn> wanted{};
+  std::optional<actor_query> query{};      ///< a turn for this query
+  std::optional<std::string> list_from{};  ///< a page of the actors that have work; "" is the first
+};
+
+struct found_turns {
+  std::vector<turn> turns{};  ///< in order, without the actors that have no work or are paused
+  /// How many of the wanted actors were looked at. The others did not fit.
+  std::uint32_t searched = 0;
+  std::vector<actor_address> listed{};
+  std::string next{};  ///< `list_from` for the next page; empty after the last
+};
+
+turn_done_command command_of(const finished_turns& done);
+turns_query query_of(const turn_search& search);
+
+/// For finished_turns, turn_search and found_turns. Decoding accepts any bytes. Error:
+/// invalid_argument.
+template <class Message>
+std::string encode_turns(const Message& message);
+template <class Message>
+raft::expected<Message, error> decode_turns(std::string_view bytes);
+
+}  // namespace troupe::durable

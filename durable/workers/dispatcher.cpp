@@ -1,0 +1,351 @@
+#include "durable/workers/dispatcher.hpp"
+
+#include <algorithm>
+
+#include "durable/encoding/value_reader.hpp"
+#include "durable/protocol_fields.hpp"
+
+namespace troupe::durable {
+namespace {
+
+constexpr std::uint64_t lease_check_ms = 100;
+/// A turn that no take has fetched by then is read again, because its actor may have been paused.
+constexpr std::uint64_t read_turn_ms = 100;
+constexpr std::size_t take_bytes_max = std::size_t{4} << 20U;
+
+raft::unexpected<error> no_result(error_code code, std::string why) {
+  return raft::unexpected(error{code, std::move(why), {}});
+}
+
+call_reply reply_to_query(const turn& read, item_result given) {
+  const bool has_returned = given.how == result_kind::returned;
+  return {.failure = has_returned ? error{} : as_final(std::move(given.failure)),
+          .value = std::move(given.value),
+          .cursor = read.basis.cursor,
+          .revision = read.basis.revision,
+          .position = read.position};
+}
+
+}  // namespace
+
+// ---- shards ------------------------------------------------------------------------------------
+
+void dispatcher::lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash) {
+  follow(shard);
+  shards_.emplace(shard, led_shard{version, schema_hash});
+}
+
+void dispatcher::follow(std::uint32_t shard) {
+  if (shards_.erase(shard) == 0) return;
+  std::erase_if(shard_of_request_, [&](const auto& one) { return one.second == shard; });
+  std::erase_if(leased_,
+                [&](const auto& one) { return !one.second.query && one.second.shard == shard; });
+}
+
+bool dispatcher::committed(std::uint32_t shard, const commit_summary& summary,
+                           std::uint64_t now_ms) {
+  const auto led = shards_.find(shard);
+  if (led == shards_.end()) return false;
+  led->second.version = summary.status.schema_version;
+  const auto old_hash = std::exchange(led->second.schema_hash, summary.schema_hash);
+  for (const auto& end : summary.turns.ended) {
+    const auto ended = led->second.schedule.ended(end, now_ms);
+    if (leased_.erase(ended) != 0 && ended != end.lease) cancelled_[ended] = now_ms + presence_ms;
+  }
+  for (const auto& actor : summary.turns.woken) led->second.schedule.wake(actor, now_ms);
+  const auto has_more = [](const ended_turn& end) { return end.has_more || end.retry_ms; };
+  return old_hash != summary.schema_hash || !summary.turns.woken.empty() ||
+         std::ranges::any_of(summary.turns.ended, has_more);
+}
+
+void dispatcher::completed(std::uint64_t request_id, const result& outcome, std::uint64_t now_ms) {
+  const auto request = shard_of_request_.extract(request_id);
+  if (!request) return;
+  auto& shard = shards_.at(request.mapped());
+  const auto search = std::move(shard.searches.extract(request_id).mapped());
+  auto found = decode_turns<found_turns>(outcome ? outcome->data.view() : std::string_view());
+  shard.pause.completed(found.has_value());
+  if (search.list_from) return shard.schedule.end_scan(found ? &*found : nullptr, now_ms);
+  shard.reading -= search.wanted.size();
+  for (auto& read :
+       shard.schedule.end_read(search, found ? *std::move(found) : found_turns{}, now_ms)) {
+    shard.read.push_back({std::move(read), now_ms + read_turn_ms});
+  }
+}
+
+// ---- workers -----------------------------------------------------------------------------------
+
+void dispatcher::take(std::uint64_t id, take_request request, std::uint64_t now_ms) {
+  if (workers_.size() >= workers_max && !workers_.contains(request.worker)) {
+    out_.takes.emplace_back(id, no_result(error_code::overloaded, "the app has too many workers"));
+    return;
+  }
+  workers_[request.worker] = {request.version, request.schema_hash, now_ms};
+  if (request.is_gone) workers_.erase(request.worker);
+  if (request.is_gone || request.capacity != 0) end_take(request.worker);
+  waiting_take added{id, std::move(request), now_ms + take_wait_ms};
+  note(added.request, added.reply, now_ms);
+  if (added.request.capacity != 0) return takes_.push_back(std::move(added));
+  describe_versions(added);
+  out_.takes.emplace_back(id, std::move(added.reply));
+}
+
+void dispatcher::note(take_request& request, take_reply& reply, std::uint64_t now_ms) {
+  for (const auto id : request.running) {
+    if (const auto at = leased_.find(id); at != leased_.end()) at->second.listed_ms = now_ms;
+    if (cancelled_.contains(id)) reply.cancelled.push_back(id);
+  }
+  if (const auto at = leased_.find(request.alone); at != leased_.end() && !at->second.is_alone) {
+    at->second.is_alone = true;
+    at->second.listed_ms = now_ms;
+    at->second.deadline_ms = now_ms + at->second.timeout_ms;
+  }
+  for (auto& [id, given] : request.results) {
+    const auto at = leased_.find(id);
+    if (at == leased_.end() || !at->second.query) continue;
+    end_query(*at->second.query, reply_to_query(at->second.query->read, std::move(given)));
+    leased_.erase(at);
+  }
+  for (const auto id : request.returned) {
+    const auto ended = leased_.extract(id);
+    if (!ended) continue;
+    if (auto& query = ended.mapped().query) {
+      queries_.push_front(*std::move(query));
+    } else {
+      shards_.at(ended.mapped().shard).schedule.give_back(ended.mapped().basis.actor, now_ms);
+    }
+  }
+}
+
+void dispatcher::end_take(const std::string& worker) {
+  const auto at = std::ranges::find_if(
+      takes_, [&](const waiting_take& one) { return one.request.worker == worker; });
+  if (at == takes_.end()) return;
+  out_.takes.emplace_back(at->id, std::move(at->reply));
+  takes_.erase(at);
+}
+
+void dispatcher::describe_versions(waiting_take& take) const {
+  const auto& request = take.request;
+  auto& reply = take.reply;
+  for (const auto& [index, shard] : shards_) {
+    reply.newest_version = std::max(reply.newest_version, shard.version);
+    reply.is_behind = reply.is_behind || shard.version < request.version;
+    reply.has_conflict = reply.has_conflict || (shard.version == request.version &&
+                                                shard.schema_hash != request.schema_hash);
+  }
+}
+
+// ---- queries -----------------------------------------------------------------------------------
+
+void dispatcher::query(std::uint64_t id, turn read, std::uint64_t deadline_ms) {
+  ++query_count_;
+  query_bytes_ += read.bytes();
+  held_query added{id, std::move(read), deadline_ms};
+  const auto can_run = [&](const auto& one) {
+    return one.second.version == added.read.basis.version;
+  };
+  if (query_count_ > queries_max || query_bytes_ > query_bytes_max) {
+    end_query(added, no_result(error_code::overloaded, "too many queries wait for a worker"));
+  } else if (std::ranges::none_of(workers_, can_run)) {
+    end_query(added, no_result(error_code::unreachable,
+                               "no worker of version " + std::to_string(added.read.basis.version) +
+                                   " is running; start one"));
+  } else {
+    queries_.push_back(std::move(added));
+  }
+}
+
+void dispatcher::end_query(const held_query& query, raft::expected<call_reply, error> outcome) {
+  --query_count_;
+  query_bytes_ -= query.read.bytes();
+  out_.queries.emplace_back(query.id, std::move(outcome));
+}
+
+// ---- leases ------------------------------------------------------------------------------------
+
+void dispatcher::expire(std::uint64_t now_ms) {
+  std::erase_if(workers_,
+                [&](const auto& one) { return one.second.seen_ms + presence_ms <= now_ms; });
+  std::erase_if(cancelled_, [&](const auto& one) { return one.second <= now_ms; });
+  std::erase_if(queries_, [&](const held_query& one) {
+    if (one.deadline_ms > now_ms && !workers_.empty()) return false;
+    end_query(one, no_result(error_code::unreachable, "no worker has taken the query in time"));
+    return true;
+  });
+  for (auto at = leased_.begin(); at != leased_.end();) {
+    const bool is_over =
+        std::min(at->second.listed_ms + lease_ms, at->second.deadline_ms) <= now_ms;
+    at = is_over && lose(at->first, at->second, now_ms) ? leased_.erase(at) : std::next(at);
+  }
+}
+
+/// Returns false if the lease continues until its dead letter has committed.
+bool dispatcher::lose(std::uint64_t id, lease& lost, std::uint64_t now_ms) {
+  using loss = turn_schedule::loss;
+  const bool is_late = lost.deadline_ms <= now_ms;
+  if (is_late) cancelled_[id] = now_ms + presence_ms;
+  ++(is_late ? counts_.timed_out_turns : counts_.lost_turns);
+  if (lost.query) {
+    end_query(*lost.query,
+              is_late ? no_result(error_code::read_timed_out, "the query's handler has timed out")
+                      : no_result(error_code::unreachable, "the query's worker was lost"));
+    return true;
+  }
+  const auto name = lost.basis.actor.type + '/' + printable(lost.basis.actor.key);
+  out_.warnings.push_back("a turn of " + name + " on worker " + printable(lost.worker) +
+                          (is_late ? " has timed out" : " was lost"));
+  const auto how = lost.is_alone ? loss::alone : loss::among_others;
+  auto& schedule = shards_.at(lost.shard).schedule;
+  if (!schedule.lose(lost.basis, is_late ? loss::timeout : how, now_ms)) return true;
+  const auto times = ' ' + std::to_string(turn_schedule::strikes_max) + " times";
+  const item_result dead{
+      result_kind::lost,
+      {error_code::refused,
+       (is_late ? "the handler has timed out" : "the handler has ended its worker") + times,
+       {}}};
+  out_.requests.push_back(
+      {++requests_, lost.shard, false, encode(command_of({{{lost.basis, id, {dead}}}}))});
+  lost.listed_ms = now_ms;
+  lost.deadline_ms = is_late ? now_ms + lease_ms : never_ms;
+  return false;
+}
+
+// ---- output ------------------------------------------------------------------------------------
+
+/// Reads only as many turns as the waiting takes can hold, so that a turn has its actor's latest
+/// items.
+void dispatcher::search(std::uint32_t index, led_shard& shard, std::uint64_t now_ms) {
+  for (; !shard.read.empty() && shard.read.front().expires_ms <= now_ms; shard.read.pop_front()) {
+    const auto& read = shard.read.front().read;
+    if (shard.schedule.is_current(read)) shard.schedule.give_back(read.basis.actor, now_ms);
+  }
+  out_.wake_ms = std::min(out_.wake_ms, shard.schedule.advance(now_ms));
+  if (!shard.pause.is_over(now_ms, out_.wake_ms)) return;
+  const auto send = [&](turn_search wanted) {
+    out_.requests.push_back({++requests_, index, true, encode(query_of(wanted))});
+    shard_of_request_.emplace(requests_, index);
+    shard.reading += wanted.wanted.size();
+    shard.searches.emplace(requests_, std::move(wanted));
+  };
+  if (auto page = shard.schedule.begin_scan()) send(*std::move(page));
+  if (!shard.schedule.has_ready() || shard.reading > 0) return;
+  std::size_t demand = 0;
+  for (const auto& take : takes_) {
+    if (take.request.schema_hash == shard.schema_hash) demand += take.request.capacity;
+  }
+  if (demand <= shard.read.size()) return;
+  send(shard.schedule.begin_read(std::min(demand - shard.read.size(), read_turns_max)));
+}
+
+dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint64_t now_ms) {
+  const auto timeout_ms = timeout_in(take.request.timeouts, read.basis.actor.type);
+  // A turn that is to run alone first waits for the worker's other turns.
+  const auto deadline_ms = read.is_alone ? never_ms : now_ms + timeout_ms;
+  auto& added =
+      leased_[read.lease] = {take.request.worker, 0, read.basis, now_ms, timeout_ms, deadline_ms};
+  read.node = node_;
+  ++counts_.turns;
+  take.bytes += read.bytes();
+  take.reply.turns.push_back(std::move(read));
+  return added;
+}
+
+void dispatcher::fill(waiting_take& take, std::uint64_t now_ms) {
+  const auto has_space = [&] {
+    return take.reply.turns.size() < take.request.capacity && take.bytes < take_bytes_max;
+  };
+  const auto add_queries = [&](std::size_t count_max) {
+    for (auto at = queries_.begin(); at != queries_.end() && has_space() && count_max > 0;) {
+      if (at->read.basis.version != take.request.version) {
+        ++at;
+        continue;
+      }
+      at->read.lease = ++leases_;
+      auto& added = hand_out(take, at->read, now_ms);
+      added.deadline_ms = std::min(added.deadline_ms, at->deadline_ms);
+      added.query = std::move(*at);
+      at = queries_.erase(at);
+      --count_max;
+    }
+  };
+  // Neither queries nor other turns may starve the others, even at a capacity of 1.
+  add_queries((take.request.capacity + leases_ % 2) / 2);
+  auto at = shards_.lower_bound(next_shard_);
+  for (auto left = shards_.size(); left > 0 && has_space(); --left, ++at) {
+    if (at == shards_.end()) at = shards_.begin();
+    auto& [index, shard] = *at;
+    if (shard.schema_hash != take.request.schema_hash) continue;
+    for (; !shard.read.empty() && has_space(); shard.read.pop_front()) {
+      auto& read = shard.read.front().read;
+      if (!shard.schedule.is_current(read)) continue;
+      if (read.basis.version != shard.version) {
+        shard.schedule.give_back(read.basis.actor, now_ms);
+        out_.wake_ms = now_ms;
+        continue;
+      }
+      read.lease = ++leases_;
+      shard.schedule.lease(read);
+      hand_out(take, std::move(read), now_ms).shard = index;
+      next_shard_ = index + 1;
+    }
+  }
+  add_queries(take.request.capacity);
+}
+
+dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
+  if (now_ms >= expire_ms_) {
+    expire(now_ms);
+    expire_ms_ = now_ms + lease_check_ms;
+  }
+  for (auto& [index, shard] : shards_) search(index, shard, now_ms);
+  for (auto at = takes_.begin(); at != takes_.end();) {
+    describe_versions(*at);
+    const auto& reply = at->reply;
+    const bool is_barred = reply.has_conflict || reply.newest_version > at->request.version;
+    if (!is_barred) fill(*at, now_ms);
+    if (is_barred || reply.is_behind || !reply.turns.empty() || !reply.cancelled.empty() ||
+        at->until_ms <= now_ms) {
+      out_.takes.emplace_back(at->id, std::move(at->reply));
+      at = takes_.erase(at);
+    } else {
+      out_.wake_ms = std::min(out_.wake_ms, at->until_ms);
+      ++at;
+    }
+  }
+  // Turns that fill() has dropped or left need another round.
+  for (auto& [index, shard] : shards_) {
+    if (!takes_.empty() && shard.schedule.has_ready()) search(index, shard, now_ms);
+    if (!shard.read.empty()) out_.wake_ms = std::min(out_.wake_ms, shard.read.front().expires_ms);
+  }
+  if (!leased_.empty() || !queries_.empty()) {
+    out_.wake_ms = std::min(out_.wake_ms, expire_ms_);
+  } else if (!workers_.empty() || !cancelled_.empty()) {
+    out_.wake_ms = std::min(out_.wake_ms, now_ms + lease_ms);
+  }
+  return std::exchange(out_, {});
+}
+
+turns_report dispatcher::report(std::uint64_t now_ms) const {
+  std::map<std::string_view, std::uint64_t> by_worker;
+  std::map<std::uint32_t, std::uint64_t> by_shard;
+  for (const auto& [id, one] : leased_) {
+    ++by_worker[one.worker];
+    if (!one.query) ++by_shard[one.shard];
+  }
+  auto out = counts_;
+  std::map<std::uint64_t, std::uint64_t> by_schema;
+  for (const auto& [name, worker] : workers_) {
+    out.workers.push_back({name, worker.version, by_worker[name]});
+    ++by_schema[worker.schema_hash];
+  }
+  for (const auto& [index, shard] : shards_) {
+    auto& one = out.shards.emplace_back(shard.schedule.report(now_ms));
+    one.shard = index;
+    one.workers = by_schema[shard.schema_hash];
+    one.running_turns = by_shard[index];
+  }
+  return out;
+}
+
+}  // namespace troupe::durable

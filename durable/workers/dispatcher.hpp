@@ -1,0 +1,139 @@
+// dispatcher: hands out the turns of the shards that one node leads, and the queries that it has
+// received, and keeps their leases. Inputs go in and take_output() returns what to do. Independent
+// of clocks, threads and the network. Not thread-safe.
+//
+//   bound   workers_max workers, each with one take that waits; queries_max queries; see also
+//           turn_schedule. Further workers and queries get `overloaded`.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "durable/driver_requests.hpp"
+#include "durable/workers/turn_schedule.hpp"
+#include "troupe/group.hpp"
+
+namespace troupe::durable {
+
+/// Report its result with completed(), exactly once.
+struct shard_request {
+  std::uint64_t id = 0;
+  std::uint32_t shard = 0;
+  bool is_query = false;  ///< a local query; otherwise propose it
+  std::string bytes{};
+};
+
+struct dispatcher_output {
+  std::vector<shard_request> requests{};
+  std::vector<std::pair<std::uint64_t, raft::expected<take_reply, error>>> takes{};
+  std::vector<std::pair<std::uint64_t, raft::expected<call_reply, error>>> queries{};
+  std::vector<std::string> warnings{};  ///< for the log
+  std::uint64_t wake_ms = never_ms;
+};
+
+/// Times are milliseconds of one monotonic clock.
+class dispatcher {
+ public:
+  static constexpr std::uint64_t lease_ms = 1'000;
+  /// A worker counts as connected for this long after its last request.
+  static constexpr std::uint64_t presence_ms = 3'000;
+  static constexpr std::size_t queries_max = 16'384;
+  static constexpr std::size_t query_bytes_max = std::size_t{64} << 20U;
+
+  /// `first_lease` must be far from that of any other dispatcher, also an earlier one on this node.
+  dispatcher(std::uint64_t node, std::uint64_t first_lease) : node_(node), leases_(first_lease) {}
+
+  /// This node leads the shard from now on, and the shard is not stopped. Forgets its earlier
+  /// turns.
+  void lead(std::uint32_t shard, std::uint32_t version, std::uint64_t schema_hash);
+  void follow(std::uint32_t shard);
+  /// Ignored unless this node leads the shard. Returns false if take_output() has nothing new.
+  bool committed(std::uint32_t shard, const commit_summary& summary, std::uint64_t now_ms);
+  void completed(std::uint64_t request_id, const result& outcome, std::uint64_t now_ms);
+
+  /// Each ID comes back once in the output.
+  void take(std::uint64_t id, take_request request, std::uint64_t now_ms);
+  void query(std::uint64_t id, turn read, std::uint64_t deadline_ms);
+
+  /// Call it after any inputs.
+  [[nodiscard]] dispatcher_output take_output(std::uint64_t now_ms);
+  [[nodiscard]] turns_report report(std::uint64_t now_ms) const;
+
+ private:
+  struct read_turn {
+    turn read;
+    std::uint64_t expires_ms = 0;
+  };
+  struct led_shard {
+    std::uint32_t version = 0;
+    std::uint64_t schema_hash = 0;
+    turn_schedule schedule{};
+    std::deque<read_turn> read{};
+    std::map<std::uint64_t, turn_search> searches{};  ///< by request ID
+    std::size_t reading = 0;                          ///< turns
+    request_pause pause{};
+  };
+  struct waiting_take {
+    std::uint64_t id = 0;
+    take_request request;
+    std::uint64_t until_ms = 0;
+    take_reply reply{};
+    std::size_t bytes = 0;
+  };
+  struct present_worker {
+    std::uint32_t version = 0;
+    std::uint64_t schema_hash = 0;
+    std::uint64_t seen_ms = 0;
+  };
+  struct held_query {
+    std::uint64_t id = 0;
+    turn read;
+    std::uint64_t deadline_ms = 0;
+  };
+  struct lease {
+    std::string worker;
+    std::uint32_t shard = 0;
+    turn_basis basis{};
+    std::uint64_t listed_ms = 0;
+    std::uint64_t timeout_ms = 0;
+    std::uint64_t deadline_ms = 0;
+    bool is_alone = false;  ///< it is running alone now
+    std::optional<held_query> query{};
+  };
+  using lease_table = std::map<std::uint64_t, lease>;
+
+  void note(take_request& request, take_reply& reply, std::uint64_t now_ms);
+  void end_take(const std::string& worker);
+  void describe_versions(waiting_take& take) const;
+  void end_query(const held_query& query, raft::expected<call_reply, error> outcome);
+
+  void expire(std::uint64_t now_ms);
+  [[nodiscard]] bool lose(std::uint64_t id, lease& lost, std::uint64_t now_ms);
+  void search(std::uint32_t index, led_shard& shard, std::uint64_t now_ms);
+  void fill(waiting_take& take, std::uint64_t now_ms);
+  lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
+
+  const std::uint64_t node_;
+  std::uint64_t leases_;
+  std::uint64_t requests_ = 0;
+  std::map<std::uint32_t, led_shard> shards_;
+  std::map<std::uint64_t, std::uint32_t> shard_of_request_;
+  std::uint32_t next_shard_ = 0;  ///< where the next take starts, so that shards take turns
+  std::deque<waiting_take> takes_;
+  std::map<std::string, present_worker> workers_;
+  std::deque<held_query> queries_;
+  std::size_t query_count_ = 0;  ///< also those with a lease
+  std::size_t query_bytes_ = 0;
+  lease_table leased_;
+  std::map<std::uint64_t, std::uint64_t> cancelled_;  ///< when to forget each lease
+  std::uint64_t expire_ms_ = 0;
+  turns_report counts_;
+  dispatcher_output out_;
+};
+
+}  // namespace troupe::durable

@@ -1,0 +1,38 @@
+// registration: one version of a worker app, as a worker describes it in JSON
+// (docs/specification/workers.md). Independent of what is stored and of HTTP.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "durable/encoding/schema.hpp"
+#include "durable/workers/takes.hpp"
+
+namespace troupe::durable {
+
+inline constexpr std::size_t registration_bytes_max = std::size_t{2} << 20U;
+
+struct registration {
+  durable::schema schema{};
+  std::string encoded_schema{};
+  std::uint64_t schema_hash = 0;
+  std::uint32_t shard_count = 1;
+  std::vector<type_timeout> timeouts{};  ///< those that differ from the default
+  std::uint64_t hash = 0;                ///< of the schema and the timeouts
+  /// Identifies the app until it is removed. After parsing: that of `previous`, or 0.
+  std::uint64_t instance = 0;
+
+  /// What the worker sends in its exchanges.
+  [[nodiscard]] std::string name() const;
+};
+
+using registration_ptr = std::shared_ptr<const registration>;
+
+/// Accepts any bytes. Errors: invalid_argument, naming the member; too_large.
+raft::expected<registration, error> parse_registration(const std::string& app,
+                                                       std::string_view json);
+
+}  // namespace troupe::durable

@@ -1,0 +1,306 @@
+#include "durable/workers/relay.hpp"
+
+#include <algorithm>
+
+namespace troupe::durable {
+namespace {
+
+/// A turn waits this long for its worker's next exchange, and then goes back for other workers.
+constexpr std::uint64_t spare_turn_ms = 50;
+constexpr std::uint64_t renewal_ms = 250;
+constexpr std::uint64_t link_pause_ms = 100;
+constexpr std::uint64_t leaving_ms = 5'000;
+constexpr std::uint64_t session_ms = 15'000;
+/// An entry or a take ends with the results that exceed this.
+constexpr std::size_t results_bytes_max = std::size_t{1} << 20U;
+constexpr std::size_t exchange_bytes_max = std::size_t{4} << 20U;
+
+}  // namespace
+
+take_request& relay::news_for(session& own, std::uint64_t node) {
+  auto& to = own.links[node];
+  to.has_news = true;
+  return to.next;
+}
+
+// ---- exchanges ---------------------------------------------------------------------------------
+
+void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms) {
+  const auto reject = [&](const char* why) {
+    out_.replies.emplace_back(id, raft::unexpected(error{error_code::overloaded, why, {}}));
+  };
+  if (sessions_.size() >= workers_max && !sessions_.contains(request.worker)) {
+    return reject("the app has its limit of workers");
+  }
+  if (!request.finished.empty() && committing_bytes_ > committing_bytes_max) {
+    return reject("too many results wait to commit");
+  }
+  auto& own = sessions_[request.worker];
+  if (own.app && own.app->schema_hash != request.app->schema_hash) {
+    leave(own);  // what was taken for one schema must not be converted by another
+    own.superseded_by = 0;
+  }
+  own.app = std::move(request.app);
+  own.seen_ms = now_ms;
+  own.is_gone = false;
+  accept_results(request.worker, own, std::move(request.finished), now_ms);
+  if (!request.running.empty()) own.listed.clear();
+  for (auto& one : request.running) {
+    news_for(own, one.node).running.push_back(one.lease);
+    own.listed[one.lease] = std::move(one.id);
+  }
+  if (request.alone) news_for(own, request.alone->node).alone = request.alone->lease;
+
+  if (request.is_leaving) {
+    leave(own);
+    if (own.leaving) respond(own, own.leaving->id, 0);
+    own.leaving = {id, 0, now_ms + leaving_ms};
+  } else if (request.capacity == 0) {
+    respond(own, id, 0);
+  } else {
+    if (own.waiting) respond(own, own.waiting->id, 0);
+    // Even without a wait, the nodes must have time to respond.
+    own.waiting = {id, request.capacity, now_ms + std::max(request.wait_ms, spare_turn_ms)};
+  }
+}
+
+void relay::abandon(std::uint64_t id, const std::string& worker) {
+  const auto at = sessions_.find(worker);
+  if (at != sessions_.end() && at->second.waiting && at->second.waiting->id == id)
+    leave(at->second);
+}
+
+void relay::abandon_all() {
+  for (auto& [worker, own] : sessions_) leave(own);
+}
+
+void relay::leave(session& own) {
+  if (own.waiting) respond(own, std::exchange(own.waiting, std::nullopt)->id, 0);
+  own.is_gone = true;
+  for (const auto& one : std::exchange(own.spare, {})) {
+    news_for(own, one.read.node).returned.push_back(one.read.lease);
+  }
+  for (auto& [node, to] : own.links) to.has_news = true;
+}
+
+void relay::respond(session& own, std::uint64_t id, std::uint32_t capacity) {
+  exchange_reply reply{{}, std::exchange(own.cancelled, {}), own.superseded_by};
+  own.has_news = false;
+  std::size_t bytes = 0;
+  while (!own.spare.empty() && reply.turns.size() < capacity && bytes < exchange_bytes_max) {
+    bytes += own.spare.front().read.bytes();
+    reply.turns.push_back(std::move(own.spare.front().read));
+    own.spare.pop_front();
+  }
+  out_.replies.emplace_back(id, std::move(reply));
+}
+
+// ---- results -----------------------------------------------------------------------------------
+
+void relay::accept_results(const std::string& worker, session& own,
+                           std::vector<worker_results> finished, std::uint64_t now_ms) {
+  struct entry {
+    finished_turns done;
+    proposal sent;
+    std::size_t results = 0;
+  };
+  const auto propose = [&](std::uint32_t shard, entry full) {
+    out_.proposals.push_back({++requests_, shard, false, encode(command_of(full.done))});
+    full.sent.worker = worker;
+    full.sent.renew_ms = now_ms + renewal_ms;
+    committing_bytes_ += full.sent.bytes;
+    ++own.committing;
+    proposals_.emplace(requests_, std::move(full.sent));
+  };
+  std::map<std::uint32_t, entry> entries;
+  for (auto& [node, is_query, done] : finished) {
+    if (done.results.empty()) {
+      news_for(own, node).returned.push_back(done.lease);
+    } else if (is_query) {
+      news_for(own, node).results.push_back({done.lease, std::move(done.results.front())});
+    } else {
+      const auto shard = shard_of(done.basis.actor.type, done.basis.actor.key, shard_count_);
+      auto& next = entries[shard];
+      if (next.results + done.results.size() > entry_results_max ||
+          next.sent.bytes > results_bytes_max) {
+        propose(shard, std::exchange(next, {}));
+      }
+      next.results += done.results.size();
+      for (const auto& one : done.results) next.sent.bytes += one.bytes();
+      next.sent.turns.push_back({node, done.lease});
+      next.done.turns.push_back(std::move(done));
+    }
+  }
+  for (auto& [shard, last] : entries) propose(shard, std::move(last));
+}
+
+void relay::completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms) {
+  if (const auto declared = declares_.extract(proposal_id)) {
+    const auto& [app, shard] = declared.mapped();
+    if (!outcome && outcome.error().code == error_code::invalid_argument) {
+      out_.withdrawn.push_back(app);
+    }
+    if (!outcome || shard != 0) return;
+    for (std::uint32_t other = 1; other < shard_count_; ++other) declare(app, other);
+    return;
+  }
+  const auto at = proposals_.find(proposal_id);
+  if (at == proposals_.end()) return;
+  committing_bytes_ -= at->second.bytes;
+  if (outcome) {
+    --sessions_.at(at->second.worker).committing;
+    proposals_.erase(at);
+    return;
+  }
+  // The turns go back after a pause, or a full disk would make the handlers run at full speed.
+  at->second.has_failed = true;
+  at->second.renew_ms = std::min(at->second.renew_ms, now_ms + renewal_ms);
+}
+
+void relay::renew_proposals(std::uint64_t now_ms) {
+  for (auto at = proposals_.begin(); at != proposals_.end();) {
+    auto& sent = at->second;
+    if (sent.renew_ms <= now_ms) {
+      auto& own = sessions_.at(sent.worker);
+      for (const auto& one : sent.turns) {
+        auto& news = news_for(own, one.node);
+        (sent.has_failed ? news.returned : news.running).push_back(one.lease);
+      }
+      if (sent.has_failed) {
+        --own.committing;
+        at = proposals_.erase(at);
+        continue;
+      }
+      sent.renew_ms = now_ms + renewal_ms;
+    }
+    wake_at(sent.renew_ms);
+    ++at;
+  }
+}
+
+// ---- versions ----------------------------------------------------------------------------------
+
+/// Shard 0 decides first, so that two schemas with one version cannot each win some shards.
+void relay::activate(const registration_ptr& app) {
+  declare(app, 0);
+}
+
+void relay::declare(const registration_ptr& app, std::uint32_t shard) {
+  const auto is_same = [&](const auto& one) {
+    return one.second.second == shard && one.second.first->schema_hash == app->schema_hash;
+  };
+  if (std::ranges::any_of(declares_, is_same)) return;
+  out_.proposals.push_back({++requests_, shard, false,
+                            encode(declare_command{app->encoded_schema, {shard, shard_count_}})});
+  declares_.emplace(requests_, std::pair(app, shard));
+}
+
+// ---- takes -------------------------------------------------------------------------------------
+
+void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
+                  std::uint64_t now_ms) {
+  const auto sent = takes_.extract(id);
+  const auto at = sent ? sessions_.find(sent.mapped().worker) : sessions_.end();
+  if (at == sessions_.end()) return;
+  auto& own = at->second;
+  auto& from = own.links[sent.mapped().node];
+  const bool has_waited = from.waiting_take == id;
+  if (has_waited) from.waiting_take = 0;
+  const auto version = own.app->schema.version;
+  const bool is_out_of_step =
+      !outcome || outcome->is_behind || outcome->has_conflict || outcome->newest_version > version;
+  if (has_waited && is_out_of_step && (!outcome || outcome->turns.empty())) {
+    from.paused_until_ms = now_ms + link_pause_ms;
+  }
+  if (!outcome) return;
+  for (auto& read : (*outcome).turns) {
+    const bool is_wanted = !own.is_gone && read.basis.version == version;
+    own.spare.push_back({std::move(read), is_wanted ? now_ms + spare_turn_ms : 0});
+  }
+  for (const auto lease : outcome->cancelled) {
+    if (auto listed = own.listed.extract(lease)) {
+      own.cancelled.push_back(std::move(listed.mapped()));
+      own.has_news = true;
+    }
+  }
+  if (outcome->newest_version > std::max(version, own.superseded_by)) {
+    own.superseded_by = outcome->newest_version;
+    own.has_news = true;
+  }
+  if (outcome->has_conflict) out_.withdrawn.push_back(own.app);
+  if (has_waited && outcome->is_behind && own.superseded_by == 0) activate(own.app);
+}
+
+void relay::serve(session& own, std::uint64_t now_ms) {
+  std::erase_if(own.spare, [&](const spare_turn& one) {
+    if (one.until_ms > now_ms && own.superseded_by == 0) return false;
+    news_for(own, one.read.node).returned.push_back(one.read.lease);
+    return true;
+  });
+  if (own.waiting && (!own.spare.empty() || own.has_news || own.waiting->until_ms <= now_ms)) {
+    respond(own, own.waiting->id, own.waiting->capacity);
+    own.waiting.reset();
+  }
+  if (own.leaving && (own.committing == 0 || own.leaving->until_ms <= now_ms)) {
+    respond(own, std::exchange(own.leaving, std::nullopt)->id, 0);
+  }
+  if (own.waiting) wake_at(own.waiting->until_ms);
+  if (own.leaving) wake_at(own.leaving->until_ms);
+  if (!own.spare.empty()) wake_at(own.spare.front().until_ms);
+}
+
+void relay::send(const std::string& worker, session& own, std::uint64_t node,
+                 std::uint64_t now_ms) {
+  auto& to = own.links[node];
+  const bool wants_turns = own.waiting && own.superseded_by == 0 && to.waiting_take == 0;
+  const bool asks = wants_turns && to.paused_until_ms <= now_ms;
+  if (wants_turns && !asks) wake_at(to.paused_until_ms);
+  // A busy worker asks for no turns, and every node must still know of it.
+  const bool is_overdue = !own.is_gone && to.sent_ms + take_wait_ms <= own.seen_ms;
+  if (!asks && !to.has_news && !is_overdue) return;
+  auto request = std::exchange(to.next, {});
+  to.has_news = false;
+  to.sent_ms = now_ms;
+  std::size_t bytes = 0;
+  const auto rest = std::ranges::find_if(request.results, [&](const query_result& one) {
+    return std::exchange(bytes, bytes + one.result.bytes()) > results_bytes_max;
+  });
+  if (rest != request.results.end()) {
+    std::move(rest, request.results.end(), std::back_inserter(news_for(own, node).results));
+    request.results.erase(rest, request.results.end());
+    wake_at(now_ms);
+  }
+  request.worker = worker;
+  request.version = own.app->schema.version;
+  request.schema_hash = own.app->schema_hash;
+  request.is_gone = own.is_gone;
+  takes_.emplace(++requests_, pending_take{worker, node});
+  if (asks) {
+    request.capacity = own.waiting->capacity;
+    request.timeouts = own.app->timeouts;
+    to.waiting_take = requests_;
+  }
+  out_.takes.push_back({requests_, node, std::move(request)});
+}
+
+relay_output relay::take_output(const std::vector<std::uint64_t>& nodes, std::uint64_t now_ms) {
+  renew_proposals(now_ms);
+  for (auto at = sessions_.begin(); at != sessions_.end();) {
+    auto& [worker, own] = *at;
+    serve(own, now_ms);
+    for (const auto node : nodes) send(worker, own, node, now_ms);
+    // A worker can name any node.
+    if (own.links.size() > nodes.size()) {
+      std::erase_if(own.links, [&](const auto& one) {
+        return std::ranges::find(nodes, one.first) == nodes.end();
+      });
+    }
+    const bool is_over = own.seen_ms + session_ms <= now_ms;
+    if (!is_over) wake_at(own.seen_ms + session_ms);
+    const bool is_needed = own.committing > 0 || own.waiting || own.leaving;
+    at = is_over && !is_needed ? sessions_.erase(at) : std::next(at);
+  }
+  return std::exchange(out_, {});
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,156 @@
+// relay: serves the workers that are connected to one node. It asks every node's dispatcher for
+// their turns, renews their leases and proposes their results. Inputs go in and take_output()
+// returns what to do. Independent of JSON, clocks, threads and the network. Not thread-safe.
+//
+//   bound   workers_max workers, each with one take per node and one exchange that waits; further
+//           workers get `overloaded`, and so do results beyond committing_bytes_max
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "durable/workers/dispatcher.hpp"
+#include "durable/workers/registration.hpp"
+
+namespace troupe::durable {
+
+/// A turn that a worker names.
+struct named_turn {
+  std::uint64_t node = 0;
+  std::uint64_t lease = 0;
+  std::string id{};  ///< the worker's name for it
+};
+
+struct worker_results {
+  std::uint64_t node = 0;
+  bool is_query = false;
+  finished_turn turn{};
+};
+
+struct worker_exchange {
+  std::string worker{};
+  registration_ptr app{};
+  std::vector<worker_results> finished{};
+  std::vector<named_turn> running{};
+  std::optional<named_turn> alone{};
+  std::uint32_t capacity = 0;
+  std::uint64_t wait_ms = 0;
+  bool is_leaving = false;
+};
+
+struct exchange_reply {
+  std::vector<turn> turns{};
+  std::vector<std::string> cancelled{};  ///< named_turn::id
+  std::uint32_t superseded_by = 0;
+};
+
+/// Report its result with taken(), exactly once.
+struct node_take {
+  std::uint64_t id = 0;
+  std::uint64_t node = 0;
+  take_request request{};
+};
+
+struct relay_output {
+  std::vector<node_take> takes{};
+  std::vector<shard_request> proposals{};
+  std::vector<std::pair<std::uint64_t, raft::expected<exchange_reply, error>>> replies{};
+  /// They conflict with the stored schema. Their workers must register again, and learn why.
+  std::vector<registration_ptr> withdrawn{};
+  std::uint64_t wake_ms = never_ms;
+};
+
+/// Times are milliseconds of one monotonic clock.
+class relay {
+ public:
+  static constexpr std::size_t committing_bytes_max = std::size_t{128} << 20U;
+
+  explicit relay(std::uint32_t shard_count) : shard_count_(shard_count) {}
+
+  /// The ID comes back once in the output.
+  void exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms);
+  /// The worker no longer waits for this exchange.
+  void abandon(std::uint64_t id, const std::string& worker);
+  void abandon_all();
+  void taken(std::uint64_t id, raft::expected<take_reply, error> outcome, std::uint64_t now_ms);
+  void completed(std::uint64_t proposal_id, const result& outcome, std::uint64_t now_ms);
+
+  /// Call it after any inputs. `nodes` are all of the cluster, including this one.
+  [[nodiscard]] relay_output take_output(const std::vector<std::uint64_t>& nodes,
+                                         std::uint64_t now_ms);
+
+ private:
+  struct waiting_exchange {
+    std::uint64_t id = 0;
+    std::uint32_t capacity = 0;
+    std::uint64_t until_ms = 0;
+  };
+  /// One worker's requests to one node.
+  struct link {
+    take_request next{};  ///< what is to be sent
+    bool has_news = false;
+    std::uint64_t waiting_take = 0;
+    std::uint64_t sent_ms = 0;
+    std::uint64_t paused_until_ms = 0;
+  };
+  struct spare_turn {
+    turn read;
+    std::uint64_t until_ms = 0;
+  };
+  struct session {
+    registration_ptr app{};
+    std::uint64_t seen_ms = 0;
+    std::optional<waiting_exchange> waiting{};
+    std::optional<waiting_exchange> leaving{};  ///< waits for `committing`
+    std::map<std::uint64_t, link> links{};
+    std::deque<spare_turn> spare{};  ///< they arrived while no exchange could take them
+    std::map<std::uint64_t, std::string> listed{};
+    std::vector<std::string> cancelled{};
+    std::uint32_t superseded_by = 0;
+    bool has_news = false;  ///< for the worker
+    bool is_gone = false;
+    std::size_t committing = 0;  ///< proposals
+  };
+  /// Its leases are renewed until it has committed.
+  struct proposal {
+    std::string worker;
+    std::vector<named_turn> turns{};
+    std::size_t bytes = 0;
+    std::uint64_t renew_ms = 0;
+    bool has_failed = false;
+  };
+  struct pending_take {
+    std::string worker;
+    std::uint64_t node = 0;
+  };
+
+  static take_request& news_for(session& own, std::uint64_t node);
+  void accept_results(const std::string& worker, session& own, std::vector<worker_results> finished,
+                      std::uint64_t now_ms);
+  /// Stores the schema in every shard that has an older one, unless that is in progress.
+  void activate(const registration_ptr& app);
+  void declare(const registration_ptr& app, std::uint32_t shard);
+  void respond(session& own, std::uint64_t id, std::uint32_t capacity);
+  void leave(session& own);
+  void renew_proposals(std::uint64_t now_ms);
+  void serve(session& own, std::uint64_t now_ms);
+  void send(const std::string& worker, session& own, std::uint64_t node, std::uint64_t now_ms);
+  void wake_at(std::uint64_t time_ms) { out_.wake_ms = std::min(out_.wake_ms, time_ms); }
+
+  const std::uint32_t shard_count_;
+  std::uint64_t requests_ = 0;
+  std::map<std::string, session> sessions_;
+  std::map<std::uint64_t, pending_take> takes_;
+  std::map<std::uint64_t, proposal> proposals_;
+  std::map<std::uint64_t, std::pair<registration_ptr, std::uint32_t>> declares_;
+  std::size_t committing_bytes_ = 0;
+  relay_output out_;
+};
+
+}  // namespace troupe::durable

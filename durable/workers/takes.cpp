@@ -1,0 +1,108 @@
+#include "durable/workers/takes.hpp"
+
+#include <algorithm>
+
+#include "durable/turn_fields.hpp"
+
+namespace troupe::durable {
+
+// The field lists are found by argument-dependent lookup, so they cannot have internal linkage.
+
+void fields(auto& f, codec::is<type_timeout> auto& m) {
+  f("type", m.type);
+  f("timeout_ms", m.timeout_ms, codec::as::at_most{retry_ms_max});
+}
+
+void fields(auto& f, codec::is<query_result> auto& m) {
+  f("lease", m.lease);
+  f("result", m.result);
+}
+
+/// Only the size of a message limits it.
+constexpr std::size_t any_count = UINT32_MAX;
+
+void fields(auto& f, codec::is<take_request> auto& m) {
+  f("worker", m.worker, codec::as::text{worker_name_bytes_max});
+  f("version", m.version);
+  f("schema_hash", m.schema_hash);
+  f("capacity", m.capacity, codec::as::at_most{read_turns_max});
+  f("timeouts", m.timeouts, codec::as::list{any_count, "timeout", codec::as::tuple{2}});
+  f("running", m.running, codec::as::list{any_count, "lease"});
+  f("returned", m.returned, codec::as::list{any_count, "lease"});
+  f("results", m.results, codec::as::list{any_count, "result", codec::as::tuple{8}});
+  f("alone", m.alone);
+  f("is_gone", m.is_gone);
+}
+
+void fields(auto& f, codec::is<take_reply> auto& m) {
+  f("turns", m.turns, as_turn_list);
+  f("cancelled", m.cancelled, codec::as::list{any_count, "lease"});
+  f("newest_version", m.newest_version);
+  f("is_behind", m.is_behind);
+  f("has_conflict", m.has_conflict);
+}
+
+void fields(auto& f, codec::is<worker_report> auto& m) {
+  f("name", m.name);
+  f("version", m.version);
+  f("running_turns", m.running_turns);
+}
+
+void fields(auto& f, codec::is<shard_turns> auto& m) {
+  f("shard", m.shard, as_shard_index);
+  f("workers", m.workers);
+  f("waiting_actors", m.waiting_actors);
+  f("waiting_ms", m.waiting_ms);
+  f("running_turns", m.running_turns);
+  f("retrying_actors", m.retrying_actors);
+}
+
+void fields(auto& f, codec::is<turns_report> auto& m) {
+  f("workers", m.workers, codec::as::list{workers_max, "worker", codec::as::tuple{3}});
+  f("shards", m.shards, codec::as::list{shard_count_max, "shard", codec::as::tuple{6}});
+  f("turns", m.turns);
+  f("lost_turns", m.lost_turns);
+  f("timed_out_turns", m.timed_out_turns);
+}
+
+std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type) {
+  const auto found = std::ranges::find(timeouts, type, &type_timeout::type);
+  return found == timeouts.end() ? handler_timeout_ms_default : found->timeout_ms;
+}
+
+void add_report(turns_report& total, const turns_report& one) {
+  for (const auto& worker : one.workers) {
+    const auto at = std::ranges::lower_bound(total.workers, worker.name, {}, &worker_report::name);
+    if (at == total.workers.end() || at->name != worker.name) {
+      total.workers.insert(at, worker);
+    } else {
+      at->running_turns += worker.running_turns;
+    }
+  }
+  for (const auto& shard : one.shards) {
+    const auto at = std::ranges::lower_bound(total.shards, shard.shard, {}, &shard_turns::shard);
+    if (at == total.shards.end() || at->shard != shard.shard) total.shards.insert(at, shard);
+  }
+  total.turns += one.turns;
+  total.lost_turns += one.lost_turns;
+  total.timed_out_turns += one.timed_out_turns;
+}
+
+template <class Message>
+std::string encode_take(const Message& message) {
+  return encode_fields(message);
+}
+
+template <class Message>
+raft::expected<Message, error> decode_take(std::string_view bytes) {
+  return decode_fields<Message>(bytes);
+}
+
+template std::string encode_take(const take_request&);
+template std::string encode_take(const take_reply&);
+template std::string encode_take(const turns_report&);
+template raft::expected<take_request, error> decode_take(std::string_view);
+template raft::expected<take_reply, error> decode_take(std::string_view);
+template raft::expected<turns_report, error> decode_take(std::string_view);
+
+}  // namespace troupe::durable

@@ -1,0 +1,95 @@
+// takes: the messages between the node to which a worker is connected and the nodes that have turns
+// for it, and their bytes (docs/internals/workers.md). Independent of what either does with them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "durable/turns.hpp"
+
+namespace troupe::durable {
+
+inline constexpr std::size_t workers_max = 1024;  ///< of one app
+inline constexpr std::size_t worker_name_bytes_max = 128;
+inline constexpr std::size_t finished_turns_max = 4096;  ///< in one exchange
+inline constexpr std::size_t running_turns_max = 16'384;
+inline constexpr std::uint64_t handler_timeout_ms_default = 30'000;
+/// How long a dispatcher holds a take.
+inline constexpr std::uint64_t take_wait_ms = 1'000;
+
+struct type_timeout {
+  std::string type{};
+  std::uint64_t timeout_ms = 0;
+};
+
+/// Of the first with this type; otherwise the default.
+std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type);
+
+struct query_result {
+  std::uint64_t lease = 0;
+  item_result result{};
+};
+
+struct take_request {
+  std::string worker{};
+  std::uint32_t version = 0;
+  std::uint64_t schema_hash = 0;
+  /// If not 0, the request waits for turns, and replaces the worker's earlier one.
+  std::uint32_t capacity = 0;
+  std::vector<type_timeout> timeouts{};
+  std::vector<std::uint64_t> running{};   ///< leases
+  std::vector<std::uint64_t> returned{};  ///< leases that end without a result, and are no loss
+  std::vector<query_result> results{};
+  std::uint64_t alone = 0;  ///< the lease that now runs alone on the worker
+  bool is_gone = false;     ///< ends the worker's request that waits, and its presence
+};
+
+struct take_reply {
+  std::vector<turn> turns{};
+  std::vector<std::uint64_t> cancelled{};  ///< of the running leases
+  // About the shards that the node leads.
+  std::uint32_t newest_version = 0;
+  bool is_behind = false;     ///< one has an older version than the worker
+  bool has_conflict = false;  ///< one has the worker's version with another schema
+};
+
+/// A worker as one node sees it.
+struct worker_report {
+  std::string name{};
+  std::uint32_t version = 0;
+  std::uint64_t running_turns = 0;
+};
+
+/// A shard as its leader sees it.
+struct shard_turns {
+  std::uint32_t shard = 0;
+  std::uint64_t workers = 0;  ///< that have the shard's schema
+  std::uint64_t waiting_actors =
+      0;                         ///< that have work and no turn, as far as the leader knows them
+  std::uint64_t waiting_ms = 0;  ///< how long the first of them has waited
+  std::uint64_t running_turns = 0;
+  std::uint64_t retrying_actors = 0;  ///< that wait for the end of a retry's pause
+};
+
+struct turns_report {
+  std::vector<worker_report> workers{};  ///< by name
+  std::vector<shard_turns> shards{};     ///< those whose leader has responded
+  // Since the node started.
+  std::uint64_t turns = 0;
+  std::uint64_t lost_turns = 0;
+  std::uint64_t timed_out_turns = 0;
+};
+
+/// Adds the report of another node.
+void add_report(turns_report& total, const turns_report& one);
+
+/// For take_request, take_reply and turns_report. Decoding accepts any bytes. Error:
+/// invalid_argument.
+template <class Message>
+std::string encode_take(const Message& message);
+template <class Message>
+raft::expected<Message, error> decode_take(std::string_view bytes);
+
+}  // namespace troupe::durable

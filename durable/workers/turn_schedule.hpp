@@ -1,0 +1,91 @@
+// turn_schedule: which actors of one shard need a turn, which have one, and what follows when a
+// turn is lost. It exists only in the leader's memory, and only avoids duplicate work: the shard
+// checks every result. Independent of workers, clocks and threads.
+//
+//   bound   ready_max actors that wait for a turn; a scan of the shard finds the others later
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "durable/shard/commit_summary.hpp"
+#include "durable/workers/takes.hpp"
+
+namespace troupe::durable {
+
+/// Times are milliseconds of one monotonic clock.
+class turn_schedule {
+ public:
+  static constexpr std::size_t ready_max = 16'384;
+  static constexpr std::uint32_t losses_until_alone = 3;
+  static constexpr std::uint32_t strikes_max = 5;
+
+  /// The actor has work.
+  void wake(const actor_address& actor, std::uint64_t now_ms);
+  /// Returns the lease that this has ended, or 0.
+  std::uint64_t ended(const ended_turn& end, std::uint64_t now_ms);
+  /// Ends the pauses that are over. Returns when to call it again.
+  std::uint64_t advance(std::uint64_t now_ms);
+
+  /// The next page of the scan, if one is needed and none is being read.
+  [[nodiscard]] std::optional<turn_search> begin_scan();
+  /// Null if the search has failed.
+  void end_scan(const found_turns* found, std::uint64_t now_ms);
+
+  [[nodiscard]] bool has_ready() const { return !ready_.empty(); }
+  [[nodiscard]] turn_search begin_read(std::size_t count_max);
+  /// Returns the turns that may be handed out. Pass each to lease() or give_back().
+  [[nodiscard]] std::vector<turn> end_read(const turn_search& search, found_turns found,
+                                           std::uint64_t now_ms);
+  /// False if a commit has overtaken the turn, which must then be dropped.
+  [[nodiscard]] bool is_current(const turn& read) const;
+  void lease(const turn& read);
+  /// For a turn that has not run.
+  void give_back(const actor_address& actor, std::uint64_t now_ms);
+
+  enum class loss : std::uint8_t {
+    among_others,  ///< anything may have killed its worker
+    alone,
+    timeout,
+  };
+  /// Returns true if the first item is to become a dead letter; the actor then keeps its lease.
+  [[nodiscard]] bool lose(const turn_basis& basis, loss how, std::uint64_t now_ms);
+
+  [[nodiscard]] shard_turns report(std::uint64_t now_ms) const;
+
+ private:
+  enum class phase : std::uint8_t { ready, reading, read, leased, pausing };
+
+  struct actor_work {
+    phase now = phase::ready;
+    bool is_woken = false;     ///< while it was being read
+    bool is_outdated = false;  ///< a turn has committed while it was being read
+    std::uint64_t since_ms = 0;
+    std::uint64_t lease = 0;
+    std::uint64_t single_until = 0;
+    // The first item of its last turn, and what has happened to that.
+    std::uint64_t first = 0;
+    std::uint32_t attempts = 0;
+    std::uint32_t losses = 0;
+    std::uint32_t strikes = 0;  ///< the losses that it has caused
+  };
+  using actor_table = std::map<actor_address, actor_work>;
+
+  void make_ready(actor_table::iterator at, std::uint64_t now_ms);
+  static void move_on(actor_work& work, std::uint64_t first);
+
+  actor_table actors_;
+  std::deque<actor_table::iterator> ready_;
+  std::multimap<std::uint64_t, actor_table::iterator> pauses_;
+  std::optional<std::string> scan_from_ = "";
+  bool is_scanning_ = false;
+  bool has_overflowed_ = false;  ///< since the scan began
+};
+
+}  // namespace troupe::durable

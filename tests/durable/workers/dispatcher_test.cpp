@@ -1,0 +1,175 @@
+// Leases, losses and queries, on one node that leads one shard.
+#include "durable/workers/dispatcher.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "tests/durable/workers/worker_shard.hpp"
+
+namespace troupe::durable::worker_test {
+namespace {
+
+struct leading_node {
+  leading_node() { turns.lead(0, 1, s.app->schema_hash); }
+
+  void call(const std::string& key) {
+    s.call(s.call_of(key, "x"));
+    turns.committed(0, s.summary, now_ms);
+  }
+  void finish(const turn& done, item_result result = {.value = "\xa0"}) {
+    s.apply(command_of({{{done.basis, done.lease, {std::move(result)}}}}));
+    turns.committed(0, s.summary, now_ms);
+  }
+  /// Runs until nothing is left to do, and returns the last take's reply.
+  take_reply settle() {
+    take_reply last;
+    for (bool has_sent = true; has_sent;) {
+      auto out = turns.take_output(now_ms);
+      has_sent = !out.requests.empty();
+      for (const auto& one : out.requests) {
+        const auto done = one.is_query ? s.query(one.bytes) : s.apply_bytes(one.bytes);
+        if (!one.is_query) turns.committed(0, s.summary, now_ms);
+        turns.completed(one.id, response{raft::bytes(done.data), {}, {}}, now_ms);
+      }
+      if (!out.takes.empty()) last = out.takes.back().second.value();
+      for (auto& [id, outcome] : out.queries) queries.push_back(std::move(outcome));
+    }
+    return last;
+  }
+  take_reply send(take_request request) {
+    request.worker = "w";
+    request.version = 1;
+    request.schema_hash = s.app->schema_hash;
+    turns.take(1, std::move(request), now_ms);
+    return settle();
+  }
+  /// Leaves no take waiting.
+  std::vector<turn> take(std::uint32_t capacity = 100) {
+    auto reply = send({.capacity = capacity});
+    if (reply.turns.empty()) send({.is_gone = true});
+    return std::move(reply.turns);
+  }
+  void wait(std::uint64_t ms) {
+    now_ms += ms;
+    settle();
+  }
+  void query() {
+    const actor_query sent{{"Log", "a"}, "count", "\x80"};
+    turns.query(1, s.search({.query = sent}).turns.at(0), now_ms + 5'000);
+    settle();
+  }
+
+  worker_shard s;
+  dispatcher turns{1, 100};
+  std::uint64_t now_ms = 10'000;
+  std::vector<raft::expected<call_reply, error>> queries;
+};
+
+}  // namespace
+
+TEST_CASE("an actor has one turn while its lease is renewed, and another a second later") {
+  leading_node n;
+  n.call("a");
+  const auto first = n.take().at(0);
+  n.call("a");
+  n.call("b");
+  n.finish(n.take().at(0));
+  for (int i = 0; i < 10; ++i) {
+    n.wait(900);
+    n.send({.running = {first.lease}});
+    CHECK(n.take().empty());
+  }
+  n.wait(1000);
+  const auto second = n.take().at(0);
+  CHECK(second.attempt == 2);
+  n.finish(first);
+  CHECK(n.send({.running = {second.lease}}).cancelled == std::vector{second.lease});
+  CHECK(n.take().at(0).basis.first == first.basis.first + 1);
+}
+
+TEST_CASE("a retry delays only its own actor, for its pause") {
+  leading_node n;
+  n.call("a");
+  n.finish(n.take().at(0), {.how = result_kind::retry, .retry_ms = 5'000});
+  n.call("a");
+  n.call("b");
+  n.finish(n.take().at(0));
+  n.wait(4'999);
+  CHECK(n.take().empty());
+  n.wait(1);
+  CHECK(n.take().at(0).attempt == 2);
+}
+
+TEST_CASE("an item that hangs becomes a dead letter after five timeouts, and never runs alone") {
+  leading_node n;
+  n.call("a");
+  for (int i = 0; i < 5; ++i) {
+    const auto turn = n.send({.capacity = 1, .timeouts = {{"Log", 500}}}).turns.at(0);
+    CHECK(!turn.is_alone);
+    n.wait(500);
+    CHECK(n.send({.running = {turn.lease}}).cancelled.size() == 1);
+  }
+  CHECK_THAT(n.s.dead_letters().at(0).reason.message, Catch::Contains("timed out 5 times"));
+  CHECK(n.take().empty());
+}
+
+TEST_CASE("only the item that kills its workers alone becomes a dead letter") {
+  leading_node n;
+  for (const char* key : {"poison", "poison", "bystander"}) n.call(key);
+  for (int i = 0; i < 3; ++i) {
+    const auto turns = n.take();
+    REQUIRE(turns.size() == 2);
+    CHECK(!turns[0].is_alone);
+    n.wait(1000);
+  }
+  for (int i = 0; i < 5; ++i) {
+    CHECK(n.s.dead_letters().empty());
+    for (const auto& turn : n.take()) {
+      const bool is_poison = turn.basis.actor.key == "poison";
+      CHECK(turn.is_alone == (is_poison || i == 0));
+      if (is_poison) n.send({.alone = turn.lease});
+      if (!is_poison && i > 0) n.finish(turn);
+    }
+    n.wait(1000);
+  }
+  CHECK(n.s.dead_letters().size() == 1);
+  const auto next = n.take().at(0);
+  CHECK((next.basis.actor.key == "poison" && next.attempt == 1 && !next.is_alone));
+}
+
+TEST_CASE("a turn that is given back is no loss") {
+  leading_node n;
+  n.call("a");
+  n.send({.returned = {n.take().at(0).lease}});
+  CHECK(n.take().at(0).attempt == 1);
+}
+
+TEST_CASE("a query runs beside a turn, and fails retriably without a worker") {
+  leading_node n;
+  n.query();
+  CHECK(n.queries.at(0).error().code == error_code::unreachable);
+  n.call("a");
+  n.take();
+  n.query();
+  n.send({.results = {{n.take().at(0).lease, {.value = "\x07"}}}});
+  CHECK(n.queries.at(1).value().value == "\x07");
+  n.query();
+  n.take();
+  n.wait(1000);
+  CHECK(n.queries.at(2).error().code == error_code::unreachable);
+}
+
+TEST_CASE("a schedule finds the actors that did not fit by scanning the shard") {
+  turn_schedule schedule;
+  REQUIRE(schedule.begin_scan());
+  const found_turns nothing;
+  schedule.end_scan(&nothing, 0);
+  for (std::size_t i = 0; i <= turn_schedule::ready_max; ++i) {
+    schedule.wake({"Log", std::to_string(i)}, 0);
+  }
+  CHECK(schedule.report(0).waiting_actors == turn_schedule::ready_max);
+  CHECK(!schedule.begin_scan());
+  CHECK(!schedule.begin_read(turn_schedule::ready_max / 2).wanted.empty());
+  CHECK(schedule.begin_scan());
+}
+
+}  // namespace troupe::durable::worker_test

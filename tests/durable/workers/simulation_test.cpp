@@ -1,0 +1,435 @@
+// Real shards, drivers, dispatchers and relays in virtual time, with workers that speak JSON. Raft
+// is reduced to what they see of it: one log per shard, a leader, and requests that may be lost.
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <functional>
+#include <map>
+#include <random>
+#include <set>
+
+#include "durable/encoding/value_codec.hpp"
+#include "durable/shard/driver.hpp"
+#include "durable/workers/waiting_calls.hpp"
+#include "tests/durable/workers/worker_shard.hpp"
+
+namespace troupe::durable::worker_test {
+namespace {
+
+using broken_rules = std::set<std::string>;
+/// Changes a finished turn before the shard sees it, given the basis that it has now.
+using planted_bug = std::function<void(turn_basis& sent, const turn_basis& current)>;
+
+/// Each call adds a line with a random suffix to one log, and sends a copy to another.
+class simulated_workers {
+ public:
+  static constexpr std::uint32_t shard_count = 2;
+  static constexpr std::uint64_t fault_ms = 8'000;
+
+  simulated_workers(unsigned seed, bool rolls_back, planted_bug bug = {})
+      : random_(seed), rolls_back_(rolls_back), bug_(std::move(bug)) {
+    for (const auto id : node_ids_) restart_node(id);
+    for (std::uint32_t i = 0; i < shard_count; ++i) {
+      shards_.push_back(std::make_unique<group>(apps_[0], i));
+      elect(i);
+    }
+    for (auto& one : workers_) start_worker(one);
+  }
+
+  broken_rules run() {
+    for (int i = 0; i < 80; ++i) after(below(fault_ms), [this, i] { call(i); });
+    for (int i = 0; i < 16; ++i) after(below(fault_ms), [this] { inject_fault(); });
+    after(below(fault_ms), [this] { upgrade(0); });
+    after(fault_ms, [this] { upgrade(1); });
+    while (now_ms_ < fault_ms + 60'000 && (now_ms_ < fault_ms + 4'000 || has_work())) {
+      auto next = events_.extract(events_.begin());
+      now_ms_ = next.key();
+      next.mapped()();
+    }
+    check_end();
+    return broken_;
+  }
+
+ private:
+  struct node {
+    explicit node(std::uint64_t id, std::uint64_t lease) : turns(id, lease) {}
+    dispatcher turns;
+    relay workers{shard_count};
+    waiting_calls calls;
+    std::map<std::uint64_t, std::function<void(raft::expected<take_reply, error>)>> takes;
+    std::map<std::uint64_t, std::function<void(exchange_reply)>> exchanges;
+    std::uint64_t wake_ms = never_ms;
+    bool is_up = true;
+  };
+  using node_ptr = std::shared_ptr<node>;
+  struct group {
+    group(const registration_ptr& app, std::uint32_t index) : main(app, index), other(app, index) {}
+    worker_shard main;
+    worker_shard other;  ///< a replica that restarts at other times
+    node_ptr leader;
+    std::shared_ptr<driver> drives;
+  };
+  struct worker {
+    std::string name;
+    registration_ptr app;
+    std::set<std::string> running;
+    std::uint64_t paused_until_ms = 0;
+  };
+
+  std::uint64_t below(std::uint64_t limit) { return random_() % limit; }
+  bool is_faulty(std::uint64_t one_in) { return now_ms_ < fault_ms && below(one_in) == 0; }
+  void after(std::uint64_t ms, std::function<void()> work) {
+    events_.emplace(now_ms_ + ms, std::move(work));
+  }
+  void soon(std::function<void()> work) {
+    after(is_faulty(50) ? below(1500) : below(5), std::move(work));
+  }
+  static std::string key_of(std::uint64_t number) { return "k" + std::to_string(number % 5); }
+  group& group_of(const std::string& key) { return *shards_[shard_of("Log", key, shard_count)]; }
+
+  // ---- shards ----
+
+  void elect(std::uint32_t index) {
+    auto& g = *shards_[index];
+    if (g.leader) g.leader->turns.follow(index);
+    g.leader = nodes_[node_ids_[below(node_ids_.size())]];
+    g.other.term = ++g.main.term;
+    g.main.restart();
+    g.leader->turns.lead(index, g.main.summary.status.schema_version, g.main.summary.schema_hash);
+    g.drives = std::make_shared<driver>(definition_of(*apps_[0]), driver_options{7});
+    drive(index);
+    step(g.leader);
+  }
+
+  void drive(std::uint32_t index) {
+    const auto drives = shards_[index]->drives;
+    drives->observe(shards_[index]->main.status());
+    auto out = drives->take_output(1'000'000 + now_ms_);
+    for (auto& sent : out.requests) {
+      send({0, sent.to_shard.value_or(index), sent.is_query, std::move(sent.bytes)},
+           [this, index, drives, id = sent.id](const result& r) {
+             drives->completed(id, r);
+             drive(index);
+           });
+    }
+  }
+
+  void send(shard_request request, const completion& done) {
+    soon([this, request = std::move(request), done, history = history_] {
+      const error lost{error_code::outcome_unknown, "lost", {}};
+      // A restore discards the batches between shards that are on their way.
+      const bool is_old =
+          history != history_ && operation_of(request.bytes) != operation::turn_done;
+      if (is_old || is_faulty(30)) return done(raft::unexpected(lost));
+      const auto got = request.is_query ? shards_[request.shard]->main.query(request.bytes)
+                                        : apply(request.shard, request.bytes);
+      result outcome = raft::unexpected(is_faulty(30) ? lost : error{got.code, got.error, {}});
+      if (got.success && outcome.error().code != lost.code) {
+        outcome = response{raft::bytes(got.data), {}, {}};
+      }
+      soon([done, outcome] { done(outcome); });
+    });
+  }
+
+  reply apply(std::uint32_t index, std::string bytes) {
+    auto& g = *shards_[index];
+    std::map<std::string, std::vector<std::string>> before;
+    const auto command = decode_command(bytes).value().command;
+    if (const auto* sent = std::get_if<turn_done_command>(&command)) {
+      auto done = decode_turns<finished_turns>(sent->turns).value();
+      for (auto& one : done.turns) {
+        before[one.basis.actor.key] = g.main.lines(one.basis.actor.key);
+        const auto current = bug_ ? g.main.search({{{one.basis.actor}}}) : found_turns{};
+        if (!current.turns.empty()) bug_(one.basis, current.turns[0].basis);
+      }
+      bytes = encode(command_of(done));
+    }
+    if (below(20) == 0) g.other.restart();
+    g.main.stamp.time_ms = g.other.stamp.time_ms = 1'000'000 + now_ms_;
+    auto response = g.main.apply_bytes(bytes);
+    if (g.other.apply_bytes(bytes).data != response.data) broken_.insert("replicas agree");
+    for (const auto& [key, old] : before) {
+      const auto lines = g.main.lines(key);
+      if (std::ranges::mismatch(old, lines).in1 != old.end()) broken_.insert("a log only grows");
+    }
+    if (g.main.summary.schema_hash == 0) return response;
+    waiting_calls::replies ready;
+    g.leader->calls.committed(g.main.summary.turns.calls, ready);
+    g.leader->turns.committed(index, g.main.summary, now_ms_);
+    for (auto& [done, outcome] : ready) done(std::move(outcome));
+    step(g.leader);
+    drive(index);
+    return response;
+  }
+
+  // ---- nodes ----
+
+  void restart_node(std::uint64_t id) {
+    const auto old = std::exchange(nodes_[id], std::make_shared<node>(id, ++ids_ << 32U));
+    if (!old) return;
+    old->is_up = false;
+    for (const auto& [take, done] : std::exchange(old->takes, {})) {
+      done(raft::unexpected(error{error_code::unreachable, "down", {}}));
+    }
+    for (std::uint32_t i = 0; i < shard_count; ++i) {
+      if (shards_[i]->leader == old) elect(i);
+    }
+  }
+
+  void step(const node_ptr& at) {
+    if (!at->is_up) return;
+    auto handed = at->turns.take_output(now_ms_);
+    auto relayed = at->workers.take_output(node_ids_, now_ms_);
+    for (auto& [id, reply] : handed.takes) at->takes.extract(id).mapped()(std::move(reply));
+    for (auto& [id, reply] : relayed.replies) at->exchanges.extract(id).mapped()(reply.value());
+    for (const auto& sent : handed.requests) {
+      send(sent, [this, at, id = sent.id](const result& r) {
+        at->turns.completed(id, r, now_ms_);
+        step(at);
+      });
+    }
+    for (const auto& sent : relayed.proposals) {
+      send(sent, [this, at, id = sent.id](const result& r) {
+        at->workers.completed(id, r, now_ms_);
+        step(at);
+      });
+    }
+    for (const auto& sent : relayed.takes) soon([this, at, sent] { take(at, sent); });
+    const auto wake_ms = std::min(handed.wake_ms, relayed.wake_ms);
+    if (wake_ms >= at->wake_ms) return;
+    at->wake_ms = wake_ms;
+    after(wake_ms - std::min(wake_ms, now_ms_), [this, at, wake_ms] {
+      if (at->wake_ms != wake_ms) return;
+      at->wake_ms = never_ms;
+      step(at);
+    });
+  }
+
+  void take(const node_ptr& from, const node_take& sent) {
+    const auto to = nodes_[sent.node];
+    to->takes[++ids_] = [this, from, id = sent.id](const auto& reply) {
+      soon([this, from, id, reply] {
+        from->workers.taken(id, reply ? decode_take<take_reply>(encode_take(*reply)) : reply,
+                            now_ms_);
+        step(from);
+      });
+    };
+    to->turns.take(ids_, decode_take<take_request>(encode_take(sent.request)).value(), now_ms_);
+    step(to);
+  }
+
+  // ---- workers ----
+
+  void start_worker(worker& w) {
+    w = {"w" + std::to_string(++ids_), w.app ? w.app : apps_[0], {}, 0};
+    list_turns(w, w.name);
+  }
+
+  void upgrade(std::size_t index) {
+    workers_.at(index).app = apps_[1];
+    start_worker(workers_.at(index));
+  }
+
+  /// Not for a worker that has been killed, and later for one that is paused.
+  void as_worker(worker& w, const std::string& name, std::uint64_t ms, std::function<void()> work) {
+    after(ms, [this, &w, name, work = std::move(work)] {
+      if (w.name != name) return;
+      if (w.paused_until_ms <= now_ms_) return work();
+      as_worker(w, name, w.paused_until_ms - now_ms_, work);
+    });
+  }
+
+  void list_turns(worker& w, const std::string& name) {
+    exchange(w, {{"running", w.running}});
+    as_worker(w, name, 250, [this, &w, name] { list_turns(w, name); });
+  }
+
+  void exchange(worker& w, json body) {
+    body.update({{"worker", w.name}, {"capacity", 3}, {"wait_ms", 1000}});
+    const auto at = nodes_[node_ids_[(is_faulty(10) ? random_() : w.name.back()) % 3]];
+    at->exchanges[++ids_] = [this, &w, name = w.name, app = w.app](exchange_reply reply) {
+      if (reply.turns.empty()) return;
+      as_worker(w, name, 1, [this, &w, turns = turns_as_json(*app, std::move(reply.turns))] {
+        for (const auto& turn : turns) run_turn(w, turn);
+      });
+    };
+    auto parsed = parse_as(w.app, std::move(body));
+    if (!parsed.problems.empty()) broken_.insert(parsed.problems.front());
+    at->workers.exchange(ids_, std::move(parsed.request), now_ms_);
+    step(at);
+  }
+
+  void run_turn(worker& w, const json& turn) {
+    auto state = turn["state"];
+    auto results = json::array();
+    for (const auto& item : turn["items"]) {
+      if (is_faulty(10)) {
+        if (below(2) == 0) results.push_back({{"retry_ms", below(500)}});
+        break;
+      }
+      const auto line = item["params"]["line"].get<std::string>();
+      const auto added = line + ':' + std::to_string(random_());
+      state["lines"].push_back(added);
+      json result{{"value", added}, {"state", state}};
+      if (item["kind"] == "call") {
+        const json copy{{"do", "send"},
+                        {"type", "Log"},
+                        {"key", key_of(random_())},
+                        {"name", "copy"},
+                        {"params", {{"line", "copy " + line}}}};
+        result["actions"] = json::array({copy});
+      }
+      results.push_back(std::move(result));
+    }
+    const auto id = turn["id"].get<std::string>();
+    const json body{{"finished", json::array({{{"id", id}, {"results", results}}})}};
+    w.running.insert(id);
+    const auto finish = [this, &w, id, body] {
+      w.running.erase(id);
+      exchange(w, body);
+    };
+    as_worker(w, w.name, is_faulty(8) ? below(2000) : below(20), finish);
+    if (is_faulty(3)) as_worker(w, w.name, below(3000), finish);
+  }
+
+  // ---- callers and faults ----
+
+  /// Repeats the call until it has a result.
+  void call(int number) {
+    const auto key = key_of(static_cast<std::uint64_t>(number));
+    auto command = group_of(key).main.call_of(key, std::to_string(number));
+    command.idempotency_key = std::to_string(number);
+    const auto at = group_of(key).leader;
+    const auto keep = [this, number](const result& r) {
+      if (!r) return;
+      const auto reply = decode_reply<call_reply>(r->data.view()).value();
+      results_[number] = decode_value<std::string>(reply.value).value();
+    };
+    send({0, shard_of("Log", key, shard_count), false, encode(command)},
+         [at, keep, ticket = at->calls.begin()](const result& r) {
+           waiting_calls::replies ready;
+           at->calls.applied(ticket, r, 0, never_ms, keep, ready);
+           for (auto& [done, outcome] : ready) done(std::move(outcome));
+         });
+    ++open_calls_;
+    after(1500, [this, number] {
+      --open_calls_;
+      if (!results_.contains(number)) call(number);
+    });
+  }
+
+  void inject_fault() {
+    auto& w = workers_.at(below(workers_.size()));
+    switch (below(rolls_back_ ? 6 : 4)) {
+      case 0:
+        return start_worker(w);
+      case 1:
+        w.paused_until_ms = now_ms_ + below(3000);
+        return;
+      case 2:
+        return restart_node(node_ids_[below(node_ids_.size())]);
+      case 3:
+        return elect(static_cast<std::uint32_t>(below(shard_count)));
+      default:
+        return roll_back_soon(below(2) == 0 ? 1 : shard_count);
+    }
+  }
+
+  /// One shard, as in a rescue, or all, as in a restore.
+  void roll_back_soon(std::uint32_t count) {
+    std::vector<persistence::memory_keys> saved;
+    for (std::uint32_t i = 0; i < count; ++i) saved.push_back(shards_[i]->main.state.keys());
+    after(below(1000), [this, saved] {
+      ++history_;
+      for (std::uint32_t i = 0; i < saved.size(); ++i) {
+        shards_[i]->main.roll_back(saved[i]);
+        shards_[i]->other.roll_back(saved[i]);
+      }
+      for (std::uint32_t i = 0; i < shard_count; ++i) elect(i);
+    });
+  }
+
+  bool has_work() {
+    if (now_ms_ < next_check_ms_) return true;
+    next_check_ms_ = now_ms_ + 250;
+    for (std::uint32_t i = 0; i < shard_count; ++i) drive(i);
+    return open_calls_ > 0 || std::ranges::any_of(shards_, [](const auto& g) {
+             return g->main.status().messages.count + g->main.status().outgoing.count > 0;
+           });
+  }
+
+  void check_end() {
+    next_check_ms_ = 0;
+    if (has_work()) broken_.insert("all work ends");
+    for (const auto& g : shards_) {
+      if (g->main.state.keys() != g->other.state.keys()) broken_.insert("replicas agree");
+      if (g->main.status().schema_version != 2) broken_.insert("the upgrade ends");
+      if (!g->main.dead_letters().empty()) broken_.insert("no dead letters");
+    }
+    std::multiset<std::string> handled;
+    std::set<std::string> lines;
+    for (std::uint64_t i = 0; i < 5; ++i) {
+      for (const auto& line : group_of(key_of(i)).main.lines(key_of(i))) {
+        handled.insert(line.substr(0, line.find(':')));
+        lines.insert(line);
+      }
+    }
+    for (const auto& [number, line] : results_) {
+      const auto name = std::to_string(number);
+      if (handled.count(name) > 1) broken_.insert("exactly once");
+      if (rolls_back_) continue;
+      if (handled.count("copy " + name) != 1) broken_.insert("exactly once");
+      if (!lines.contains(line)) broken_.insert("a caller gets the result that committed");
+    }
+  }
+
+  std::mt19937_64 random_;
+  const bool rolls_back_;
+  const planted_bug bug_;
+  const std::vector<std::uint64_t> node_ids_{1, 2, 3};
+  const std::vector<registration_ptr> apps_{registered(described_app(1, shard_count)),
+                                            registered(described_app(2, shard_count))};
+  std::uint64_t now_ms_ = 1;
+  std::uint64_t next_check_ms_ = 0;
+  std::uint64_t ids_ = 0;
+  std::uint64_t history_ = 0;
+  std::multimap<std::uint64_t, std::function<void()>> events_;
+  std::map<std::uint64_t, node_ptr> nodes_;
+  std::vector<std::unique_ptr<group>> shards_;
+  std::vector<worker> workers_{3};  ///< the last is never upgraded
+  std::map<int, std::string> results_;
+  int open_calls_ = 0;
+  broken_rules broken_;
+};
+
+bool finds(const std::string& rule, bool rolls_back, const planted_bug& bug) {
+  for (unsigned seed = 1; seed <= 10; ++seed) {
+    if (simulated_workers(seed, rolls_back, bug).run().contains(rule)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+TEST_CASE("changes commit exactly once with killed, duplicated, slow and stale workers") {
+  const auto seed = GENERATE(range(1U, 9U));
+  CAPTURE(seed);
+  CHECK(simulated_workers(seed, false).run() == broken_rules{});
+}
+
+TEST_CASE("results from the history that a restore or rescue has lost are ignored") {
+  const auto seed = GENERATE(range(1U, 9U));
+  CAPTURE(seed);
+  CHECK(simulated_workers(seed, true).run() == broken_rules{});
+}
+
+TEST_CASE("the simulation finds a shard that accepts stale turns") {
+  CHECK(finds("a log only grows", false, [](auto& sent, const auto& current) { sent = current; }));
+}
+
+TEST_CASE("the simulation finds a shard that checks only the numbers of a turn") {
+  CHECK(finds("a log only grows", true, [](auto& sent, const auto& current) {
+    if (sent.first == current.first) sent = current;
+  }));
+}
+
+}  // namespace troupe::durable::worker_test
