@@ -31,6 +31,8 @@ class ManualTest(unittest.TestCase):
 
     def follow(self, page):
         """Returns the transcript if a step fails, otherwise None."""
+        if "build/sdk/wheels" in page.read_text(encoding="utf-8"):  # A page has no network.
+            subprocess.run([sys.executable, ROOT / "tests/sdk/wheels.py"], check=True)
         with tempfile.TemporaryDirectory() as work, tempfile.TemporaryFile("w+") as transcript:
             try:
                 subprocess.run([*manual_machines.ISOLATED, sys.executable, manual_machines.__file__,
