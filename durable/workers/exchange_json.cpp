@@ -4,6 +4,7 @@
 
 #include "codec/base64.hpp"
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/encoding/worker_json.hpp"
 #include "durable/shard/limits.hpp"

@@ -49,6 +49,13 @@ std::optional<actor_path> split_actor_path(std::string_view path) {
   return std::nullopt;
 }
 
+bool has_indexes(const durable::hosted_app& app, const actor_path& path) {
+  const auto stored = app.definition().has_workers ? app.active_schema(0) : nullptr;
+  const auto& types = (stored ? *stored : app.definition().schema).actors;
+  const auto type = types.find(path.actor.type);
+  return type != types.end() && !type->second.indexes.empty();
+}
+
 }  // namespace
 
 std::optional<actor_path> parse_actor_path(const request& r) {
@@ -81,9 +88,7 @@ access_need actor_need_of(const request& r, const actor_path& path,
   auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
   // A state may have fields that its queries withhold, so a type opts in by declaring an index.
-  const auto* const type = app == nullptr ? nullptr : app->find_actor(path.actor.type);
-  const bool has_indexes = type != nullptr && !type->indexes.empty();
-  if (path.segments == 2 && (!asks_for_states(r) || has_indexes)) {
+  if (path.segments == 2 && (!asks_for_states(r) || (app != nullptr && has_indexes(*app, path)))) {
     return {access_class::permitted, how, listed_actors};
   }
   // An inspection also shows the messages of other actors.

@@ -22,6 +22,7 @@ std::vector<resource> served_app(const request& r, const form_ptr& /*form*/) {
   const auto rest = r.path.substr(workers_prefix.size());
   return {{.namespace_id = std::string(worker_namespace),
            .group = std::string(rest.substr(0, rest.find('/'))),
+           .name = {},
            .is_worker = true}};
 }
 
