@@ -59,7 +59,7 @@ def kill_workers():
         worker.wait()
 
 
-def request(method, path, body=None, headers=None):
+def request(method, path, body=None, headers=None, base="/actors/v1"):
     """(status, JSON). Repeats a request that met a failed node, under one idempotency key."""
     if method == "POST":
         headers = {"Idempotency-Key": uuid.uuid4().hex, **(headers or {})}
@@ -68,7 +68,7 @@ def request(method, path, body=None, headers=None):
         connection = http.client.HTTPConnection(cluster.running()[-1].http_address,
                                                 timeout=PATIENCE_S)
         with contextlib.closing(connection), contextlib.suppress(ConnectionError):
-            connection.request(method, f"/actors/v1/conformance/{path}",
+            connection.request(method, f"{base}/conformance/{path}",
                                None if body is None else json.dumps(body), headers or {})
             response = connection.getresponse()
             result = json.loads(response.read() or "null")
@@ -81,6 +81,7 @@ def request(method, path, body=None, headers=None):
 
 class Actor:
     def __init__(self, kind, key=None):
+        self.kind = kind
         self.key = key or f"key-{next(numbers)}"
         self.path = f"{kind}/{urllib.parse.quote(self.key, safe='')}"
 
@@ -95,6 +96,11 @@ class Actor:
     def submit(self, name, **params):
         status, result = self.post(name, params, {"Prefer": "respond-async"})
         assert status == 202, f"{self.path}/{name}: {status} {result}"
+
+    def control(self, action):
+        status, result = request("POST", f"{action}-actor?type={self.kind}&key={self.key}",
+                                 base="/admin/v1/apps")
+        assert status == 200, f"{action} {self.path}: {status} {result}"
 
     def state(self):
         status, result = request("GET", self.path)
@@ -313,9 +319,9 @@ class StoppingTest(Case):
 
 
 class WorkflowsTest(Case):
-    def effect(self, text):
+    def reading(self, text, workflow="Effect"):
         self.write(text)
-        return started("Effect", path=str(self.file))
+        return started(workflow, path=str(self.file))
 
     def write(self, text):
         self.file.with_suffix(".new").write_text(text)
@@ -368,11 +374,15 @@ class WorkflowsTest(Case):
         run.call("approve", ok=False)
         self.assertEqual(run.reaches("completed")["result"], "denied")
         self.assertEqual(run.steps("state"), [("completed",), ("abandoned",)])
+        self.assertNotIn((None,), run.steps("ended_ms"))
         self.assertEqual(run.post("approve", {"ok": True})[0], 422)
 
     def test_a_deadline_ends_a_wait(self):
         run = started("Approval", timeout_ms=20)
         self.assertEqual(run.reaches("completed")["result"], "timed out")
+        self.assertEqual(run.steps("state", "arguments"),
+                         [("abandoned", None), ("completed", None)])
+        self.assertNotIn((None,), run.steps("ended_ms"))
 
     def test_a_cancellation_reaches_the_child_which_compensates(self):
         run = started("Guardian")
@@ -389,7 +399,38 @@ class WorkflowsTest(Case):
         run = Actor("Guardian")
         Actor("Approval", f"{run.key}.child").call("start", timeout_ms=HOUR_MS)
         run.call("start")
-        run.reaches("failed")
+        self.assertIn("already exists", run.reaches("failed")["error"])
+
+    def test_a_child_that_starts_while_a_cancellation_is_pending_is_cancelled(self):
+        run = self.reading("throw", "Guardian")
+        run.reaches("stuck")
+        run.call("cancel")
+        self.write("fixed")
+        run.call("resume")
+        for each in (run, Actor("Approval", f"{run.key}.child")):
+            self.assertEqual(each.reaches("failed")["error"], "the run was cancelled")
+
+    def test_resume_ends_the_wait_for_a_deleted_child(self):
+        run = started("Guardian")
+        child = Actor("Approval", f"{run.key}.child")
+        child.reaches("running")
+        child.control("delete")
+        run.call("resume")
+        self.assertEqual(run.reaches("failed")["error"], f"run {child.path} was deleted")
+
+    def test_resume_fetches_the_purged_result_of_a_child(self):
+        run = started("Guardian")
+        child = Actor("Approval", f"{run.key}.child")
+        child.reaches("running")
+        run.call("resume")  # The child is unfinished, so this changes nothing.
+        run.control("pause")
+        child.call("approve", ok=True)
+        wait_until(lambda: "approved" in json.dumps(request("GET", run.path)[1]["pending"]),
+                   "the result is in the parent's inbox")
+        run.control("purge")
+        run.control("resume")
+        run.call("resume")
+        self.assertEqual(run.reaches("completed")["result"], "approved")
 
     def test_calls_sends_races_and_children(self):
         run = started("Parent", count=2)
@@ -408,12 +449,13 @@ class WorkflowsTest(Case):
         self.assertEqual(run.post("start", {"left": 3}), (200, None))
 
     def test_a_rejected_step_fails_the_run_without_a_retry(self):
-        self.assertEqual(self.effect("reject").reaches("failed")["error"], "declined")
+        self.assertEqual(self.reading("reject").reaches("failed")["error"], "declined")
         self.assertEqual(len(lines_of(self.file.with_suffix(".log"))), 1)
 
     def test_an_uncertain_step_makes_the_run_stuck_and_resumes_with_its_key(self):
-        run = self.effect("throw")
-        self.assertIn("boom", run.reaches("stuck")["error"])
+        run = self.reading("throw")
+        self.assertRegex(run.reaches("stuck")["error"],
+                         r"step 1 \(effect read\) has an unknown outcome: .*boom")
         self.assertEqual(run.steps("state"), [("uncertain",)])
         self.write("fixed")
         run.call("resume")
@@ -421,8 +463,43 @@ class WorkflowsTest(Case):
         attempts = lines_of(self.file.with_suffix(".log"))
         self.assertEqual(attempts, [attempts[0]] * 4)
 
+    def test_resume_retries_the_last_steps_but_none_that_the_code_has_given_up(self):
+        run = self.reading("throw", "Batch")
+        self.assertIn("call support", run.reaches("stuck")["error"])
+        wait_until(lambda: run.steps("state") == [("uncertain",)] * 3, "all attempts have ended")
+        self.write("ab")
+        run.call("resume")
+        self.assertEqual(run.reaches("completed")["result"], "abab")
+        self.assertEqual(run.steps("state"), [("uncertain",), ("completed",), ("completed",)])
+        self.assertEqual([event["phase"] for event in run.events()],
+                         ["running", "stuck", "running", "completed"])
+
+    def test_a_retried_step_still_wins_its_race(self):
+        run = self.reading("throw", "Race")
+        run.reaches("stuck")
+        self.assertEqual(run.steps("state"), [("uncertain",), ("pending",), ("completed",)])
+        run.call("approve", ok=True)
+        self.write("fixed")
+        run.call("resume")
+        self.assertEqual(run.reaches("completed")["result"], "fixed")
+        Actor("Counter", run.key).wait_for("count", 1)
+
+    def test_code_that_differs_from_the_journal_changes_nothing(self):
+        run = self.reading("old", "Changing")
+        run.call("approve", ok=True)
+        child = Actor("Approval", f"{run.key}.child")
+        child.reaches("running")
+        self.write("new")
+        child.call("approve", ok=False)
+        status = run.reaches("stuck")
+        self.assertIn("the code differs from the journal", status["error"])
+        self.assertEqual((status["queued_signals"], status["waiting_for"]), (1, []))
+        self.write("old")
+        run.call("resume")
+        self.assertIs(run.reaches("completed")["result"], True)
+
     def test_a_cancellation_spares_a_step_which_another_worker_repeats(self):
-        run = self.effect("hang")
+        run = self.reading("hang")
         lines_of(self.file.with_suffix(".log"))
         run.call("cancel")
         self.write("finished")

@@ -1,6 +1,7 @@
 """The app of docs/specification/conformance.md."""
 
 import asyncio
+import contextlib
 import enum
 import os
 import signal
@@ -189,10 +190,13 @@ def read(path: str) -> str:
     return text
 
 
+def start_read(w: troupe.Workflow, path: str) -> troupe.Step[str]:
+    return w.run("read", read, path, retries=2, retry_delay_min=20 * MS, retry_delay_max=20 * MS)
+
+
 @app.workflow(name="Effect")
 async def effect(w: troupe.Workflow, path: str) -> str:
-    return await w.run("read", read, path, retries=2, retry_delay_min=20 * MS,
-                       retry_delay_max=20 * MS)
+    return await start_read(w, path)
 
 
 @app.workflow(name="Parent")
@@ -204,8 +208,37 @@ async def parent(w: troupe.Workflow, count: int) -> int:
 
 
 @app.workflow(name="Guardian")
-async def guardian(w: troupe.Workflow) -> str:
+async def guardian(w: troupe.Workflow, path: str = "") -> str:
+    if path:
+        await start_read(w, path)
     return await w.child(approval, f"{w.key}.child", 3_600_000)
+
+
+@app.workflow(name="Batch")
+async def batch(w: troupe.Workflow, path: str) -> str:
+    with contextlib.suppress(troupe.StepUncertain):
+        await start_read(w, path)
+    first, second = start_read(w, path), start_read(w, path)
+    try:
+        return await first + await second
+    except troupe.StepUncertain:
+        raise RuntimeError("call support") from None
+
+
+@app.workflow(name="Race", signals=[Approve])
+async def race(w: troupe.Workflow, path: str) -> str:
+    step = start_read(w, path)
+    winner = await w.race(step, w.signal(Approve))
+    w.send(Counter, w.key, Counter.add, 1 if winner is step else 2)
+    return await step
+
+
+@app.workflow(name="Changing", signals=[Approve])
+async def changing(w: troupe.Workflow, path: str) -> bool:
+    if Path(path).read_text(encoding="utf-8") == "old":  # Stands for a change of the code.
+        w.signal(Approve)
+        await w.child(approval, f"{w.key}.child", 3_600_000)
+    return (await w.signal(Approve)).ok
 
 
 @app.workflow(name="Loop")

@@ -92,7 +92,7 @@ class Shard:
                     "sender": {"type": actor[0], "key": actor[1]}}))
             case "set_timer":
                 at = action.get("at_ms", self.now_ms + action.get("after_ms", 0))
-                self.timers[actor, action["timer"]] = at, action | {"kind": "timer"}
+                self.timers[actor, action["timer"]] = at, {"kind": "timer", "params": {}} | action
             case "cancel_timer":
                 self.timers.pop((actor, action["timer"]), None)
             case "publish":

@@ -1,7 +1,9 @@
 """The rules of workflows, on the in-memory shard."""
 
 import asyncio
+import gc
 import logging
+import sys
 from datetime import timedelta
 
 import pytest
@@ -43,7 +45,7 @@ def test_a_run_completes_and_is_deleted_after_its_retention(workflow, given, res
     shard.call(workflow, "k", "start", **given)
     shard.drain(1000)
     assert shard.call(workflow, "k", "status")["value"]["result"] == result
-    assert {name for _, name in shard.timers} == {"retention"}
+    assert {name for _, name in shard.timers} == {"wake"}
     shard.drain(7 * 86_400_000)
     assert shard.call(workflow, "k", "status")["value"]["phase"] == ""
 
@@ -91,6 +93,45 @@ def test_handlers_for_any_exception_cannot_disturb_a_wait():
     run = Run(flow)
     assert (run.after()["phase"], run.after()["steps"]) == ("running", 1)
     assert run.after(1)["result"] == "right"
+
+
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+def test_a_loop_around_a_bare_except_does_not_hang():
+    async def flow(w: troupe.Workflow) -> int:
+        while True:
+            try:
+                return await w.run("one", lambda: 1)
+            except:  # noqa: E722
+                pass
+
+    assert Run(flow).after()["result"] == 1
+    gc.collect()
+
+
+def test_a_restart_forgets_a_cancellation_that_was_raised():
+    async def flow(w: troupe.Workflow, left: int) -> None:
+        try:
+            await w.signal(Approve)
+        except troupe.Cancelled:
+            if left:
+                w.restart(left - 1)
+            raise
+
+    run = Run(flow, left=1)
+    run.call("cancel")
+    assert (run.after()["phase"], run.after()["cancel_requested"]) == ("running", False)
+    run.call("cancel")
+    assert run.after()["phase"] == "failed"
+
+
+def test_resume_sets_a_timer_again_that_an_operator_has_cancelled():
+    async def flow(w: troupe.Workflow) -> None:
+        await w.sleep(SECOND)
+
+    run = Run(flow)
+    run.shard.timers.clear()
+    run.call("resume")
+    assert run.after(1)["phase"] == "completed"
 
 
 def test_time_randomness_and_logs_are_safe_under_replay(caplog):
@@ -148,7 +189,7 @@ def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
 
     run = Run(code(lambda w: True))
     run.deploy(code(lambda w: False), 2)
-    assert "step 1 was effect old, but the code now starts effect new" in run.after(1)["error"]
+    assert "step 1 (effect old) is now effect new" in run.after(1)["error"]
     run.deploy(code(lambda w: w.version == 1), 3)
     run.call("resume")
     assert run.after()["result"] == 1
@@ -187,6 +228,18 @@ async def yields(w: troupe.Workflow) -> None:
     await asyncio.sleep(0)
 
 
+async def gathers(w: troupe.Workflow) -> None:
+    await asyncio.gather(w.sleep(SECOND), w.sleep(SECOND))
+
+
+async def exits(w: troupe.Workflow) -> None:
+    sys.exit()
+
+
+async def forgets_await(w: troupe.Workflow) -> int:
+    return w.run("one", lambda: 1)
+
+
 async def too_many_steps(w: troupe.Workflow) -> None:
     while True:
         w.signal(Approve)
@@ -207,6 +260,7 @@ async def nested_step(w: troupe.Workflow) -> None:
 
 @pytest.mark.parametrize("flow, text", [
     (awaits_asyncio, "only its own steps"), (yields, "only its own steps"),
+    (gathers, "only its own steps"), (exits, "SystemExit"), (forgets_await, "got Step step 1"),
     (too_many_steps, "1000 steps"), (too_large, "size limit"), (unfit_result, "does not fit"),
     (nested_step, "cannot use the workflow's steps")])
 def test_a_mistake_makes_the_run_stuck(flow, text):

@@ -7,10 +7,11 @@ from ._client import AsyncClient, AsyncRef, AsyncRun, Observed, RunStatus
 from ._context import Address, Context, Cron, Every, Message, Request, Response
 from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, StepFailed, StepTimeout,
                       StepUncertain)
+from ._replay import Step
 from ._runs import WorkflowType
 from ._steps import Attempt, attempt
 from ._values import Retired
-from ._workflow import Step, Workflow
+from ._workflow import Workflow
 
 __all__ = [
     "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Cancelled", "Client",

@@ -1,6 +1,7 @@
 """What a workflow run has recorded. It is stored as JSON text in one field of the run's actor, so
 the names here are a stored format."""
 
+import hashlib
 from typing import Any, TypedDict
 
 from pydantic_core import from_json, to_json
@@ -9,9 +10,11 @@ STEPS_MAX = 1000
 # Leaves room within 1 MiB for every pending step to record that its result did not fit.
 BYTES_MAX = 900 << 10
 
+Arrival = list[int]  # The position among everything that has reached the run, and the time.
+
 
 class Entry(TypedDict, total=False):
-    """One step. It is pending until it has an `order`."""
+    """One step. It is pending until it has `ended`."""
 
     kind: str
     name: str
@@ -19,20 +22,20 @@ class Entry(TypedDict, total=False):
     args: Any
     began: int
     due: int
-    order: int  # The position of its result among everything that has arrived.
-    ended: int
+    ended: Arrival
+    place: Arrival  # After a retry: the earlier end, which still decides races.
     value: Any
     error: str
     uncertain: bool
-    abandoned: bool
-    unsent: bool  # Its message or timer does not exist yet.
+    abandoned: bool  # A deadline that is no longer needed.
+    unsent: bool  # Its message does not exist yet.
+    cancelled: bool  # A child that is cancelled as soon as it has started.
 
 
 class Signal(TypedDict):
     name: str
     value: Any
-    order: int
-    ended: int
+    arrived: Arrival
 
 
 class Journal(TypedDict, total=False):
@@ -47,9 +50,8 @@ class Journal(TypedDict, total=False):
     signals: list[Signal]
     waiting: list[int]
     logged: int
-    cancel_requested: bool
-    cancel: list[int]  # The order and time of a cancellation.
-    cancel_raised: bool
+    wake: int  # When the run's only timer is due.
+    cancel: Arrival
     parent: list[str]  # Its type, key and tag.
     result: Any
 
@@ -59,15 +61,28 @@ def read(stored: str) -> Journal:
     return journal
 
 
+def arrive(journal: Journal, now_ms: int) -> Arrival:
+    journal["arrivals"] += 1
+    return [journal["arrivals"], now_ms]
+
+
+def label(entry: Entry) -> str:
+    """Such as "effect reserve" or "call hold to Seat/a1"."""
+    if entry["kind"] == "child":
+        return f"child {entry['to']}"
+    receiver = f" to {entry['to']}" if "to" in entry else ""
+    return f"{entry['kind']} {entry['name']}{receiver}".strip()
+
+
 def tag_of(journal: Journal, number: int) -> str:
     return f"{journal['id']}-{number}"
 
 
-def canonical(value: Any) -> bytes:
+def digest(*values: Any) -> str:
     """Equal for equal values, whatever the order of their members."""
     def ordered(value: Any) -> Any:
         if isinstance(value, dict):
             return {name: ordered(value[name]) for name in sorted(value)}
         return [ordered(each) for each in value] if isinstance(value, list) else value
 
-    return to_json(ordered(value))
+    return hashlib.blake2b(to_json(ordered(list(values))), digest_size=16).hexdigest()

@@ -9,7 +9,7 @@ from . import _journal
 from ._actors import Handler
 from ._context import Context
 from ._errors import CodedReject
-from ._journal import Entry
+from ._journal import Entry, Journal, label
 from ._values import JSON, VOID, Codec, Field, Types, same
 
 if TYPE_CHECKING:
@@ -60,9 +60,9 @@ def queries(known: Types, workflow: str, result: Codec) -> list[Handler]:
     def read_status(run: "RunActor", c: Context) -> Any:
         journal = _journal.read(run.journal)
         steps = journal.get("steps", [])
-        waiting = journal.get("waiting", []) if run.phase == "running" else []
+        waiting = journal.get("waiting", [])
         return status(run.phase, run.version, journal.get("result"), run.error,
-                      journal.get("cancel_requested", False), journal.get("started"),
+                      "cancel" in journal, journal.get("started"),
                       journal.get("ended"), len(steps), len(journal.get("signals", ())),
                       [_wait(number, steps[number - 1]) for number in waiting[:_PAGE_MAX]])
 
@@ -80,12 +80,21 @@ def _text(value: Any) -> str | None:
     return None if value is None or len(encoded) > _TEXT_BYTES_MAX else encoded.decode()
 
 
-def _state(entry: Entry, has_ended: bool) -> str:
-    if "order" in entry:
-        return ("uncertain" if entry.get("uncertain") else "failed" if "error" in entry
-                else "completed")
-    is_unused = entry.get("abandoned") or has_ended and entry["kind"] in ("sleep", "signal")
-    return "abandoned" if is_unused else "pending"
+def _progress(journal: Journal, number: int) -> tuple[str, int | None]:
+    """A step's state, and when it ended."""
+    entry, *following = journal["steps"][number - 1:number + 1]
+    ended = entry.get("ended")
+    if ended:
+        state = ("abandoned" if entry.get("abandoned") else "uncertain" if entry.get("uncertain")
+                 else "failed" if "error" in entry else "completed")
+    else:
+        if (entry["kind"] == "signal" and number not in journal["waiting"] and following
+                and label(following[0]) == "sleep deadline"):
+            ended = following[0].get("ended")
+        is_unused = ended or "ended" in journal and entry["kind"] in ("sleep", "signal")
+        state = "abandoned" if is_unused else "pending"
+    # A signal may have arrived before its step started.
+    return state, max(ended[1], entry["began"]) if ended else None
 
 
 def _read_steps(run: "RunActor", c: Context, **page: int) -> WorkflowSteps:
@@ -98,10 +107,10 @@ def _read_steps(run: "RunActor", c: Context, **page: int) -> WorkflowSteps:
     steps = []
     for number, entry in enumerate(entries[first - 1:first - 1 + limit], first):
         arguments, result = _text(entry.get("args")), _text(entry.get("value"))
+        state, ended_ms = _progress(journal, number)
         steps.append(WorkflowStep(
-            **vars(_wait(number, entry)), state=_state(entry, "ended" in journal),
-            started_ms=entry["began"], ended_ms=entry.get("ended"), arguments=arguments,
-            result=result, error=entry.get("error", ""),
+            **vars(_wait(number, entry)), state=state, started_ms=entry["began"], ended_ms=ended_ms,
+            arguments=arguments, result=result, error=entry.get("error", ""),
             truncated=(arguments is None and "args" in entry
                        or result is None and entry.get("value") is not None)))
     return WorkflowSteps(_text(journal.get("input")),

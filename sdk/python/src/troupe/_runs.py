@@ -1,10 +1,10 @@
 """A workflow run as an actor: records what arrives, runs a pass, and starts the new steps."""
 
 import dataclasses
-import hashlib
 import inspect
+import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from datetime import timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic, ParamSpec, TypeVar
@@ -15,10 +15,11 @@ from . import _journal, _run_views
 from ._actors import ActorType, Handler, internal, response, signature_of
 from ._context import Context, Response
 from ._errors import CodedReject, Reject, bounded, log, misdeclared
-from ._journal import BYTES_MAX, Entry, Journal, canonical, tag_of
+from ._journal import BYTES_MAX, Entry, Journal, arrive, digest, tag_of
+from ._replay import Outcome, Pass
 from ._steps import StepActor
 from ._values import VOID, Codec, Field, fields_of, is_struct, same
-from ._workflow import Outcome, Pass
+from ._workflow import Workflow
 
 if TYPE_CHECKING:
     from ._app import App
@@ -29,7 +30,6 @@ _SIGNALS_MAX = 1000
 _SIGNAL_BYTES_MAX = 512 << 10
 # One handler starts steps up to this size, and a timer starts the rest.
 _STARTED_BYTES_MAX = 1 << 20
-_TOO_LARGE = "the run would exceed its size limit"
 _ROUTES = ("start", "cancel", "resume", "status", "steps")
 
 
@@ -79,6 +79,14 @@ class WorkflowType(Generic[P, R]):
     def _input(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         return self._start.message(args, kwargs)
 
+    def _with_defaults(self, given: dict[str, Any]) -> dict[str, Any]:
+        return {name: field["default"] for name, field in self._start.params.schema.items()
+                if "default" in field and "retired" not in field} | given
+
+    def _call(self, current: Pass) -> Coroutine[Any, Any, Any]:
+        function: Callable[..., Coroutine[Any, Any, Any]] = self._function
+        return function(Workflow(current), **self._start.params.decode(current.journal["input"]))
+
     def _signal_name(self, kind: type) -> str:
         if kind not in self._signals:
             raise TypeError(f"{kind.__name__} is not a signal of {self.name}; list it in "
@@ -120,15 +128,6 @@ class _RunType(ActorType):
         ]
 
 
-def _digest(*parts: Any) -> str:
-    return hashlib.blake2b(canonical(list(parts)), digest_size=16).hexdigest()
-
-
-def _arrive(journal: Journal) -> int:
-    journal["arrivals"] += 1
-    return journal["arrivals"]
-
-
 class RunActor:
     workflow: ClassVar[WorkflowType[..., Any]]
     phase: str = ""
@@ -140,51 +139,49 @@ class RunActor:
         given = c._item["params"]
         if not self.phase:
             self._begin(c, given, {})
-        elif _journal.read(self.journal)["first"] != _digest(given):
-            raise Reject("the run has already started with another input")
+        elif _journal.read(self.journal)["first"] != digest(given):
+            raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def queue(self, c: Context, name: str, value: Any) -> None:
-        journal = self._unfinished()
+        journal = self._unfinished(c)
         signals = journal["signals"]
-        signals.append({"name": name, "value": value, "order": _arrive(journal),
-                        "ended": c._turn["now_ms"]})
+        signals.append({"name": name, "value": value, "arrived": arrive(journal, _now(c))})
         if len(signals) > _SIGNALS_MAX or len(to_json(signals)) > _SIGNAL_BYTES_MAX:
             raise CodedReject("too_large", f"a run queues up to {_SIGNALS_MAX} signals or 512 KiB")
         if len(to_json(journal)) > BYTES_MAX:
-            raise CodedReject("too_large", _TOO_LARGE)
-        self._continue(c, journal)
+            raise CodedReject("too_large", _too_large("the signal"))
+        self._continue(c, journal, lambda entry: entry["kind"] == "signal")
 
     def cancel(self, c: Context) -> None:
-        journal = self._unfinished()
-        if journal.get("cancel_requested"):
+        journal = self._unfinished(c)
+        if "cancel" in journal:
             return
-        journal["cancel_requested"] = True
-        journal["cancel"] = [_arrive(journal), c._turn["now_ms"]]
-        for number, entry in enumerate(journal["steps"], 1):
-            if entry["kind"] == "child" and "order" not in entry and not entry.get("unsent"):
-                _send(c, entry, "troupe_cancel_child", {"tag": tag_of(journal, number)})
-        self._continue(c, journal)
+        journal["cancel"] = arrive(journal, _now(c))
+        for tag, child in _pending_children(journal):
+            if child.get("unsent"):
+                child["cancelled"] = True
+            else:
+                _send(c, child, "troupe_cancel_child", {"tag": tag})
+        self._continue(c, journal, lambda _: True)
 
     def resume(self, c: Context) -> None:
-        journal = self._unfinished()
-        if self.phase != "stuck":
+        journal = self._unfinished(c)
+        journal.pop("wake", None)  # An operator may have cancelled the timer,
+        for tag, child in _pending_children(journal):  # deleted a child or purged its result.
+            if not child.get("unsent"):
+                _send(c, child, "troupe_check_child", {"tag": tag})
+        if self.phase == "running":
+            self._continue(c, journal)
             return
-        for version in (c.version, self.version):
-            probe = Pass(self.workflow, c.key, version, _journal.read(self.journal),
-                         c._turn["now_ms"], is_quiet=True).run()
-            if not probe.has_diverged:
-                self.version = version
-                escaped = probe.raised.get(probe.cause) if probe.cause else None
-                for number, entry in enumerate(journal["steps"], 1):
-                    # Steps that started after a result was read may depend on it.
-                    if entry["kind"] == "effect" and entry.get("uncertain") and (
-                            number not in probe.consumed
-                            or number == escaped and probe.consumed[number] == probe.started):
-                        del entry["order"], entry["ended"], entry["error"], entry["uncertain"]
-                        entry["unsent"] = True
-                break
         self._enter(c, "running")
-        self._continue(c, journal)
+        own_version, self.version = self.version, c.version
+        current = self._pass(c, journal)
+        if current.has_diverged and own_version != self.version:
+            self.version = own_version
+            current = self._pass(c, current.journal)
+        if current.outcome is Outcome.STUCK and current.retry_uncertain():
+            current = self._pass(c, current.journal)
+        self._conclude(c, current)
 
     @response
     def troupe_response(self, c: Context, outcome: Response[Any]) -> None:
@@ -194,159 +191,179 @@ class RunActor:
         result: Entry
         if outcome.error:
             result = {"error": bounded(outcome.error.message)}
-            if entry["kind"] == "effect":  # Its actor rejects nothing, so the attempts were lost.
+            # The actor of an effect rejects nothing, so its attempts were lost.
+            if entry["kind"] == "effect" or outcome.error.code == "outcome_unknown":
                 result["uncertain"] = True
         elif entry["kind"] == "child":
             return  # It has started, and reports its end later.
+        elif entry["kind"] == "effect":
+            result = from_json(outcome.result())
         else:
-            value = c._item.get("value")
-            result = from_json(outcome.result()) if entry["kind"] == "effect" else {"value": value}
-        self._record(c, journal, outcome.note, result)
+            result = {"value": c._item.get("value")}
+        self._record(c, journal, entry, result)
 
     @internal
-    def troupe_result(self, c: Context, tag: str, result: str = "{}") -> None:
-        """From a sleep's timer or a child."""
+    def troupe_child_ended(self, c: Context, tag: str, result: str) -> None:
         journal, entry = self._pending(tag)
         if entry is not None:
-            self._record(c, journal, tag, from_json(result))
+            self._record(c, journal, entry, from_json(result))
 
     @internal
-    def troupe_start_child(self, c: Context, tag: str, input: str, is_cancelled: bool) -> None:
+    def troupe_start_child(self, c: Context, tag: str, input: str) -> None:
         if self.phase:
-            raise Reject(f"the run {self.workflow.name}/{c.key} already exists")
-        journal: Journal = {"parent": [*(c.sender or ()), tag]}
-        if is_cancelled:
-            journal.update({"cancel_requested": True, "cancel": [1, c._turn["now_ms"]]})
-        defaults = {name: field["default"] for name, field
-                    in self.workflow._start.params.schema.items()
-                    if "default" in field and not field.get("retired")}
-        self._begin(c, defaults | from_json(input), journal)
+            raise Reject(f"{self._name(c)} already exists; give the child another key")
+        given = self.workflow._with_defaults(from_json(input))
+        self._begin(c, given, {"parent": _parent(c, tag)})
 
     @internal
     def troupe_cancel_child(self, c: Context, tag: str) -> None:
-        if self.phase in ("running", "stuck") and tag in _journal.read(self.journal).get(
-                "parent", [])[2:]:
+        if self._is_unfinished and _journal.read(self.journal).get("parent") == _parent(c, tag):
             self.cancel(c)
 
     @internal
-    def troupe_continue(self, c: Context) -> None:
-        if self.phase:
-            self._continue(c, _journal.read(self.journal))
+    def troupe_check_child(self, c: Context, tag: str) -> None:
+        journal = _journal.read(self.journal)
+        if journal.get("parent") != _parent(c, tag):
+            _report(c, _parent(c, tag), {"error": f"{self._name(c)} was deleted"})
+        elif not self._is_unfinished:
+            self._report_end(c, journal)
 
     @internal
-    def troupe_expire(self, c: Context) -> None:
-        c.destroy()
+    def troupe_wake(self, c: Context) -> None:
+        """For the earliest sleep, the first pass after a restart, unsent steps or the deletion."""
+        journal = _journal.read(self.journal)
+        journal.pop("wake", None)
+        now = max(_now(c), c._item["time_ms"])
+        if not self.phase or now >= journal.get("ended", math.inf) + c._app._retention_ms:
+            c.destroy()
+            return
+        for sleep in sorted(_sleeping(journal), key=lambda each: each["due"]):
+            if sleep["due"] <= now:
+                sleep["ended"] = arrive(journal, now)
+        self._continue(c, journal)
 
-    def _unfinished(self) -> Journal:
-        if self.phase not in ("running", "stuck"):
-            raise Reject(f"the run has {self.phase or 'not started'}")
+    @property
+    def _is_unfinished(self) -> bool:
+        return self.phase in ("running", "stuck")
+
+    def _name(self, c: Context) -> str:
+        return f"run {self.workflow.name}/{c.key}"
+
+    def _unfinished(self, c: Context) -> Journal:
+        if not self._is_unfinished:
+            state = f"already {self.phase}" if self.phase else "not been started"
+            raise Reject(f"{self._name(c)} has {state}")
         return _journal.read(self.journal)
 
     def _pending(self, tag: str) -> tuple[Journal, Entry | None]:
         journal = _journal.read(self.journal)
         identifier, _, number = tag.partition("-")
-        if journal.get("id") != identifier or self.phase not in ("running", "stuck"):
+        if journal.get("id") != identifier or not self._is_unfinished:
             return journal, None
         entry = journal["steps"][int(number) - 1]
-        return journal, None if "order" in entry else entry
-
-    def _begin(self, c: Context, given: dict[str, Any], journal: Journal) -> None:
-        now = c._turn["now_ms"]
-        journal.update({"id": _digest(c.idempotency_key), "first": _digest(given), "input": given,
-                        "started": now, "began": now, "arrivals": 1, "steps": [], "signals": []})
-        if len(to_json(journal)) > BYTES_MAX:
-            raise CodedReject("too_large", _TOO_LARGE)
-        self.version = c.version
-        self._enter(c, "running")
-        self._continue(c, journal)
-
-    def _record(self, c: Context, journal: Journal, tag: str, result: Entry) -> None:
-        number = int(tag.partition("-")[2])
-        entry = journal["steps"][number - 1]
-        if result and len(self.journal.encode()) + len(to_json(result)) > BYTES_MAX:
-            result = {"uncertain": True, "error": _TOO_LARGE}
-        entry.update(result)
-        entry.update({"order": _arrive(journal), "ended": max(c._turn["now_ms"], entry["began"])})
-        self._continue(c, journal, needs_pass=number in journal.get("waiting", ()))
+        return journal, None if "ended" in entry else entry
 
     def _enter(self, c: Context, phase: str, error: str = "") -> None:
         self.phase, self.error = phase, error
         c.publish(WorkflowEvent(phase, error))
 
-    def _continue(self, c: Context, journal: Journal, needs_pass: bool = True) -> None:
-        outcome, value = None, None
-        if needs_pass and self.phase == "running":
-            before = to_json(journal)
-            current = Pass(self.workflow, c.key, self.version, journal, c._turn["now_ms"]).run()
-            outcome, value = current.outcome, current.value
-            if current.is_cancel_raised:
-                journal["cancel_raised"] = True
-            if len(to_json([journal, value])) > BYTES_MAX:
-                outcome, value = Outcome.STUCK, f"{_TOO_LARGE}; use w.restart"
-                journal = from_json(before)
-            elif current.has_diverged:
-                journal = from_json(before)
-            if outcome is Outcome.STUCK:
-                log.error("%s %r is stuck: %s", self.workflow.name, c.key, value,
-                          exc_info=current.cause)
-                self._enter(c, "stuck", value)
-        is_over = outcome in (Outcome.COMPLETED, Outcome.FAILED, Outcome.RESTARTED)
-        self._update_timers(c, journal, is_over)
-        has_more = not self._start_steps(c, journal)
-        if has_more or outcome is Outcome.RESTARTED:
-            # With steps left to start, a later pass comes to the same end.
-            c.set_timer("continue", timedelta(0), RunActor.troupe_continue)
-        if is_over and not has_more:
-            self._end(c, journal, outcome, value)
-        self.journal = to_json(journal).decode()
+    def _begin(self, c: Context, given: dict[str, Any], journal: Journal) -> None:
+        journal.update({"id": digest(c.idempotency_key), "first": digest(given), "input": given,
+                        "started": _now(c), "began": _now(c), "arrivals": 0, "steps": [],
+                        "signals": [], "waiting": []})
+        if len(to_json(journal)) > BYTES_MAX:
+            raise CodedReject("too_large", _too_large("the input"))
+        self.version = c.version
+        self._enter(c, "running")
+        self._continue(c, journal)
 
-    def _end(self, c: Context, journal: Journal, outcome: Outcome | None, value: Any) -> None:
-        now = c._turn["now_ms"]
-        if outcome is Outcome.RESTARTED:
-            if journal.pop("cancel_raised", False):
-                del journal["cancel"]
-            journal.update({"id": _digest(journal["id"]), "input": value, "began": now,
-                            "steps": [], "logged": 0})
-            self.version = c.version
-            return
-        journal.update({"ended": now, "signals": []})
-        if outcome is Outcome.COMPLETED:
-            journal["result"] = value
-            self._enter(c, "completed")
+    def _record(self, c: Context, journal: Journal, entry: Entry, result: Entry) -> None:
+        if len(self.journal.encode()) + len(to_json(result)) > BYTES_MAX:
+            result = {"uncertain": True, "error": "its result exceeds the run's size limit"}
+        entry.update(result)
+        entry["ended"] = arrive(journal, _now(c))
+        self._continue(c, journal)
+
+    def _continue(self, c: Context, journal: Journal,
+                  ends_wait: Callable[[Entry], bool] = lambda entry: "ended" in entry) -> None:
+        """Runs a pass if that can get further than the last one."""
+        waiting = [journal["steps"][number - 1] for number in journal["waiting"]]
+        if self.phase == "running" and (not waiting or any(map(ends_wait, waiting))):
+            self._conclude(c, self._pass(c, journal))
         else:
-            self._enter(c, "failed", value)
-        if "parent" in journal:
-            parent, key, tag = journal["parent"]
-            result = to_json({"value" if outcome is Outcome.COMPLETED else "error": value})
-            c._send(parent, key, "troupe_result", {"tag": tag, "result": result.decode()})
-        c.set_timer("retention", timedelta(milliseconds=c._app._retention_ms),
-                    RunActor.troupe_expire)
+            self._start_steps(c, journal)
+            self._save(c, journal)
 
-    def _update_timers(self, c: Context, journal: Journal, is_over: bool) -> None:
-        """A pending sleep has a timer while the function could still wait for it."""
-        for number, entry in enumerate(journal["steps"], 1):
-            if entry["kind"] != "sleep" or "order" in entry:
-                continue
-            is_needed = not is_over and not (entry["name"] and entry.get("abandoned"))
-            if is_needed and entry.pop("unsent", False):
-                c._act({"do": "set_timer", "timer": f"step-{number}", "name": "troupe_result",
-                        "params": {"tag": tag_of(journal, number)}, "at_ms": entry["due"]})
-            elif not is_needed and not entry.get("unsent"):
-                entry["unsent"] = True
-                c.cancel_timer(f"step-{number}")
+    def _pass(self, c: Context, journal: Journal) -> Pass:
+        """Continue with its `journal`, which is as before if the pass must have no effect."""
+        before = to_json(journal)
+        current = Pass(self.workflow, c.key, self.version, journal, _now(c)).run()
+        # A restart replaces the journal, so it is the way out of a full one.
+        is_restarted = current.outcome is Outcome.RESTARTED
+        kept = journal["signals"] if is_restarted else journal
+        is_full = len(to_json([kept, current.value])) > BYTES_MAX
+        if is_full and not current.has_diverged:
+            current.outcome, current.value = Outcome.STUCK, _too_large("a step or the result")
+        if is_full or current.has_diverged:
+            current.journal, current.steps = from_json(before), []
+        return current
+
+    def _conclude(self, c: Context, current: Pass) -> None:
+        journal = current.journal
+        # With steps left to start, a later pass comes to the same end.
+        has_started_all = self._start_steps(c, journal)
+        if current.outcome is Outcome.STUCK:
+            log.error("%s is stuck: %s", self._name(c), current.value, exc_info=current.cause)
+            journal["waiting"] = []
+            self._enter(c, "stuck", current.value)
+        elif current.outcome is Outcome.RESTARTED and has_started_all:
+            if not current.is_cancel_pending:
+                journal.pop("cancel", None)
+            journal.update({"id": digest(journal["id"]), "began": _now(c), "steps": [], "logged": 0,
+                            "input": self.workflow._with_defaults(current.value)})
+            self.version = c.version
+        elif current.outcome is not Outcome.WAITING and has_started_all:
+            journal["ended"] = _now(c)
+            if current.outcome is Outcome.COMPLETED:
+                journal["result"] = current.value
+                self._enter(c, "completed")
+            else:
+                self._enter(c, "failed", current.value)
+            if "parent" in journal:
+                self._report_end(c, journal)
+        self._save(c, journal)
+
+    def _report_end(self, c: Context, journal: Journal) -> None:
+        _report(c, journal["parent"],
+                {"value": journal["result"]} if "result" in journal else {"error": self.error})
+
+    def _save(self, c: Context, journal: Journal) -> None:
+        due: int | None
+        if "ended" in journal:
+            due = journal["ended"] + c._app._retention_ms
+        elif (self.phase == "running" and not journal["waiting"]
+              or any("unsent" in entry for entry in journal["steps"])):
+            due = 0
+        else:
+            due = min((sleep["due"] for sleep in _sleeping(journal)), default=None)
+        if due is None:
+            if journal.pop("wake", None) is not None:
+                c.cancel_timer("wake")
+        elif due != journal.get("wake"):
+            journal["wake"] = due
+            c._act({"do": "set_timer", "timer": "wake", "name": "troupe_wake", "at_ms": due})
+        self.journal = to_json(journal).decode()
 
     def _start_steps(self, c: Context, journal: Journal) -> bool:
         """Returns whether all have started."""
         size, known = 0, 0
         for number, entry in enumerate(journal["steps"], 1):
-            kind = entry["kind"]
-            if kind != "sleep" and entry.get("unsent"):
+            if "unsent" in entry:
                 if size > _STARTED_BYTES_MAX:
                     return False
                 del entry["unsent"]
-                if kind != "signal":
-                    size += len(to_json(self._start_step(c, journal, number, known)))
-            if "order" in entry and kind != "send":
+                size += len(to_json(self._start_step(c, journal, number, known)))
+            if "place" in entry or "ended" in entry and entry["kind"] != "send":
                 known = number
         return True
 
@@ -355,23 +372,52 @@ class RunActor:
         entry, tag = journal["steps"][number - 1], tag_of(journal, number)
         if entry["kind"] == "effect":
             replayed: Journal = {"id": journal["id"], "input": journal["input"], "signals": [],
-                                 "began": journal["began"], "steps": journal["steps"][:known]}
+                                 "began": journal["began"], "arrivals": journal["arrivals"],
+                                 "steps": journal["steps"][:known]}
             if "cancel" in journal:
                 replayed["cancel"] = journal["cancel"]
-            action = c._send(self.workflow._steps.name, tag, "run", {
+            # With the arguments, because a run that is restored may take another path.
+            key = digest(tag, entry["name"], entry.get("args"))
+            action = c._send(self.workflow._steps.name, key, "run", {
                 "key": c.key, "version": self.version, "journal": to_json(replayed).decode(),
                 "number": number, "name": entry["name"]})
         elif entry["kind"] == "child":
-            action = _send(c, entry, "troupe_start_child", {
-                "tag": tag, "input": to_json(entry["args"]).decode(),
-                "is_cancelled": "cancel" in journal and not journal.get("cancel_raised")})
+            action = _send(c, entry, "troupe_start_child",
+                           {"tag": tag, "input": to_json(entry["args"]).decode()})
+            if entry.pop("cancelled", False):
+                _send(c, entry, "troupe_cancel_child", {"tag": tag})
         else:
             action = _send(c, entry, entry["name"], entry["args"])
-        if entry["kind"] == "send":
-            entry.update({"order": _arrive(journal), "ended": entry["began"]})
-        else:
+        if entry["kind"] != "send":
             action.update(do="request", tag=f"troupe_response:{tag}")
         return action
+
+
+def _now(c: Context) -> int:
+    return int(c._turn["now_ms"])
+
+
+def _too_large(what: str) -> str:
+    return (f"{what} exceeds the run's size limit of {BYTES_MAX} bytes; use smaller values, or "
+            "continue with w.restart")
+
+
+def _sleeping(journal: Journal) -> list[Entry]:
+    return [each for each in journal["steps"] if each["kind"] == "sleep" and "ended" not in each]
+
+
+def _pending_children(journal: Journal) -> list[tuple[str, Entry]]:
+    return [(tag_of(journal, number), entry) for number, entry in enumerate(journal["steps"], 1)
+            if entry["kind"] == "child" and "ended" not in entry]
+
+
+def _parent(c: Context, tag: str) -> list[str]:
+    return [*(c.sender or ()), tag]
+
+
+def _report(c: Context, parent: list[str], result: Entry) -> None:
+    kind, key, tag = parent
+    c._send(kind, key, "troupe_child_ended", {"tag": tag, "result": to_json(result).decode()})
 
 
 def _send(c: Context, entry: Entry, name: str, params: dict[str, Any]) -> dict[str, Any]:

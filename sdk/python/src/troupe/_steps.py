@@ -16,8 +16,8 @@ from . import _journal
 from ._actors import internal
 from ._context import Context
 from ._errors import Reject, Retry, bounded, describe, log
+from ._replay import Effect, Outcome, Pass
 from ._values import Mismatch, from_time_ms
-from ._workflow import Effect, Outcome, Pass
 
 # No attempt starts this long after the retry period, so that a receiver may forget its keys.
 _LATENESS_MAX = timedelta(hours=11)
@@ -55,8 +55,8 @@ class StepActor:
     @internal
     def run(self, c: Context, key: str, version: int, journal: str, number: int, name: str) -> str:
         replay = Pass(self.workflow, key, version, _journal.read(journal), c._turn["now_ms"],
-                      wanted=number, is_quiet=True).run()
-        effect, replay.value = replay.value, None
+                      wanted=number).run()
+        effect = replay.value
         if (replay.outcome is not Outcome.FOUND or effect is None
                 or replay.journal["steps"][number - 1]["name"] != name):
             return _reply(uncertain=True, error=f"the code no longer starts step {number}, {name}")
