@@ -39,20 +39,20 @@ class Nodes(clusters.Troupe):
 @dataclasses.dataclass
 class Run:
     args: argparse.Namespace
-    build: pathlib.Path
+    apps: pathlib.Path  # the folder of Troupe's programs
     directory: pathlib.Path
     found: figures.Figures
 
     @property
     def node_program(self) -> pathlib.Path:
-        return self.build / "apps" / "troupe-bench-actors-node"
+        return self.apps / "troupe-bench-actors-node"
 
     def nodes(self, name: str, program: pathlib.Path | None = None) -> Nodes:
         programs = types.SimpleNamespace(trouped=program or self.node_program)
         return Nodes(programs, self.directory / name, QUIET)
 
     def measure(self, *arguments: object) -> Results:
-        return dict(json.loads(output_of(self.build / "apps" / "troupe-bench-actors", *arguments)))
+        return dict(json.loads(output_of(self.apps / "troupe-bench-actors", *arguments)))
 
     def load(self, cluster: clusters.Cluster, operation: str, keys: int, clients: int = BUSY,
              over_http: bool = False, fill: bool = False) -> Results:
@@ -97,7 +97,7 @@ def calls(run: Run) -> None:
 def kv(run: Run) -> None:
     """Each round starts new nodes, and the two builds take turns at going first."""
     keys = run.args.actors or 100_000
-    builds = [("before", run.args.before), ("now", run.build / "apps" / "trouped")]
+    builds = [("before", run.args.before), ("now", run.apps / "trouped")]
     for _ in range(run.args.rounds):
         puts = {}
         for name, program in builds:
@@ -225,7 +225,7 @@ def shop(run: Run) -> None:
     app, test = ((source / name).read_text() for name in ("shop.hpp", "failover_test.cpp"))
     run.found.add("shop.hpp, lines", len(app.splitlines()), at_most=80)
     run.found.add("failover_test.cpp, lines", len(test.splitlines()), at_most=20)
-    output_of("cmake", "--install", run.build, "--prefix", installed)
+    output_of("cmake", "--install", run.apps.parent, "--prefix", installed)
     for kind in ("Debug", "Release"):
         built = run.directory / kind
         output_of("cmake", "-S", source, "-B", built, "-G", "Ninja", f"-DCMAKE_BUILD_TYPE={kind}",

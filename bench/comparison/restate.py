@@ -19,7 +19,11 @@ def server_in(installation: pathlib.Path) -> pathlib.Path | None:
     return next(installation.glob("node_modules/@restatedev/*-linux-*/bin/restate-server"), None)
 
 
-def install(installation: pathlib.Path) -> None:
+def require(installation: pathlib.Path, may_install: bool) -> None:
+    if server_in(installation):
+        return
+    if not may_install:
+        raise SystemExit(f"Restate is not installed in {installation}")
     subprocess.run(["npm", "install", "--ignore-scripts", "--prefix", installation, *PACKAGES],
                    env=os.environ | NO_TELEMETRY, stdout=sys.stderr, check=True)
 

@@ -20,7 +20,7 @@ OPENING_BALANCE = 1_000_000
 
 def nodes_of(run: Run, name: str, size: int, zones: str = "", **shards: int) -> PlacedCluster:
     variables = {f"{app.upper()}_SHARDS": count for app, count in shards.items()}
-    return PlacedCluster(run.build / "apps", run.directory / name, size, variables, zones)
+    return PlacedCluster(run.apps, run.directory / name, size, variables, zones)
 
 
 def many_groups(run: Run, name: str) -> PlacedCluster:

@@ -12,11 +12,11 @@ RATE_LIMITS = ("frontend.rps", "frontend.namespaceRPS", "history.rps", "matching
                "history.transferProcessorMaxPollRPS")
 
 
-def has_sdk(installation: pathlib.Path) -> bool:
-    return any(installation.glob("lib/*/site-packages/temporalio"))
-
-
-def install_sdk(installation: pathlib.Path) -> None:
+def require(installation: pathlib.Path, may_install: bool) -> None:
+    if any(installation.glob("lib/*/site-packages/temporalio")):
+        return
+    if not may_install:
+        raise SystemExit(f"Temporal's SDK is not installed in {installation}")
     subprocess.run([sys.executable, "-m", "venv", installation], check=True)
     subprocess.run([installation / "bin" / "pip", "install", SDK], stdout=sys.stderr, check=True)
 

@@ -33,7 +33,7 @@ def progress(text: str) -> None:
 
 
 def nodes_of(run: Run, name: str) -> Nodes:
-    nodes = run.nodes(name, run.build / "apps" / "troupe-bench-actors-workflows")
+    nodes = run.nodes(name, run.apps / "troupe-bench-actors-workflows")
     nodes.watched = "flows"
     return nodes
 

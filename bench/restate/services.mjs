@@ -1,5 +1,5 @@
-// The counter of `bench/actors restate` and the workflow of `bench/workflows`, served on the port
-// in the first argument.
+// The counter of `bench/actors` and `bench/workers`, and the workflow of `bench/workflows`, served
+// on the port in the first argument.
 import { createServer } from "node:http2";
 import { createRequire } from "node:module";
 import process from "node:process";
