@@ -251,9 +251,10 @@ class ActorsTest(Case):
 
     def test_slow_handlers_keep_their_leases_and_delay_no_other_actor(self):
         slow = [Actor("Counter") for _ in range(100)]
+        self.addCleanup(kill_workers)
         for each in slow:
             each.submit("wait", ms=HOUR_MS, path=str(self.file))
-        self.addCleanup(kill_workers)
+            self.addCleanup(each.control, "delete")
         lines_of(self.file, len(slow))
         self.assertEqual(slow[0].call("get"), 0)
         self.assertEqual(self.counter.call("wait", ms=2000), self.worker.pid)  # Two leases.
