@@ -61,7 +61,7 @@ def kill_workers():
 
 def request(method, path, body=None, headers=None, base="/actors/v1"):
     """(status, JSON). Repeats a request that met a failed node, under one idempotency key."""
-    if method == "POST":
+    if body is not None:
         headers = {"Idempotency-Key": uuid.uuid4().hex, **(headers or {})}
 
     def attempt():
