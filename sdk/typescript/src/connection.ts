@@ -11,6 +11,8 @@ export interface ConnectionOptions {
   account?: { username: string; password: string };
 }
 
+export const CONNECTION_OPTIONS = ["endpoints", "token", "account"];
+
 const LOCAL_NODES = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103";
 const SIGN_IN_TIMEOUT_MS = 5000;
 

@@ -44,8 +44,8 @@ export class InvalidValue extends TypeError {
   }
 }
 
-/** A workflow's step was rejected. If nothing catches this, the run has failed. */
-export class StepFailed extends Error {
+/** A workflow's step was rejected. If nothing catches this or any Reject, the run has failed. */
+export class StepFailed extends Reject {
   override name = "StepFailed";
 }
 

@@ -59,11 +59,10 @@ const stepOfRun = { journal: z.string(), step: z.uint32() };
 const parent = z.object({ type: z.string(), key: z.string(), ...stepOfRun });
 const internal = {
   troupe_start_child: { params: z.object({ input: z.string(), parent }) },
-  troupe_cancel_child: { params: z.object(stepOfRun) },
+  troupe_cancel_child: { params: parent },
+  troupe_check_child: { params: parent },
   troupe_child_ended: { params: z.object({ ...stepOfRun, failed: z.boolean(), text: z.string() }) },
-  troupe_wake: { params: z.object(stepOfRun) },
-  troupe_continue: {},
-  troupe_expire: {},
+  troupe_wake: {},
 };
 
 type Empty = Record<never, never>;
@@ -94,7 +93,7 @@ export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
     checkOptions(parts, ["input", "result", "signals"], name);
     const api: Record<string, object> = { start: { params: parts.input }, cancel: {}, resume: {} };
     for (const [signal, params] of Object.entries(parts.signals ?? {})) {
-      if (Object.hasOwn(api, signal) || signal.startsWith("troupe_")) {
+      if (/^(start|cancel|resume|status|steps|troupe_.*)$/.test(signal)) {
         throw new TypeError(`${name}: the name "${signal}" is reserved; rename the signal`);
       }
       api[signal] = { params };

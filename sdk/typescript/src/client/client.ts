@@ -1,7 +1,7 @@
 // Calls the actors and workflows of one app, whichever language implements them.
 
-import type { Actor, ActorDeclaration, State } from "../actor.js";
-import type { ConnectionOptions } from "../connection.js";
+import { checkOptions, type Actor, type ActorDeclaration, type State } from "../actor.js";
+import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import type { Workflow, WorkflowDeclaration } from "../workflow.js";
 import { ActorRef, WorkflowRef } from "./ref.js";
 import { Transport, type RequestOptions } from "./transport.js";
@@ -25,6 +25,7 @@ export class Client {
   readonly #base: string;
 
   constructor(readonly app: string, options: ClientOptions = {}) {
+    checkOptions(options, [...CONNECTION_OPTIONS, "timeoutMs"], `the client of ${app}`);
     this.#transport = new Transport(options, options.timeoutMs ?? 10_000);
     this.#base = `/actors/v1/${encodeURIComponent(app)}`;
   }

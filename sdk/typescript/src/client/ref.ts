@@ -1,7 +1,10 @@
 // Handles to one actor or one workflow run.
 
 import type * as z from "zod";
-import type { Actor, ActorDeclaration, Args, EventOut, Names, ResultOut } from "../actor.js";
+import {
+  checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Names,
+  type ResultOut,
+} from "../actor.js";
 import { TroupeError } from "../errors.js";
 import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
 import { pause, type Reply, type RequestOptions, type Transport } from "./transport.js";
@@ -152,6 +155,7 @@ export class ActorRef<D extends ActorDeclaration> {
   #post(
     name: string, params: unknown, options: CallOptions, headers: Record<string, string>,
   ): Promise<Reply> {
+    checkOptions(options, ["idempotencyKey", "traceparent", "timeoutMs", "signal"], name);
     const { idempotencyKey, traceparent, timeoutMs, signal } = options;
     const message = this.type.message(name, "api", "queries");
     const isCommand = message.kind === "api";

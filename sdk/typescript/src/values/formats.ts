@@ -1,6 +1,7 @@
 // Derives wire types and JSON formats from Zod schemas.
 
 import * as z from "zod";
+import { messageOf } from "../errors.js";
 import { deeper, inside, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
@@ -18,6 +19,12 @@ export type WireFields = Record<string, WireField>;
 type Schema = z.core.$ZodType;
 
 export const NAME = /^[A-Za-z_]\w{0,63}$/;
+
+const ADVICE: Record<string, string> = {
+  set: "use z.array",
+  map: "use z.record",
+  pipe: "transform the value in the handler instead",
+};
 
 const retiredSchemas = new WeakMap<Schema, Schema>();
 const doubles = new WeakSet<object>();
@@ -62,6 +69,17 @@ function choiceOf(values: unknown[], isEnum: boolean): Format {
     return hasNames ? scalars.enumeration(values) : scalars.STRING;
   }
   return values.every(Number.isInteger) ? scalars.integer("int64") : scalars.JSON_VALUE;
+}
+
+/** The cluster has no type for such a schema, so nothing inside it can be converted. */
+function plainJson(schema: Schema, path: string): Format {
+  try {
+    z.toJSONSchema(schema);
+  } catch (error) {
+    throw new TypeError(`${path}: a Zod "${definitionOf(schema).type}" is stored as plain JSON, ` +
+      `but ${messageOf(error).replace(" in JSON Schema", " in it")}`);
+  }
+  return scalars.JSON_VALUE;
 }
 
 function isObject(json: unknown): json is Record<string, unknown> {
@@ -194,20 +212,22 @@ export class FormatBuilder {
         return mapOf(this.build(def.valueType, path));
       case "object":
         // Members beyond the shape would be lost in a struct.
-        if (def.catchall && definitionOf(def.catchall).type !== "never") return scalars.JSON_VALUE;
+        if (def.catchall && definitionOf(def.catchall).type !== "never") {
+          return plainJson(schema, path);
+        }
         return this.#open.get(schema) ?? this.#struct(schema, def.shape, path);
       case "union":
       case "intersection":
       case "tuple":
       case "unknown":
       case "any":
-        return scalars.JSON_VALUE;
+        return plainJson(schema, path);
       case "custom":
         if (schema._zod.bag.Class === Uint8Array) return scalars.BYTES;
         if (doubles.has(def.fn)) return scalars.DOUBLE;
     }
-    throw new TypeError(`${path}: a Zod "${def.type}" cannot be stored; ` +
-      'see "Values" in docs/reference/typescript.md');
+    const advice = ADVICE[def.type] ?? 'see "Values" in docs/reference/typescript.md';
+    throw new TypeError(`${path}: a Zod "${def.type}" cannot be stored; ${advice}`);
   }
 
   #struct(schema: Schema, shape: z.core.$ZodShape, path: string): Format {
@@ -245,7 +265,9 @@ function defaultOf(schema: Schema, format: Format, path: string): string | undef
     const parsed = z.safeParse(schema, undefined);
     return parsed.success ? format.write(parsed.data, 0) : undefined;
   });
-  if (first !== second) {
+  // The clock usually gives the same value twice.
+  const isNow = first && Math.abs(+new Date(JSON.parse(first) as string) - Date.now()) < 1000;
+  if (first !== second || isNow) {
     throw new TypeError(`${path}: a default must be a constant, because the cluster stores it`);
   }
   return first;

@@ -4,13 +4,13 @@ import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type Names, type ParamsOut,
   type ResponseValue, type ResultIn,
 } from "../actor.js";
-import { messageOf, StepFailed, StepUncertain } from "../errors.js";
+import { messageOf, Reject, StepUncertain } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
 import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import { implementWorkflow } from "../workflow/handlers.js";
 import type { Context, QueryContext, Response } from "./context.js";
-import { locationOf } from "./location.js";
+import { locationIn } from "./location.js";
 import { registrationOf } from "./registration.js";
 import type { Handler, Implementation } from "./turn.js";
 import { Worker, type Program, type WorkerOptions } from "./worker.js";
@@ -78,7 +78,8 @@ export class App {
       throw new TypeError(`a new actor's state is invalid; add a default to ${messageOf(error)}`);
     }
     const { timeoutMs, migrate } = options as { timeoutMs?: number; migrate?: Handler };
-    this.#add({ type, handlers: bound, timeoutMs, migrate, location: locationOf(new Error()) });
+    const location = locationIn(new Error().stack);
+    this.#add({ type, handlers: bound, timeoutMs, migrate, location });
     return this;
   }
 
@@ -89,15 +90,16 @@ export class App {
   workflow<W extends WorkflowDeclaration>(
     type: Workflow<W>,
     run: NoInfer<(w: WorkflowContext<W>, input: InputOut<W>) => Promise<OutcomeIn<W>>>,
-    { stepTimeoutMs = 60_000 }: { stepTimeoutMs?: number } = {},
+    options: { stepTimeoutMs?: number } = {},
   ): this {
+    checkOptions(options, ["stepTimeoutMs"], type.name);
     const implementations = implementWorkflow({
       type: type as unknown as Workflow,
       run: run as unknown as WorkflowFunction,
       retentionMs: this.#options.workflowRetentionMs ?? WEEK_MS,
-      stepTimeoutMs,
-      location: locationOf(new Error()),
-      has: (other) => this.#types.has(other.name),
+      stepTimeoutMs: options.stepTimeoutMs ?? 60_000,
+      location: locationIn(new Error().stack),
+      types: this.#types,
     });
     for (const implementation of implementations) this.#add(implementation);
     this.#hasWorkflows = true;
@@ -167,7 +169,7 @@ export class App {
 
 /** A workflow may await a failed branch only days later, which must not end the process. */
 function ignoreStepErrors(reason: unknown): void {
-  if (reason instanceof StepFailed || reason instanceof StepUncertain) return;
+  if (reason instanceof Reject || reason instanceof StepUncertain) return;
   if (process.listeners("unhandledRejection").every((one) => one === ignoreStepErrors)) {
     throw reason;
   }

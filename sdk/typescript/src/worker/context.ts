@@ -1,7 +1,8 @@
 // What a handler sees of its actor and message, and how it records its actions.
 
-import type {
-  Actor, ActorDeclaration, Args, EventIn, Names, ResponseValue, ResultOut, State,
+import {
+  checkOptions, type Actor, type ActorDeclaration, type Args, type EventIn, type Names,
+  type ResponseValue, type ResultOut, type State,
 } from "../actor.js";
 import type { TroupeError } from "../errors.js";
 import { writeString } from "../values/json.js";
@@ -72,6 +73,8 @@ export interface Context<D> extends QueryContext<D> {
 export interface TurnScope {
   readonly turn: Turn;
   readonly type: Actor;
+  /** The app's types, by name. */
+  readonly types: ReadonlyMap<string, unknown>;
   readonly version: number;
   readonly signal: AbortSignal;
   readonly log: Logger;
@@ -84,9 +87,20 @@ export function milliseconds(value: number, name: string): number {
   throw new RangeError(`${name} must be a number of milliseconds from 0, not ${value}`);
 }
 
-export function checkText(value: string, name: string): string {
-  if (typeof value === "string" && value !== "") return value;
-  throw new TypeError(`${name} must be a string that is not empty`);
+/** Returns its JSON text. */
+export function checkKey(key: string, name: string): string {
+  if (typeof key === "string" && key !== "" && Buffer.byteLength(key) <= 256) {
+    return writeString(key);
+  }
+  throw new TypeError(`${name} must be a string of 1 to 256 bytes`);
+}
+
+/** The cluster checks this too, but cannot name the user's line, and rejects the whole result. */
+export function checkReceiver(
+  types: TurnScope["types"], type: { name: string }, key: string,
+): void {
+  if (!types.has(type.name)) throw new TypeError(`the app has no type ${type.name}; add it`);
+  checkKey(key, `the key of a ${type.name}`);
 }
 
 function scheduleOf(when: Schedule): string {
@@ -94,7 +108,7 @@ function scheduleOf(when: Schedule): string {
     if ("afterMs" in when) return `"after_ms":${milliseconds(when.afterMs, "afterMs")}`;
     if ("everyMs" in when) return `"every_ms":${milliseconds(when.everyMs, "everyMs")}`;
     if ("at" in when) return `"at_ms":${milliseconds(when.at.getTime(), "at")}`;
-    if ("cron" in when) return `"cron":${writeString(checkText(when.cron, "cron"))}`;
+    if ("cron" in when) return `"cron":${writeString(when.cron)}`;
   }
   throw new TypeError("a timer needs exactly one of afterMs, at, everyMs and cron");
 }
@@ -124,35 +138,38 @@ export class ItemContext {
   get traceparent(): string | undefined { return this.item.traceparent; }
 
   send(
-    type: Actor, key: string, name: string, params?: unknown, options?: { delayMs?: number },
+    type: Actor, key: string, name: string, params?: unknown, options: { delayMs?: number } = {},
   ): void {
-    const text = type.message(name, "api", "internal").params.encode(params ?? {});
-    const delayMs = options?.delayMs;
-    const delay = delayMs === undefined ? "" : `,"delay_ms":${milliseconds(delayMs, "delayMs")}`;
-    this.post("send", type.name, key, name, text + delay);
+    checkOptions(options, ["delayMs"], "c.send");
+    const { delayMs } = options;
+    let text = this.#encode(type, key, name, params);
+    if (delayMs !== undefined) text += `,"delay_ms":${milliseconds(delayMs, "delayMs")}`;
+    this.post("send", type.name, key, name, text);
   }
 
   request(
     type: Actor, key: string, name: string, params: unknown,
-    { respondTo, tag = "", timeoutMs }: { respondTo: string; tag?: string; timeoutMs?: number },
+    options: { respondTo: string; tag?: string; timeoutMs?: number },
   ): void {
+    checkOptions(options, ["respondTo", "tag", "timeoutMs"], "c.request");
+    const { respondTo, tag = "", timeoutMs } = options;
     if (!this.#scope.type.responses.has(respondTo)) {
       throw new TypeError(`${this.#scope.type.name} has no "${respondTo}" in responses`);
     }
-    let text = type.message(name, "api", "internal").params.encode(params ?? {});
-    text += `,"tag":${writeString(`${respondTo}:${tag}`)}`;
+    let text = this.#encode(type, key, name, params);
+    text += `,"tag":${checkKey(`${respondTo}:${tag}`, "respondTo with the tag")}`;
     if (timeoutMs !== undefined) text += `,"timeout_ms":${milliseconds(timeoutMs, "timeoutMs")}`;
     this.post("request", type.name, key, name, text);
   }
 
   setTimer(timer: string, when: Schedule, name: string, params?: unknown): void {
     const text = this.#scope.type.message(name, "api", "internal").params.encode(params ?? {});
-    this.#add(`"set_timer","timer":${writeString(checkText(timer, "a timer's name"))},` +
+    this.#add(`"set_timer","timer":${checkKey(timer, "a timer's name")},` +
       `${scheduleOf(when)},"name":"${name}","params":${text}`);
   }
 
   cancelTimer(timer: string): void {
-    this.#add(`"cancel_timer","timer":${writeString(checkText(timer, "a timer's name"))}`);
+    this.#add(`"cancel_timer","timer":${checkKey(timer, "a timer's name")}`);
   }
 
   publish(event: unknown): void {
@@ -168,8 +185,13 @@ export class ItemContext {
 
   /** `rest` is the JSON text of the params, and of any further members. */
   post(action: "send" | "request", type: string, key: string, name: string, rest: string): void {
-    this.#add(`"${action}","type":"${type}","key":${writeString(checkText(key, "a key"))},` +
+    this.#add(`"${action}","type":"${type}","key":${JSON.stringify(key)},` +
       `"name":"${name}","params":${rest}`);
+  }
+
+  #encode(type: Actor, key: string, name: string, params: unknown): string {
+    checkReceiver(this.#scope.types, type, key);
+    return type.message(name, "api", "internal").params.encode(params ?? {});
   }
 
   #add(action: string): void {

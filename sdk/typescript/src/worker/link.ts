@@ -6,7 +6,7 @@ import { Credentials, endpointsOf, errorOf, type ConnectionOptions } from "../co
 import { TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import { Connections } from "./http.js";
-import type { Destination } from "./lease-keeper.js";
+import type { Destination } from "./lease-list.js";
 import type { ExchangeResponse } from "./protocol.js";
 
 /** A new app responds when all its shards have leaders. */

@@ -11,10 +11,9 @@ const OWN_FOLDERS = ["build/lib/", "src/"]
   .flatMap((url) => [url.href, fileURLToPath(url)]);
 
 /** Such as "shop.ts:12". Without the folder, because callers see it. */
-export function locationOf(error: unknown): string | undefined {
-  const stack = error instanceof Error ? (error.stack ?? "") : "";
+export function locationIn(stack = ""): string | undefined {
   for (const [, file = "", line] of stack.matchAll(/^ +at (?:.*?\(|async )?(.+):(\d+):\d+\)?$/gm)) {
-    const isLibrary = file.startsWith("node:") || file.includes("node_modules");
+    const isLibrary = /^node:|^<anonymous>$|node_modules/.test(file);
     if (!isLibrary && !OWN_FOLDERS.some((folder) => file.startsWith(folder))) {
       return `${basename(file)}:${line}`;
     }
@@ -25,6 +24,6 @@ export function locationOf(error: unknown): string | undefined {
 /** One line about an exception. `fallback` is the place to name if the stack has no user code. */
 export function describe(error: unknown, fallback?: string): string {
   const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
-  const location = locationOf(error) ?? fallback;
+  const location = locationIn(error instanceof Error ? error.stack : "") ?? fallback;
   return location ? `${text} (${location})` : text;
 }

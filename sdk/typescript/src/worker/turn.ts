@@ -21,6 +21,7 @@ export interface Implementation {
 }
 
 export interface TurnHost {
+  readonly types: ReadonlyMap<string, Implementation>;
   readonly version: number;
   readonly log: Logger;
   /** `results` are JSON objects, separated by commas. */
@@ -56,6 +57,10 @@ export class TurnRun implements TurnScope {
     this.#code = code;
     this.#host = host;
     this.#mustMigrate = turn.state_version !== 0 && turn.state_version !== host.version;
+  }
+
+  get types(): TurnHost["types"] {
+    return this.#host.types;
   }
 
   get version(): number {

@@ -3,11 +3,13 @@
 
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConnectionOptions } from "../connection.js";
+import { Worker as Thread } from "node:worker_threads";
+import { checkOptions } from "../actor.js";
+import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import { messageOf } from "../errors.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
-import { LeaseKeeper, RENEW_MS } from "./lease-keeper.js";
+import { LeaseList, RENEW_MS } from "./lease-list.js";
 import { FatalError, Link } from "./link.js";
 import type { ExchangeResponse } from "./protocol.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
@@ -58,7 +60,7 @@ export class Worker {
   readonly #concurrency: number;
   readonly #graceMs: number;
   readonly #host: TurnHost;
-  #keeper: LeaseKeeper | undefined;
+  readonly #leases = new LeaseList();
   /** Every turn that has arrived and not ended, including those in the next two. */
   readonly #turns = new Map<string, TurnRun>();
   #ready: TurnRun[] = [];
@@ -81,6 +83,8 @@ export class Worker {
 
   /** @internal Calls `onRegistered` unless it stops first. */
   constructor(program: Program, options: WorkerOptions, onRegistered: () => void) {
+    const known = [...CONNECTION_OPTIONS, "concurrency", "graceMs", "logger", "signal"];
+    checkOptions(options, known, `the worker of ${program.name}`);
     const { concurrency = 4096, graceMs = 10_000, logger = console, signal } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 8192) {
       throw new RangeError(`concurrency must be from 1 to 8,192, not ${concurrency}`);
@@ -94,6 +98,7 @@ export class Worker {
     this.#concurrency = concurrency;
     this.#graceMs = graceMs;
     this.#host = {
+      types: program.types,
       version: program.version,
       log: logger,
       finish: (run, results) => this.#finish(run, results),
@@ -115,12 +120,15 @@ export class Worker {
   async #run(onRegistered: () => void): Promise<void> {
     const { name, version } = this.#program;
     let renewals: NodeJS.Timeout | undefined;
+    let thread: Thread | undefined;
     try {
       this.#onStop = () => this.#link.close();
       if (!(await this.#register())) return;
       this.#log.info(`troupe: serving ${name}, version ${version}`);
       if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
-      this.#keeper = new LeaseKeeper((error) => this.#log.warn(
+      const script = new URL("lease-thread.js", import.meta.url);
+      thread = new Thread(script, { workerData: this.#leases.memory, execArgv: [] });
+      thread.on("error", (error) => this.#log.warn(
         `troupe: a handler that blocks for a second may run twice: ${error.message}`));
       renewals = setInterval(() => this.#renew(), RENEW_MS);
       const stopping = new Promise<void>((resolve) => (this.#onStop = resolve));
@@ -134,7 +142,7 @@ export class Worker {
       this.#isClosed = true;
       clearInterval(renewals);
       this.#link.close();
-      await this.#keeper?.close();
+      await thread?.terminate();
     }
   }
 
@@ -215,14 +223,16 @@ export class Worker {
     this.#schedule();
   }
 
-  /** Steps after pending I/O and promises, so that results share a request. */
+  /** Steps after pending I/O, so that results share a request. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
+    setImmediate(() => this.#runReady());
+    // Promises settle between the two, so async handlers that do no I/O are in time.
     setImmediate(() => {
       this.#isScheduled = false;
-      this.#runReady();
       this.#request();
+      if (this.#ready.length > 0) this.#schedule();
     });
   }
 
@@ -236,7 +246,6 @@ export class Worker {
       run.start(now);
     }
     this.#ready = this.#ready.slice(started);
-    if (this.#ready.length > 0) this.#schedule();
   }
 
   #polls(): number {
@@ -304,7 +313,7 @@ export class Worker {
   #renew(): void {
     const { node, destination } = this.#link;
     const running = this.#heldIds();
-    this.#keeper?.replace(destination, running);
+    this.#leases.replace(destination, running);
     if (running.length === 0 || this.#renewingAt === node) return;
     this.#renewingAt = node;
     void this.#link.exchange(node, `,"running":${JSON.stringify(running)}`, 0)
@@ -366,8 +375,8 @@ export class Worker {
       if (this.#isStopping) this.#finish(run, "");
       else (turn.alone ? this.#alone : this.#ready).push(run);
     }
-    if (turns.length > 0 && !this.#keeper?.append(turns.map((turn) => turn.id))) {
-      this.#keeper?.replace(this.#link.destination, this.#heldIds());
+    if (turns.length > 0 && !this.#leases.append(turns.map((turn) => turn.id))) {
+      this.#leases.replace(this.#link.destination, this.#heldIds());
     }
   }
 

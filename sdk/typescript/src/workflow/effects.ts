@@ -31,19 +31,19 @@ export function stepTypeOf(workflow: string): string {
 
 /** The part of a journal that leads to its effects: pending steps have decided nothing. */
 export function historyOf({ id, input, beganMs, cancellation, steps }: Journal): string {
-  const ended = steps.map((step) => (step.end ? step : null));
+  const ended = steps.map((step) => (step.end || step.place ? step : null));
   while (ended.at(-1) === null) ended.pop();
   const history: History = { id, input, beganMs, cancellation, steps: ended, signals: [] };
   return JSON.stringify(history);
 }
 
-async function attempt(c: ItemContext, effect: Effect): Promise<Outcome> {
-  const { name, action, options, encode } = effect;
+async function attempt(c: ItemContext, effect: Effect, label: string): Promise<Outcome> {
+  const { action, options, encode } = effect;
   const { retries = Infinity, retryDelayMinMs = 1000, retryDelayMaxMs = 600_000 } = options;
   const { retryPeriodMs = 12 * HOUR_MS } = options;
   const ageMs = c.now.getTime() - c.item.time_ms;
   if (ageMs > retryPeriodMs + LATE_MS) {
-    return { state: "uncertain", text: `${name} is too old for another attempt` };
+    return { state: "uncertain", text: "it is too old for another attempt" };
   }
   let value: unknown;
   try {
@@ -51,19 +51,19 @@ async function attempt(c: ItemContext, effect: Effect): Promise<Outcome> {
   } catch (error) {
     if (error instanceof Reject) return { state: "failed", text: shorten(error.message) };
     if (c.signal.aborted) throw error;
-    const text = shorten(`attempt ${c.attempt} of ${name} failed: ${describe(error)}`);
+    const text = shorten(`attempt ${c.attempt} failed: ${describe(error)}`);
     if (c.attempt > retries || ageMs >= retryPeriodMs) return { state: "uncertain", text };
     if (error instanceof Retry) throw error;
-    c.log.warn(`troupe: ${text}`);
+    c.log.warn(`troupe: ${label}: ${text}`);
     const delayMs = retryDelayMinMs * 2 ** Math.min(c.attempt - 1, 40);
     throw new Retry(Math.min(delayMs, retryDelayMaxMs, 24 * HOUR_MS));
   }
   try {
     const text = encode(value);
     if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };
-    return { state: "unfit", text: "its result exceeds the size of a run" };
+    return { state: "uncertain", text: "its result exceeds the size of a run" };
   } catch (error) {
-    return { state: "unfit", text: shorten(`its result cannot be stored: ${describe(error)}`) };
+    return { state: "uncertain", text: shorten(`its result cannot be stored: ${describe(error)}`) };
   }
 }
 
@@ -72,7 +72,8 @@ export function implementEffects(code: WorkflowCode): Implementation {
     let outcome: Promise<Outcome> | undefined;
     const found = (effect: Effect): void => {
       if (effect.name !== request.name) return;
-      outcome = attempt(c, effect);
+      const label = `step ${effect.name} of ${code.type.name} ${JSON.stringify(request.run)}`;
+      outcome = attempt(c, effect, label);
       outcome.catch(() => undefined);  // It may fail before it is awaited below.
     };
     const ending = await new Replay(code, JSON.parse(request.history) as History, {
@@ -82,7 +83,7 @@ export function implementEffects(code: WorkflowCode): Implementation {
       find: { number: request.step, found },
     }).play();
     const reason = ending.kind === "stuck" ? ending.text : "the code no longer starts this step";
-    return outcome ?? { state: "unfit", text: shorten(reason) };
+    return outcome ?? { state: "uncertain", text: shorten(reason) };
   };
   return {
     type: actor(stepTypeOf(code.type.name), { internal: { run: { params, result } } }),

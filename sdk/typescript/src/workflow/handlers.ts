@@ -9,15 +9,17 @@ import { implementEffects } from "./effects.js";
 import type { Outcome, Parent, StepRecord } from "./journal.js";
 import type { WorkflowCode } from "./replay.js";
 import { statusOf, stepsOf } from "./reports.js";
-import { Run, type RunState } from "./run.js";
+import { reportEnd, Run, type RunState } from "./run.js";
 
-interface StepOfRun {
+interface ChildEnd {
   journal: string;
   step: number;
+  failed: boolean;
+  text: string;
 }
 
 /** Undefined if the response ends nothing: a child that has started reports its own end. */
-function outcomeOf(kind: StepRecord["kind"], response: Response<unknown>): Outcome | undefined {
+function outcomeOf({ kind }: StepRecord, response: Response<unknown>): Outcome | undefined {
   if (!response.ok) {
     const isUncertain = kind === "effect" || response.error.code === "outcome_unknown";
     return { state: isUncertain ? "uncertain" : "failed", text: shorten(response.error.message) };
@@ -30,10 +32,11 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
   const { type } = code;
   const textOf = (name: string, params: unknown): string =>
     type.message(name, "api").params.write(params);
+  const nameOf = (c: ItemContext): string => `run ${type.name}/${c.key}`;
   const unfinished = (c: ItemContext): Run => {
     const run = Run.load(code, c);
-    if (!run) throw new Reject("the run has not started");
-    if (run.hasEnded) throw new Reject("the run has ended");
+    if (!run) throw new Reject(`${nameOf(c)} has not been started`);
+    if (run.hasEnded) throw new Reject(`${nameOf(c)} has already ${(c.state as RunState).phase}`);
     return run;
   };
 
@@ -42,7 +45,8 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
       const run = Run.load(code, c);
       const text = textOf("start", input);
       if (!run) return Run.start(code, c, text);
-      if (!run.hasFirstInput(text)) throw new Reject("the run was started with another input");
+      if (run.hasFirstInput(text)) return;
+      throw new Reject(`${nameOf(c)} was started with another input; use another key`);
     },
     cancel: (c) => unfinished(c).cancel(),
     resume: (c) => unfinished(c).resume(),
@@ -52,30 +56,25 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
 
     troupe_response(c, response: Response<unknown>) {
       const [id = "", number] = response.tag.split(":");
-      const run = Run.load(code, c);
-      const step = run?.journal.steps[Number(number) - 1];
-      const outcome = step && outcomeOf(step.kind, response);
-      return outcome && run?.settle(id, Number(number), outcome);
+      return Run.load(code, c)?.settle(id, Number(number), (step) => outcomeOf(step, response));
     },
+    troupe_wake: (c) => Run.load(code, c)?.wake(),
     troupe_start_child(c, { input, parent }: { input: string; parent: Parent }) {
-      if (Run.load(code, c)) throw new Reject(`${type.name}/${c.key} has already been started`);
-      return Run.start(code, c, input, parent);
+      if (!Run.load(code, c)) return Run.start(code, c, input, parent);
+      throw new Reject(`${nameOf(c)} already exists; give the child another key`);
     },
-    troupe_cancel_child(c, { journal, step }: StepOfRun) {
+    troupe_cancel_child(c, parent: Parent) {
       const run = Run.load(code, c);
-      const parent = run?.journal.parent;
-      if (parent?.journal === journal && parent.step === step && !run?.hasEnded) {
-        return run?.cancel();
-      }
+      if (run?.isChildOf(parent) && !run.hasEnded) return run.cancel();
     },
-    troupe_child_ended: (c, ended: StepOfRun & { failed: boolean; text: string }) =>
-      Run.load(code, c)?.settle(ended.journal, ended.step,
-        { state: ended.failed ? "failed" : "completed", text: ended.text }),
-    troupe_wake: (c, { journal, step }: StepOfRun) =>
-      Run.load(code, c)?.settle(journal, step, { state: "completed", text: "null" }),
-    troupe_continue: (c) => Run.load(code, c)?.advance(),
-    troupe_expire(c) {
-      if (Run.load(code, c)?.hasEnded) c.destroy();
+    troupe_check_child(c, parent: Parent) {
+      const run = Run.load(code, c);
+      if (run?.isChildOf(parent)) run.reportToParent();
+      else reportEnd(c, parent, true, `${nameOf(c)} was deleted`);
+    },
+    troupe_child_ended(c, { journal, step, failed, text }: ChildEnd) {
+      const state = failed ? "failed" : "completed";
+      return Run.load(code, c)?.settle(journal, step, () => ({ state, text }));
     },
   };
   for (const name of Object.keys(type.parts.signals ?? {})) {

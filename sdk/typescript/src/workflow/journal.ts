@@ -13,27 +13,32 @@ export interface Arrival {
 }
 
 export interface Outcome {
-  /** `unfit`: there was a result, which could not be recorded. */
-  state: "completed" | "failed" | "uncertain" | "unfit";
+  /** `abandoned`: a deadline whose wait is over. */
+  state: "completed" | "failed" | "uncertain" | "abandoned";
   /** The result or the error. */
   text: string;
 }
 
-export interface StepRecord {
+/** What the code asks for. It must be the same in every replay. */
+export interface StepRequest {
   kind: "call" | "send" | "effect" | "child" | "signal" | "sleep";
   name: string;
   /** The receiver or child. */
   to?: { type: string; key: string };
   args?: string;
+}
+
+export interface StepRecord extends StepRequest {
   startedMs: number;
   dueMs?: number;
   end?: Arrival & Outcome;
+  /** The earlier end of an effect that `resume` has retried. Races keep using it. */
+  place?: Arrival;
   /** An effect whose request is still to be sent. */
   isUnsent?: boolean;
-  /** A deadline whose wait is over. */
-  isAbandoned?: boolean;
 }
 
+/** The step that has started a child. */
 export interface Parent {
   type: string;
   key: string;
@@ -63,18 +68,22 @@ export interface Journal extends History {
   arrivals: number;
   /** `arrivals` at the last replay that counted, or -1. Log lines up to there were written. */
   replayed: number;
-  /** The numbers of the steps that the run waits for. */
+  /** The numbers of the steps that the run waits for. Empty before the first replay. */
   waiting: number[];
-  /** The cancellation has not interrupted a wait yet. */
-  isCancelPending?: boolean;
   result?: string;
 }
 
-export function fits(journal: Journal, text = JSON.stringify(journal)): boolean {
+export function fits(journal: Journal): boolean {
   const pending = journal.steps.reduce((count, step) => count + (step.end ? 0 : 1), 0);
-  return Buffer.byteLength(text) + pending * PENDING_STEP_BYTES <= BYTES_MAX;
+  return Buffer.byteLength(JSON.stringify(journal)) + pending * PENDING_STEP_BYTES <= BYTES_MAX;
 }
 
-export function targetOf({ to }: Pick<StepRecord, "to">): string {
+export function targetOf({ to }: StepRequest): string {
   return to ? `${to.type}/${to.key}` : "";
+}
+
+/** Such as "call hold to Seat/a1". */
+export function describeRequest(step: StepRequest): string {
+  if (step.kind === "child") return `child ${targetOf(step)}`;
+  return `${step.kind}${step.name && ` ${step.name}`}${step.to ? ` to ${targetOf(step)}` : ""}`;
 }

@@ -7,15 +7,18 @@
 
 import { createHash } from "node:crypto";
 import type * as z from "zod";
-import type { Actor } from "../actor.js";
-import { Cancelled, StepFailed, StepUncertain } from "../errors.js";
+import { checkOptions, type Actor } from "../actor.js";
+import { Cancelled, Reject, StepFailed, StepUncertain } from "../errors.js";
 import { Codec } from "../values/codec.js";
 import { parseJson, writeJson } from "../values/json.js";
-import { checkText, milliseconds } from "../worker/context.js";
+import { checkKey, checkReceiver, milliseconds } from "../worker/context.js";
 import { describe } from "../worker/location.js";
 import type { Workflow } from "../workflow.js";
 import type { Attempt, RetryOptions, Step, WorkflowFunction } from "./context.js";
-import { STEPS_MAX, targetOf, type Arrival, type History, type StepRecord } from "./journal.js";
+import {
+  describeRequest, STEPS_MAX, targetOf,
+  type Arrival, type History, type StepRecord, type StepRequest,
+} from "./journal.js";
 
 export interface WorkflowCode {
   readonly type: Workflow;
@@ -23,8 +26,8 @@ export interface WorkflowCode {
   readonly retentionMs: number;
   readonly stepTimeoutMs: number;
   readonly location: string | undefined;
-  /** Whether the app has this type. */
-  readonly has: (type: { name: string }) => boolean;
+  /** The app's types, by name. */
+  readonly types: ReadonlyMap<string, unknown>;
 }
 
 export interface Effect {
@@ -46,20 +49,25 @@ export interface ReplayOptions {
   find?: { number: number; found: (effect: Effect) => void };
 }
 
-export type Ending =
-  | { kind: "waiting" }
-  | { kind: "completed"; text: string }
-  | { kind: "failed"; text: string }
-  | { kind: "restarted"; text: string }
-  | { kind: "stuck"; text: string; isMismatch?: boolean; retry?: number };
+export interface Ending {
+  kind: "waiting" | "completed" | "failed" | "stuck" | "restarted";
+  /** The result, the error or the next input. */
+  text: string;
+}
 
 interface Wait {
   steps: readonly ReplayedStep[];
+  /** It needs no result, only the step that ended first. */
+  isRace: boolean;
   resolve(index: number): void;
   reject(error: unknown): void;
 }
 
-const SLEEP_MS_MAX = 36_500 * 86_400_000;
+/** The name of the sleep that `within` starts. */
+export const DEADLINE = "deadline";
+/** The end of the year 9999, as for any timer. */
+const DUE_MS_MAX = 253_402_300_799_999;
+const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
 
 const codecs = new WeakMap<z.ZodType, Codec>();
 
@@ -78,43 +86,58 @@ function never(): Promise<never> {
   return new Promise(() => undefined);
 }
 
-function label(step: Pick<StepRecord, "kind" | "name" | "to" | "args">): string {
-  return [step.kind, step.name, targetOf(step), step.args?.slice(0, 200)].filter(Boolean).join(" ");
+function divergence(difference: string): string {
+  return `the code differs from the journal: ${difference}; it must be deterministic, and test ` +
+    "w.version before it changes a step";
 }
 
 class ReplayedStep implements Step<unknown> {
+  /** A wait has returned it. */
+  isReturned = false;
+  /** How many steps had started when it first threw StepUncertain. */
+  uncertainAt: number | undefined;
+
   constructor(
     readonly replay: Replay,
     readonly number: number,
     readonly record: StepRecord,
+    /** How many waits had ended when it started. */
+    readonly batch: number,
     readonly decode: (text: string) => unknown,
   ) {}
+
+  get label(): string {
+    return `step ${this.number} (${describeRequest(this.record)})`;
+  }
 
   then<A, B>(
     resolved?: ((value: unknown) => A | PromiseLike<A>) | null,
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    return this.replay.wait([this]).then(() => this.replay.resultOf(this)).then(resolved, rejected);
+    return this.replay.wait([this], false).then(() => this.#result()).then(resolved, rejected);
   }
 
   async within(ms: number): Promise<unknown> {
-    const deadline = this.replay.sleep(ms, "deadline");
-    try {
-      const winner = await this.replay.wait([this, deadline]);
-      return winner === 0 ? this.replay.resultOf(this) : undefined;
-    } finally {
-      if (!deadline.record.end) deadline.record.isAbandoned = true;
-    }
+    const deadline = this.replay.sleep(ms, DEADLINE);
+    const winner = await this.replay.wait([this, deadline], true)
+      .finally(() => this.replay.abandon(deadline));
+    return winner === 0 ? this : undefined;
+  }
+
+  #result(): unknown {
+    const { end } = this.record;
+    if (end?.state === "completed") return this.decode(end.text);
+    if (end?.state === "failed") throw new StepFailed(end.text);
+    this.uncertainAt ??= this.replay.steps.length;
+    throw new StepUncertain(`${this.label} has an unknown outcome: ${end?.text}`);
   }
 }
 
 export class Replay {
-  /** Copies of the history's steps, followed by new ones. */
-  readonly steps: StepRecord[] = [];
+  /** Their records are copies of those in the history, followed by new ones. */
+  readonly steps: ReplayedStep[] = [];
   /** The signals that remain queued. */
   readonly signals: History["signals"];
-  /** The numbers of the steps whose results the function has seen. */
-  readonly seen = new Set<number>();
   /** How many steps started before the cancellation interrupted a wait. 0 without one. */
   stepsBeforeCancelled: number;
   readonly #code: WorkflowCode;
@@ -122,11 +145,12 @@ export class Replay {
   readonly #options: ReplayOptions;
   #waits: Wait[] = [];
   #ending: Ending | undefined;
+  #batch = 0;
   #lastOrder = 0;
   #nowMs: number;
   #randoms = 0;
-  /** For each StepUncertain: its step, and how many steps there were when it was thrown. */
-  readonly #uncertain = new Map<unknown, { number: number; steps: number }>();
+  /** Only the function of the effect that was found can be running. */
+  #isInEffect = false;
 
   constructor(code: WorkflowCode, history: History, options: ReplayOptions) {
     this.#code = code;
@@ -141,9 +165,28 @@ export class Replay {
     return this.stepsBeforeCancelled === Infinity;
   }
 
+  /** The function did not repeat all steps of the history. */
+  get hasDiverged(): boolean {
+    return this.steps.length < this.#history.steps.length;
+  }
+
   get waiting(): number[] {
     const numbers = this.#waits.flatMap((wait) => wait.steps.map((step) => step.number));
-    return [...new Set(numbers)].sort((a, b) => a - b).slice(0, 100);
+    return [...new Set(numbers)].sort((a, b) => a - b);
+  }
+
+  /**
+   * The uncertain effects on which the function has not acted. A step that started after the
+   * exception may depend on it. Likewise, the function may have given up on an effect at any wait,
+   * and compensated in a later step.
+   */
+  get retriable(): ReplayedStep[] {
+    const isUnanswered = (step: ReplayedStep): boolean => step.uncertainAt === this.steps.length;
+    if (!this.steps.some(isUnanswered)) return [];
+    const lastBatch = this.steps.at(-1)?.batch;
+    return this.steps
+      .filter(({ record }) => record.kind === "effect" && record.end?.state === "uncertain")
+      .filter((step) => isUnanswered(step) || step.batch === lastBatch);
   }
 
   async play(): Promise<Ending> {
@@ -153,34 +196,30 @@ export class Replay {
       this.#stick(`the workflow awaits something that is not a step; do I/O in w.run, and wait ` +
         `with w.sleep (${this.#code.location ?? this.#code.type.name})`);
     }
-    const ending = (this.#ending ??= { kind: "waiting" });
+    this.#ending ??= { kind: "waiting", text: "" };
+    this.#isInEffect = this.#options.find !== undefined;
     const missing = this.#history.steps[this.steps.length];
-    if (ending.kind === "stuck" || !missing || this.#options.find) return ending;
-    const text = `the journal has step ${this.steps.length + 1}, ${label(missing)}, which the ` +
-      "code does not start; keep the old steps for runs with an older w.version";
-    return { kind: "stuck", text, isMismatch: true };
+    if (this.#ending.kind === "stuck" || !missing) return this.#ending;
+    const step = `step ${this.steps.length + 1} (${describeRequest(missing)})`;
+    return { kind: "stuck", text: divergence(`it did not reach ${step}`) };
   }
 
-  wait(steps: readonly ReplayedStep[]): Promise<number> {
+  wait(steps: readonly ReplayedStep[], isRace: boolean): Promise<number> {
+    this.#checkCaller();
     if (this.#ending) return never();
-    return new Promise((resolve, reject) => this.#waits.push({ steps, resolve, reject }));
-  }
-
-  resultOf({ record: { end }, number, decode }: ReplayedStep): unknown {
-    if (end?.state === "completed") return decode(end.text);
-    if (end?.state === "failed") throw new StepFailed(end.text);
-    const error = new StepUncertain(end?.text);
-    this.#uncertain.set(error, { number, steps: this.steps.length });
-    throw error;
+    return new Promise((resolve, reject) => this.#waits.push({ steps, isRace, resolve, reject }));
   }
 
   sleep(ms: number, name = ""): ReplayedStep {
     // A time that has already passed is a natural result of subtracting w.now.
-    const delayMs = milliseconds(ms < 0 ? 0 : ms, "a sleep");
-    if (delayMs > SLEEP_MS_MAX) throw new RangeError(`a sleep of ${ms} ms exceeds 100 years`);
+    const delayMs = milliseconds(Math.min(Math.max(ms, 0), DUE_MS_MAX), "a sleep");
     const step = this.#start({ kind: "sleep", name, args: String(delayMs) }, () => null);
-    step.record.dueMs = step.record.startedMs + delayMs;
+    step.record.dueMs = Math.min(step.record.startedMs + delayMs, DUE_MS_MAX);
     return step;
+  }
+
+  abandon({ record }: ReplayedStep): void {
+    record.end ??= { order: 0, timeMs: this.#options.nowMs, state: "abandoned", text: "" };
   }
 
   async #runFunction(): Promise<void> {
@@ -192,39 +231,45 @@ export class Replay {
       const text = schema ? resultCodec(schema).encode(result) : "null";
       this.#ending ??= { kind: "completed", text };
     } catch (error) {
-      if (error instanceof StepFailed) this.#ending ??= { kind: "failed", text: error.message };
-      const thrown = this.#uncertain.get(error);
-      const isLast = thrown !== undefined && thrown.steps >= this.#history.steps.length;
-      const retry = isLast ? thrown.number : undefined;
-      this.#ending ??= { kind: "stuck", text: describe(error, location), retry };
+      if (error instanceof Reject) this.#ending ??= { kind: "failed", text: error.message };
+      else this.#stick(error instanceof StepUncertain ? error.message : describe(error, location));
     }
   }
 
-  #stick(text: string, more?: { isMismatch: boolean }): void {
-    this.#ending ??= { kind: "stuck", text, ...more };
+  #stick(text: string): void {
+    this.#ending ??= { kind: "stuck", text };
   }
 
-  #start(
-    wanted: Pick<StepRecord, "kind" | "name" | "to" | "args">, decode: (text: string) => unknown,
-  ): ReplayedStep {
+  #checkCaller(): void {
+    if (!this.#isInEffect) return;
+    throw new Error("the function of a w.run cannot start or await steps; move them out of it");
+  }
+
+  #start(wanted: StepRequest, decode: (text: string) => unknown): ReplayedStep {
+    this.#checkCaller();
     const number = this.steps.length + 1;
     const known = this.#history.steps[number - 1];
-    if (number > STEPS_MAX) {
-      this.#stick(describe(new RangeError(`a run has at most ${STEPS_MAX} steps; use w.restart`)));
-    } else if (known && (known.kind !== wanted.kind || known.name !== wanted.name ||
-        known.args !== wanted.args || targetOf(known) !== targetOf(wanted))) {
-      const text = `step ${number} is ${label(wanted)}, but the journal has ${label(known)}; ` +
-        "keep the old steps for runs with an older w.version";
-      this.#stick(describe(new Error(text)), { isMismatch: true });
-    }
     const record = known ? { ...known } : { ...wanted, startedMs: this.#options.nowMs };
-    if (!this.#ending) this.steps.push(record);
-    return new ReplayedStep(this, number, record, decode);
+    const step = new ReplayedStep(this, number, record, this.#batch, decode);
+    if (this.#ending) return step;
+    const isSame = record.kind === wanted.kind && record.name === wanted.name &&
+      targetOf(record) === targetOf(wanted);
+    if (number > STEPS_MAX) {
+      this.#stick(describe(new RangeError(
+        `${step.label} exceeds the limit of ${STEPS_MAX} steps; continue with w.restart`)));
+    } else if (!isSame || record.args !== wanted.args) {
+      const change = isSame ? "now has other arguments" : `is now ${describeRequest(wanted)}`;
+      this.#stick(describe(new Error(divergence(`${step.label} ${change}`))));
+    } else {
+      this.steps.push(step);
+    }
+    return step;
   }
 
-  #arrivalFor({ record }: ReplayedStep): Arrival | undefined {
-    if (record.end || record.kind !== "signal") return record.end;
-    return this.signals.find((signal) => signal.name === record.name);
+  #arrivalFor({ kind, name, end, place }: StepRecord, isRace: boolean): Arrival | undefined {
+    if (isRace && place) return place;
+    if (end) return end.state === "abandoned" ? undefined : end;
+    return kind === "signal" ? this.signals.find((signal) => signal.name === name) : undefined;
   }
 
   #wakeNext(): boolean {
@@ -232,15 +277,13 @@ export class Replay {
     let isInterruptible = this.#waits.length > 0;
     for (const wait of this.#waits) {
       for (const step of wait.steps) {
-        const arrival = this.#arrivalFor(step);
+        const arrival = this.#arrivalFor(step.record, wait.isRace);
         if (arrival && arrival.order < (first?.arrival.order ?? Infinity)) {
           first = { wait, step, arrival };
         }
-        const { kind, end } = step.record;
+        const { kind } = step.record;
         // A result that the function has seen before involves no waiting.
-        if (kind === "call" || kind === "effect" || (end && this.seen.has(step.number))) {
-          isInterruptible = false;
-        }
+        if (kind === "call" || kind === "effect" || step.isReturned) isInterruptible = false;
       }
     }
     const cancellation = this.isCancelPending && isInterruptible && this.#history.cancellation;
@@ -253,57 +296,48 @@ export class Replay {
     }
     if (!first) return false;
     const { wait, step, arrival } = first;
-    if (!step.record.end) {
+    if (step.record.kind === "signal" && !step.record.end) {
       const index = this.signals.findIndex((signal) => signal === arrival);
       const text = this.signals.splice(index, 1)[0]?.text ?? "";
       step.record.end = { order: arrival.order, timeMs: arrival.timeMs, state: "completed", text };
-    } else if (step.record.end.state === "unfit") {
-      this.#stick(`step ${step.number}, ${label(step.record)}: ${step.record.end.text}`);
-      return false;
     }
-    this.seen.add(step.number);
+    step.isReturned = true;
     this.#consume(arrival);
-    this.#waits = this.#waits.filter((other) => other !== wait);
+    this.#waits.splice(this.#waits.indexOf(wait), 1);
     wait.resolve(wait.steps.indexOf(step));
     return true;
   }
 
   #consume({ order, timeMs }: Arrival): void {
+    this.#batch++;
     this.#lastOrder = Math.max(this.#lastOrder, order);
     this.#nowMs = Math.max(this.#nowMs, timeMs);
   }
 
   #message(kind: "call" | "send", type: Actor, key: string, name: string, params: unknown) {
     const { params: codec, result } = type.message(name, "api", "internal");
-    const to = this.#receiver(type, key);
-    const args = codec.encode(params ?? {});
+    checkReceiver(this.#code.types, type, key);
+    const [to, args] = [{ type: type.name, key }, codec.encode(params ?? {})];
     return this.#start({ kind, name, to, args }, (text) => result.decodeText(text));
-  }
-
-  /** A message that the cluster rejects would take the run's own progress with it. */
-  #receiver(type: { name: string }, key: string): StepRecord["to"] {
-    if (!this.#code.has(type)) throw new TypeError(`the app has no type ${type.name}; add it`);
-    writeJson(checkText(key, "a key"));
-    if (Buffer.byteLength(key) > 256) throw new RangeError("a key has at most 256 bytes");
-    return { type: type.name, key };
   }
 
   #effect(
     name: string, action: Effect["action"], options: RetryOptions & { result?: z.ZodType } = {},
   ): ReplayedStep {
-    writeJson(checkText(name, "a step's name"));
+    checkKey(name, "a step's name");
     if (typeof action !== "function") throw new TypeError("w.run needs a function, not its result");
-    for (const option of ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const) {
-      milliseconds(options[option] ?? 0, option);
-    }
+    checkOptions(options, ["result", "retries", ...DELAY_OPTIONS], "w.run");
+    for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
     const codec = options.result && resultCodec(options.result);
     const step = this.#start(
       { kind: "effect", name }, codec ? (text) => codec.decodeText(text) : parseJson);
     const { find } = this.#options;
     if (find?.number === step.number && !this.#ending) {
-      this.#ending = { kind: "waiting" };
+      this.#ending = { kind: "waiting", text: "" };
       const encode = (result: unknown): string => codec?.encode(result) ?? writeJson(result);
+      this.#isInEffect = true;
       find.found({ name, action, options, encode });
+      this.#isInEffect = false;
     }
     return step;
   }
@@ -338,7 +372,8 @@ export class Replay {
         return this.#start({ kind: "signal", name }, (text) => codec.decodeText(text));
       },
       child: (child: Workflow, key: string, input: unknown) => {
-        const to = this.#receiver(child, key);
+        checkReceiver(this.#code.types, child, key);
+        const to = { type: child.name, key };
         const args = child.message("start", "api").params.encode(input ?? {});
         const { result } = child.parts;
         return this.#start({ kind: "child", name: child.name, to, args },
@@ -346,7 +381,7 @@ export class Replay {
       },
       race: (steps: readonly unknown[]) => {
         if (steps.length > 0 && steps.every((step) => step instanceof ReplayedStep)) {
-          return this.wait([...steps]);
+          return this.wait([...steps], true);
         }
         throw new TypeError("w.race needs at least one step, and takes no promises");
       },

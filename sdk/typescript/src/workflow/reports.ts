@@ -1,9 +1,10 @@
 // The results of a run's queries `status` and `steps`.
 
 import { targetOf, type Journal, type StepRecord } from "./journal.js";
-import { resultCodec, type WorkflowCode } from "./replay.js";
+import { DEADLINE, resultCodec, type WorkflowCode } from "./replay.js";
 import type { RunState } from "./run.js";
 
+const SHOWN_STEPS_MAX = 100;
 const SHOWN_BYTES_MAX = 4096;
 
 function journalOf(state: RunState): Journal | undefined {
@@ -37,17 +38,23 @@ export function statusOf({ type }: WorkflowCode, state: RunState): object {
     ended_ms: journal?.endedMs ?? null,
     steps: journal?.steps.length ?? 0,
     queued_signals: journal?.signals.length ?? 0,
-    waiting_for: waiting.map((number) => heading(journal?.steps[number - 1] as StepRecord, number)),
+    waiting_for: waiting.slice(0, SHOWN_STEPS_MAX)
+      .map((number) => heading(journal?.steps[number - 1] as StepRecord, number)),
   };
 }
 
-function stateOf(step: StepRecord, number: number, journal: Journal): string {
-  if (step.end) return step.end.state === "unfit" ? "uncertain" : step.end.state;
-  const isPassive = step.kind === "sleep" || step.kind === "signal";
-  // A step that is newer than all current waits may still be awaited.
-  const isPassed = journal.endedMs !== undefined || step.isAbandoned ||
-    (step.kind === "signal" && !journal.waiting.includes(number) && number < journal.steps.length);
-  return isPassive && isPassed ? "abandoned" : "pending";
+/** A sleep or signal is abandoned when the run ends, and a signal also with its deadline. */
+function progressOf(
+  { kind, end }: StepRecord, number: number, journal: Journal,
+): { state: string; timeMs?: number } {
+  if (end) return end;
+  const next = journal.steps[number];
+  const hasDeadline = kind === "signal" && next?.kind === "sleep" && next.name === DEADLINE;
+  if (hasDeadline && next.end && !journal.waiting.includes(number)) {
+    return { state: "abandoned", timeMs: next.end.timeMs };
+  }
+  const isAbandoned = (kind === "sleep" || kind === "signal") && journal.endedMs !== undefined;
+  return { state: isAbandoned ? "abandoned" : "pending" };
 }
 
 export function stepsOf(state: RunState, from: number, limit: number): object {
@@ -57,11 +64,13 @@ export function stepsOf(state: RunState, from: number, limit: number): object {
     const { end, startedMs } = step;
     const args = step.kind === "sleep" ? undefined : step.args;
     const result = end?.state === "completed" ? end.text : undefined;
+    const { state, timeMs } = progressOf(step, from + index, journal);
     return {
       ...heading(step, from + index),
-      state: stateOf(step, from + index, journal),
+      state,
       started_ms: startedMs,
-      ended_ms: end ? Math.max(end.timeMs, startedMs) : null,
+      // A signal may have arrived before its step started.
+      ended_ms: timeMs === undefined ? null : Math.max(timeMs, startedMs),
       arguments: shown(args),
       result: shown(result),
       error: end && end.state !== "completed" ? end.text : "",

@@ -85,7 +85,9 @@ test("bad endpoints and arguments fail before any request", async (t) => {
     assert.throws(() => new Client("a", { endpoints }), /endpoint/);
   }
   const client = new Client("a", { endpoints: (await FakeNode.start(t)).endpoint });
+  assert.throws(() => new Client("a", { endpoint: "" } as object), /"endpoint" is unknown/);
   assert.throws(() => client.ref(Counter, ""), /key/);
+  await assert.rejects(client.ref(Counter, "a").call("add", {}, { key: "" } as object), /"key"/);
   await assert.rejects(client.ref(Counter, "a").call("add", { by: 1 as never }), /add\.by/);
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { idempotencyKey: "" }), /empty/);
 });

@@ -74,6 +74,18 @@ test("a context cannot be used after its handler has returned", async () => {
   assert.throws(() => kept?.destroy(), /already returned/);
 });
 
+test("a message that the cluster would reject fails at the line that sends it", async () => {
+  const results = await turns((c, n) => {
+    if (n === 1) c.send(actor("Other", { api: { go: {} } }), "a", "go");
+    if (n === 2) c.send(List, "é".repeat(129), "act");
+    if (n === 3) c.send(List, "a", "act", {}, { delay: 5 } as object);
+  }).run("List", "a", calls(1, 2, 3));
+  [/no type Other/, /256 bytes/, /"delay" is unknown/].forEach((cause, index) => {
+    assert.match(results[index]!.error!, cause);
+  });
+  assert.equal(new Set(results.map((one) => /\.ts:\d+/.exec(one.error!)?.[0])).size, 3);
+});
+
 test("a result beyond the limits of an exchange fails only its item", async () => {
   const results = await turns((c, n) => (c.state.all = Array<number>(n).fill(0)).length)
     .run("List", "a", calls(1_000_000, 1));

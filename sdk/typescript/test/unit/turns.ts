@@ -13,6 +13,7 @@ interface Action {
   params: unknown;
   tag?: string;
   timer?: string;
+  at_ms?: number;
   event?: unknown;
 }
 
@@ -63,7 +64,8 @@ export class Turns {
     const turn = { id: "", type, key, state, state_version: 0, now_ms: this.nowMs, items, ...more };
     return new Promise((resolve) => {
       const finish = (_: TurnRun, text: string) => resolve(parseJson(`[${text}]`) as Result[]);
-      new TurnRun(turn, code, { version, log: recorder(this.log), finish }).start(this.began);
+      new TurnRun(turn, code, { types, version, log: recorder(this.log), finish })
+        .start(this.began);
     });
   }
 
@@ -87,16 +89,22 @@ export class Turns {
     return result;
   }
 
-  /** Delivers messages, but no timers, until none is left. */
+  /** Delivers messages and due timers until none is left. */
   async drain(pick: (count: number) => number = () => 0): Promise<void> {
-    while (this.messages.length > 0) await this.deliver(this.messages[pick(this.messages.length)]!);
+    for (;;) {
+      const due = this.timers.filter((one) => one.item.time_ms <= this.nowMs);
+      const all = [...this.messages, ...due];
+      if (all.length === 0) return;
+      await this.deliver(all[pick(all.length)]!);
+    }
   }
 
   #act({ type, key }: Pending, action: Action): void {
     const { name, params, timer, tag } = action;
     if (timer) {
       this.timers = this.timers.filter((one) => one.key !== key || one.timer !== timer);
-      if (name) this.timers.push({ type, key, timer, item: item("timer", name, params) });
+      const due = { ...item("timer", name, params), time_ms: action.at_ms ?? 0 };
+      if (name) this.timers.push({ type, key, timer, item: due });
     } else if (action.do === "publish") {
       this.events.push(action.event);
     } else if (name) {

@@ -69,8 +69,15 @@ test("a message is cut at a whole character", () => {
 
 test("a declaration that cannot be stored fails at once", () => {
   assert.throws(() => actor("A", { state: z.object({ s: z.set(z.int()) }) }), /A\.s: .*"set"/);
-  assert.throws(() => actor("A", { state: z.object({ n: z.number().default(Math.random) }) }),
-    /constant/);
+  const fields: [z.ZodType, RegExp][] = [
+    [z.number().default(Math.random), /constant/],
+    [z.date().default(() => new Date()), /constant/],
+    [z.string().transform(Number), /in the handler/],
+    [z.union([z.string(), z.object({ at: z.date() })]), /A\.f: .*plain JSON, but Date/],
+  ];
+  for (const [f, cause] of fields) {
+    assert.throws(() => actor("A", { state: z.object({ f }) }), cause);
+  }
   assert.throws(() => actor("A", { api: { a: {} }, queries: { a: {} } }), /twice/);
   assert.throws(() => actor("A", { api: { a: { parms: z.object({}) } as object } }), /"parms"/);
   assert.throws(() => actor("a-b", {}), /cannot name/);

@@ -36,7 +36,7 @@ async function start(nodes: FakeNode[], options: WorkerOptions = {}) {
   const gate = new EventEmitter();
   const log: string[] = [];
   const worker = await new App("a").actor(Job, {
-    quick: () => 1,
+    quick: () => Promise.resolve(1),
     async slow(c) {
       c.signal.addEventListener("abort", () => gate.emit("aborted"));
       gate.emit("started");

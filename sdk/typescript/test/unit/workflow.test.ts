@@ -45,6 +45,7 @@ class Runs extends Turns {
   }
 }
 
+const once = { retries: 0 };
 const boom = (): never => {
   throw new Error("boom");
 };
@@ -86,12 +87,12 @@ test("concurrent branches replay alike in any order of arrival", async () => {
 test("a start is repeatable with its first input only, also after a restart", async () => {
   const runs = new Runs(async (w, { n }) => (n > 0 ? w.restart({ n: n - 1 }) : "done"));
   assert.equal((await runs.status()).phase, "");
-  assert.match((await runs.call("go")).reject!, /not started/);
+  assert.match((await runs.call("go")).reject!, /run Flow\/r has not been started/);
   await runs.call("start", { n: 3 });
   assert.equal((await runs.status()).result, "done");
   assert.deepEqual(await runs.call("start", { n: 3 }), { value: null });
   assert.match((await runs.call("start", { n: 0 })).reject!, /another input/);
-  assert.match((await runs.call("cancel")).reject!, /ended/);
+  assert.match((await runs.call("cancel")).reject!, /has already completed/);
   assert.deepEqual((await runs.deliver(runs.timers[0]!)).actions, [{ do: "destroy" }]);
 });
 
@@ -164,7 +165,7 @@ test("a child fails its step with its error, or if its key is taken", async () =
     return [await start(), await start()];
   });
   assert.deepEqual((await runs.status()).result,
-    ["sold out", "Flow/child has already been started"]);
+    ["sold out", "run Flow/child already exists; give the child another key"]);
 });
 
 test("an effect whose retries end makes the run stuck, and resume keeps its key", async () => {
@@ -173,7 +174,8 @@ test("an effect whose retries end makes the run stuck, and resume keeps its key"
     w.run("pay", ({ key }) => (keys.push(key) <= 3 ? boom() : "paid"), { retries: 2 }));
   const { phase, error } = await runs.status();
   assert.equal(phase, "stuck");
-  assert.match(error, /attempt 3 of pay failed: Error: boom \(workflow\.test\.ts:\d+\)/);
+  assert.match(error,
+    /^step 1 \(effect pay\) .* attempt 3 failed: Error: boom \(.*test\.ts:\d+\)/);
   await runs.call("resume");
   assert.equal((await runs.status()).result, "paid");
   assert.deepEqual([keys.length, new Set(keys).size], [4, 1]);
@@ -194,12 +196,104 @@ test("resume does not repeat an effect that the run has compensated", async () =
   assert.deepEqual([(await runs.status()).phase, attempts], ["stuck", 1]);
 });
 
+/** Its effects are uncertain at their first attempt, and then give their name. */
+function flaky(): { ran: string[]; effect: (name: string) => () => string } {
+  const ran: string[] = [];
+  const effect = (name: string) => () => {
+    const isFirst = !ran.includes(name);
+    ran.push(name);
+    return isFirst ? boom() : name;
+  };
+  return { ran, effect };
+}
+
+test("resume retries the last batch, also if the code has replaced the exception", async () => {
+  const { ran, effect } = flaky();
+  const runs = await Runs.started(async (w) => {
+    w.run("given up", effect("given up"), once);
+    await w.run("compensation", () => 1);
+    return Promise.all(["a", "b"].map((name) => w.run(name, effect(name), once))).catch(boom);
+  });
+  assert.match((await runs.status()).error, /^Error: boom/);
+  await runs.call("resume");
+  assert.deepEqual((await runs.status()).result, ["a", "b"]);
+  assert.deepEqual(ran, ["given up", "a", "b", "a", "b"]);
+});
+
+test("resume retries nothing if the code has seen no uncertain effect", async () => {
+  const { ran, effect } = flaky();
+  const runs = await Runs.started(async (w) =>
+    w.race([w.run("a", effect("a"), once)]).then(boom));
+  await runs.drain();
+  await runs.call("resume");
+  assert.deepEqual([(await runs.status()).phase, ran], ["stuck", ["a"]]);
+});
+
+test("a retried effect stays the winner of an earlier race", async () => {
+  const { effect } = flaky();
+  const runs = await Runs.started(async (w) => {
+    const step = w.run("a", effect("a"), once);
+    const winner = await w.race([step, w.signal("go")]);
+    await w.run(`after ${winner}`, () => 1);
+    return [winner, await step.within(5), await w.run("last", () => 2)];
+  });
+  await runs.drain();
+  await runs.call("go");
+  await runs.call("resume");
+  assert.deepEqual((await runs.status()).result, [0, "a", 2]);
+});
+
+test("resume asks pending children for their results", async () => {
+  for (const isDeleted of [false, true]) {
+    const runs = await Runs.started(async (w, { n }) =>
+      n === 1 ? "done" : w.child(Flow, "child", { n: 1 }).then(null, (e: Error) => e.message));
+    await runs.deliver(runs.messages[0]!);
+    runs.messages = [];
+    if (isDeleted) runs.states.delete("Flow/child");
+    await runs.call("resume");
+    assert.equal((await runs.status()).result, isDeleted ? "run Flow/child was deleted" : "done");
+  }
+});
+
+test("resume sets a cancelled timer again, and leaves a running child alone", async () => {
+  const runs = await Runs.started(async (w, { n }) =>
+    n === 1 ? w.signal("go") : w.child(Flow, "child", { n: 1 }).within(5));
+  await runs.drain();
+  runs.timers = [];
+  await runs.call("resume");
+  assert.equal((await runs.status()).phase, "running");
+  assert.deepEqual(runs.timers.map((one) => one.item.time_ms), [1005]);
+});
+
+test("a stuck replay keeps its steps and signals, unless it has diverged", async () => {
+  const outcome = async (runs: Runs) => {
+    await runs.call("go");
+    const { phase, steps, queued_signals } = await runs.status();
+    return [phase, steps, queued_signals];
+  };
+  const failing = await Runs.started(async (w) => (await w.signal("go"), w.sleep(5), boom()));
+  assert.deepEqual(await outcome(failing), ["stuck", 2, 0]);
+  const changed = await Runs.started(async (w) => w.signal("go").within(5));
+  changed.deploy(2, async (w) => w.signal("go"));
+  assert.deepEqual(await outcome(changed), ["stuck", 2, 1]);
+  assert.match((await changed.status()).error, /did not reach step 2 \(sleep deadline\)/);
+});
+
+test("a Reject fails a run, and a StepFailed fails a step at once", async () => {
+  const runs = await Runs.started(async (w) =>
+    w.run("a", () => Promise.reject(new StepFailed("no"))).then(null, (error: Error) => {
+      throw new Reject(`${error.message}!`);
+    }));
+  const { phase, error } = await runs.status();
+  assert.deepEqual([phase, error], ["failed", "no!"]);
+});
+
 test("changed steps make a run stuck, and resume finds the version that matches", async () => {
   const runs = await Runs.started(async (w) => [await w.run("a", () => 1), await w.signal("go")]);
   await runs.drain();
   runs.deploy(2, async (w) => w.run("b", () => 1));
   await runs.call("go");
-  assert.match((await runs.status()).error, /step 1 is effect b, .* has effect a.*test\.ts:\d+/);
+  assert.match((await runs.status()).error, /step 1 \(effect a\) is now effect b.*test\.ts:\d+/);
   runs.deploy(3, async (w) => [await w.run(w.version < 2 ? "a" : "b", boom), await w.signal("go")]);
   await runs.call("resume");
   const { result, version } = await runs.status();
@@ -223,7 +317,9 @@ test("a mistake or a limit makes the run stuck, with its cause", async () => {
     [async (w) => Promise.all(Array.from({ length: 1001 }, () => w.sleep(1))), /1000 steps/],
     [async (w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
     [async (w) => w.sleep(NaN), /milliseconds/],
-    [async (w) => w.sleep(Number.MAX_SAFE_INTEGER), /100 years/],
+    [async (w) => w.run("a", () => 1, { retry: 1 } as object), /"retry" is unknown/],
+    [async (w) => w.run("a", async () => w.sleep(1), once), /cannot start or await steps/],
+    [async (w) => w.run("a", async () => (await sleep(1), w.sleep(1)), once), /cannot start/],
   ];
   for (const [body, cause] of cases) {
     const { phase, error } = await (await Runs.started(body)).status();
@@ -238,8 +334,7 @@ test("many effects after a large result start over several handlers", async () =
     return Promise.all(Array.from({ length: 10 }, () => w.run("a", () => text.length)));
   });
   for (let i = 0; i < 2; i++) await runs.deliver(runs.messages[0]!);
-  assert.deepEqual(runs.messages.map((one) => one.item.name),
-    ["run", "run", "run", "troupe_continue"]);
+  assert.deepEqual(runs.messages.map((one) => one.item.name), ["run", "run", "run"]);
   assert.deepEqual((await runs.status()).result, Array(10).fill(200_000));
   assert.equal((await runs.steps()).steps[0]!.truncated, true);
 });

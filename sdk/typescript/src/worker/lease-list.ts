@@ -1,0 +1,61 @@
+// The turns that a worker holds, in memory that it shares with its lease thread. Writing the list
+// wakes no thread, so it costs almost nothing.
+
+export const RENEW_MS = 250;
+const BYTES_MAX = 4 * 1024 * 1024;
+const IDS_MAX = 16_000;
+// The words before the text. REVISION is odd while the text is being replaced.
+const [REVISION, LENGTH] = [0, 1];
+const HEADER_BYTES = 8;
+
+/** The first line of the text. Each further line is the ID of a turn. */
+export interface Destination {
+  endpoint: string;
+  path: string;
+  token: string;
+  worker: string;
+  registration: string;
+}
+
+export class LeaseList {
+  readonly #words: Int32Array;
+  readonly #text: Buffer;
+  #count = 0;
+
+  constructor(readonly memory = new SharedArrayBuffer(HEADER_BYTES + BYTES_MAX)) {
+    this.#words = new Int32Array(memory, 0, 2);
+    this.#text = Buffer.from(memory, HEADER_BYTES);
+  }
+
+  /** Changes with each `replace`, and so shows that the event loop is alive. */
+  get revision(): number {
+    return Atomics.load(this.#words, REVISION);
+  }
+
+  replace(destination: Destination, ids: string[]): void {
+    Atomics.add(this.#words, REVISION, 1);
+    const length = this.#text.write([JSON.stringify(destination), ...ids].join("\n"));
+    Atomics.store(this.#words, LENGTH, length);
+    Atomics.add(this.#words, REVISION, 1);
+    this.#count = ids.length;
+  }
+
+  /** Returns false if the list is new or full, and must be replaced. */
+  append(ids: string[]): boolean {
+    const length = Atomics.load(this.#words, LENGTH);
+    const text = `\n${ids.join("\n")}`;
+    this.#count += ids.length;
+    if (length === 0 || this.#count > IDS_MAX || length + text.length > BYTES_MAX) return false;
+    Atomics.store(this.#words, LENGTH, length + this.#text.write(text, length, "latin1"));
+    return true;
+  }
+
+  /** Undefined if it is empty, or is being replaced. */
+  read(): { destination: Destination; ids: string[] } | undefined {
+    const { revision } = this;
+    const text = this.#text.toString("utf8", 0, Atomics.load(this.#words, LENGTH));
+    const [first = "", ...ids] = text.split("\n");
+    if (revision % 2 !== 0 || this.revision !== revision || ids.length === 0) return undefined;
+    return { destination: JSON.parse(first) as Destination, ids };
+  }
+}

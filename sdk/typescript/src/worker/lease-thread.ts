@@ -1,0 +1,54 @@
+// The script of a thread that stands in while a handler blocks the event loop. It renews the
+// worker's leases, and reports the line that blocks.
+
+import { writeSync } from "node:fs";
+import { workerData } from "node:worker_threads";
+import { Connections } from "./http.js";
+import { LeaseList, RENEW_MS } from "./lease-list.js";
+import { locationIn } from "./location.js";
+
+const REPORT_MS = 1000;
+
+const list = new LeaseList(workerData as SharedArrayBuffer);
+let connections: Connections | undefined;
+
+function renew(): void {
+  const held = list.read();
+  if (!held) return;
+  const { endpoint, path, token, worker, registration } = held.destination;
+  if (connections?.endpoint !== endpoint) {
+    connections?.close();
+    connections = new Connections(endpoint);
+  }
+  const body = JSON.stringify({ worker, registration, running: held.ids });
+  // If this fails, the turns go to another worker.
+  connections.send("POST", path, token, body, 2 * RENEW_MS).catch(() => undefined);
+}
+
+/** The inspector interrupts the main thread, and evaluates on top of its current stack. */
+async function blockingLine(): Promise<string | undefined> {
+  const session = new (await import("node:inspector")).Session();
+  session.connectToMainThread();
+  const stack = await new Promise<unknown>((resolve) => {
+    session.post("Runtime.evaluate", { expression: "new Error().stack" },
+      (error, reply) => resolve(error ?? reply.result.value));
+  });
+  session.disconnect();
+  return locationIn(String(stack));
+}
+
+async function report(): Promise<void> {
+  const line = await blockingLine().catch(() => undefined);
+  // The logger and `console` need the main thread, which may never return.
+  writeSync(2, `troupe: the event loop has been blocked for a second${line ? ` (${line})` : ""}, ` +
+    "so all actors of this worker wait; use async functions or a worker thread\n");
+}
+
+let seen = 0;
+let blockedMs = 0;
+setInterval(() => {
+  blockedMs = list.revision === seen ? blockedMs + RENEW_MS : 0;
+  seen = list.revision;
+  if (blockedMs > 0) renew();
+  if (blockedMs === REPORT_MS) report().catch(() => undefined);
+}, RENEW_MS);
