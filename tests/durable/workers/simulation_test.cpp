@@ -302,7 +302,9 @@ class simulated_workers {
     const auto keep = [this, number](const result& r) {
       if (!r) return;
       const auto reply = decode_reply<call_reply>(r->data.view()).value();
-      results_[number] = decode_value<std::string>(reply.value).value();
+      if (reply.failure.code != error_code::ok) broken_.insert("no call fails");
+      const auto line = decode_value<std::string>(reply.value);
+      results_[number] = line ? *line : "";
     };
     send({0, shard_of("Log", key, shard_count), false, encode(command)},
          [at, keep, ticket = at->calls.begin()](const result& r) {

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "durable/encoding/value_codec.hpp"
+#include "durable/trace_link.hpp"
 #include "tests/durable/workers/worker_shard.hpp"
 
 namespace troupe::durable::worker_test {
