@@ -75,6 +75,8 @@ inline std::vector<protocol_sample> protocol_samples() {
       command("restore", restore_command{{9, true}}, "11", "09 c3"),
       command("record_row_type", row_type_command{2, "t", "r", "n", "\x80"}, "12",
               "02 a174 a172 a16e c40180"),
+      command("turn_done", turn_done_command{"\x90"}, "13", "c40190"),
+      {"read_turns", encode(turns_query{"\x90\x90\x90"}), "014b c403909090"},
       rejection,
       {"list_paused", encode(paused_query{5}), "014a 05"},
       {"paused_reply",
