@@ -221,14 +221,16 @@ void app_views::stop() {
   local_.stop();
 }
 
-std::map<std::string, std::uint32_t> app_views::shard_counts() const {
-  std::map<std::string, std::uint32_t> counts;
+std::vector<codec::backup_app> app_views::apps() const {
+  std::vector<codec::backup_app> all;
   if (const auto& directory = node_->inside().cluster) {
     directory->read([&](const placement::directory& state) {
-      for (const auto& [name, app] : state.apps) counts[name] = app.shard_count;
+      for (const auto& [name, app] : state.apps) {
+        all.push_back({name, app.shard_count, 0, app.has_workers()});
+      }
     });
   }
-  return counts;
+  return all;
 }
 
 raft::expected<app_view, error> app_views::pin(const std::string& app) {

@@ -8,7 +8,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,8 +29,8 @@ class app_views {
  public:
   explicit app_views(std::shared_ptr<node> running);
 
-  /// By app. Does not block.
-  [[nodiscard]] std::map<std::string, std::uint32_t> shard_counts() const;
+  /// Those of the directory, without versions. Does not block.
+  [[nodiscard]] std::vector<codec::backup_app> apps() const;
   /// Every write that was acknowledged before this call is in the view. Errors: unknown_group; a
   /// retriable one if a shard has no leader or no healthy replica; refused if the channels do not
   /// fit together after several attempts.

@@ -77,7 +77,8 @@ channels_reply pinned_group::channels() const {
 }
 
 std::uint32_t pinned_group::version() const {
-  return load_shard(pinned_rows(*state_.records)).status.version;
+  const auto status = load_shard(pinned_rows(*state_.records)).status;
+  return std::max(status.version, status.schema_version);  // only the latter rises in a worker app
 }
 
 raft::expected<std::string, error> pinned_group::part(std::uint64_t number) {

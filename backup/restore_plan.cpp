@@ -21,11 +21,21 @@ const group_status* find_group(const node_status& in, const std::string& name) {
 }
 
 std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
-                             std::size_t shards_chosen, const codec::backup_app& saved) {
+                             std::size_t shards_chosen, const codec::backup_app& saved,
+                             std::uint32_t level) {
+  // An earlier troupectl saves a worker app without its mark, and records no level.
+  if (level != 0 && saved.has_workers != app.has_workers()) {
+    return std::string("runs in workers ") +
+           (saved.has_workers ? "in the backup, but not in this cluster"
+                              : "in this cluster, but not in the backup") +
+           ": use another cluster, or choose other groups with --group";
+  }
   const auto count = std::to_string(saved.shard_count);
   if (saved.shard_count != app.shard_count) {
     return "has the shard count " + count + " in the backup, but " +
-           std::to_string(app.shard_count) + " in this cluster: start a cluster with " + count;
+           std::to_string(app.shard_count) + " in this cluster: " +
+           (app.has_workers() ? "first delete its data with troupectl app remove " + app.name
+                              : "start a cluster with " + count);
   }
   if (shards_chosen != app.shard_count) {
     return "can only be restored with all of its " + count + " shards: use --group " + app.name;
@@ -44,18 +54,28 @@ std::string objection_to_app(const placement::directory& cluster, const placemen
 }  // namespace
 
 error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
-                 const std::vector<codec::backup_app>& apps) {
+                 const std::vector<codec::backup_app>& apps, std::uint32_t level) {
   std::map<std::string, std::set<std::string>> shards;
   for (const auto& group : saved) shards[std::string(codec::app_of_shard(group))].insert(group);
   for (const auto& [name, chosen] : shards) {
     const auto* const app = placement::lookup(cluster.apps, name);
     if (app == nullptr) continue;
     const auto found = std::ranges::find(apps, name, &codec::backup_app::name);
-    const auto why = objection_to_app(cluster, *app, chosen.size(),
-                                      found == apps.end() ? codec::backup_app{name, 1} : *found);
+    const auto why =
+        objection_to_app(cluster, *app, chosen.size(),
+                         found == apps.end() ? codec::backup_app{name, 1} : *found, level);
     if (!why.empty()) return {error_code::refused, ("app " + name + " ").append(why), {}};
   }
   return {};
+}
+
+std::vector<codec::backup_app> worker_apps_in(std::vector<codec::backup_app> apps,
+                                              const std::vector<std::string>& groups) {
+  std::set<std::string_view> chosen;
+  for (const auto& group : groups) chosen.insert(codec::app_of_shard(group));
+  std::erase_if(apps,
+                [&](const auto& app) { return !app.has_workers || !chosen.contains(app.name); });
+  return apps;
 }
 
 raft::expected<restore_shares, error> share_out(const placement::directory& cluster,

@@ -68,9 +68,14 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
                                                   const node_status& now);
 
 /// Checks that the groups include all or none of the shards of each of the cluster's apps, and that
-/// the shard counts and versions fit. `apps` are those of the backup's head. Error: refused.
+/// the shard counts, the versions and the places of the handlers fit. `apps` and `level` are those
+/// of the backup's head. Error: refused.
 error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
-                 const std::vector<codec::backup_app>& apps);
+                 const std::vector<codec::backup_app>& apps, std::uint32_t level = 0);
+
+/// The worker apps among `apps` that have a shard among `groups`.
+std::vector<codec::backup_app> worker_apps_in(std::vector<codec::backup_app> apps,
+                                              const std::vector<std::string>& groups);
 
 /// The groups that each node restores: one of their voters, if possible `self`. Depends only on the
 /// desired placement, so it is the same after a restart. Error: unknown_group.

@@ -14,6 +14,7 @@
 #include "backup/cluster_survey.hpp"
 #include "backup/placed_restore.hpp"
 #include "backup/restore_marks.hpp"
+#include "backup/restored_apps.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
@@ -285,9 +286,21 @@ placement::placement_mode restorer::mode() const {
   return placed_ ? placed_->directory()->mode : placement::placement_mode::disabled;
 }
 
-raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wanted) {
+raft::expected<std::vector<restored_group>, error> restorer::new_shards(
+    const wanted_restore& wanted) {
+  const auto apps = worker_apps_in(wanted.apps, wanted.groups);
+  if (apps.empty()) return std::vector<restored_group>{};
+  if (auto why = check_level(codec::backup_level_min); !why.empty()) {
+    return raft::unexpected(error{error_code::refused, std::move(why), {}});
+  }
+  return shards_to_create(*node_, apps);
+}
+
+raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wanted,
+                                                     const std::vector<restored_group>& created) {
   const auto cluster = placed_ ? placed_->directory() : std::make_shared<placement::directory>();
-  if (auto why = check_apps(*cluster, wanted.groups, wanted.apps); why.code != error_code::ok) {
+  if (auto why = check_apps(*cluster, wanted.groups, wanted.apps, wanted.level);
+      why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }
   const bool is_placed = cluster->mode != placement::placement_mode::disabled;
@@ -299,6 +312,11 @@ raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wante
     if (is_placed && group.is_shard() && std::ranges::any_of(cluster->nodes, runs_app)) {
       known.groups.emplace_back().name = group.name;
     }
+  }
+  for (const auto& shard : created) {
+    auto& group = known.groups.emplace_back();
+    group.name = shard.name;
+    group.core.peers.voters = shard.voters;
   }
   auto placed = place_groups(wanted.groups, wanted.optional, known);
   if (!placed) return placed;
@@ -312,8 +330,10 @@ raft::expected<placed_groups, error> restorer::admit(const wanted_restore& wante
       return raft::unexpected(error{error_code::refused, std::move(down), {}});
     }
   }
-  auto why = is_placed ? placed_->objection_to(placed->groups, wanted.replace)
-                       : objection_to(placed->groups, wanted.replace);
+  auto existing = placed->groups;
+  for (const auto& shard : created) std::erase(existing, shard.name);
+  auto why = is_placed ? placed_->objection_to(existing, wanted.replace)
+                       : objection_to(existing, wanted.replace);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   return placed;
 }
@@ -340,11 +360,13 @@ raft::expected<restore_progress, error> restorer::begin(const wanted_restore& wa
     }
     return raft::unexpected(busy);
   }
-  if (!wanted.replace && last_restored(directory_) == wanted.backup) {
+  const auto created = new_shards(wanted);
+  if (!created) return raft::unexpected(created.error());
+  if (!wanted.replace && created->empty() && last_restored(directory_) == wanted.backup) {
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }
-  auto placed = admit(wanted);
+  auto placed = admit(wanted, *created);
   if (!placed) return raft::unexpected(placed.error());
   const std::lock_guard turn(receiving_);
   if (progress().is_busy()) {
@@ -417,13 +439,29 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
   return plan;
 }
 
-raft::expected<restore_plan, std::string> restorer::make_plan() {
+raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_groups() {
   auto reader = read_backup_file(file_in(incoming()));
   const auto head = reader.begin();
-  if (!head) {
-    return raft::unexpected(head.error());
-  }
+  if (!head) return raft::unexpected(head.error());
   if (auto why = check_level(head->level); !why.empty()) return raft::unexpected(std::move(why));
+  std::vector<codec::backup_group> groups;
+  for (;;) {
+    const auto saved = reader.next_group();
+    if (!saved) return raft::unexpected(saved.error());
+    if (!*saved) break;
+    const auto target = std::find_if(wanted_.begin(), wanted_.end(),
+                                     [&](const auto& g) { return is_saved_as(g, (*saved)->name); });
+    if (target != wanted_.end()) groups.push_back({*target, (*saved)->index, (*saved)->term});
+  }
+  if (!placed_) return groups;  // a share, whose apps are registered
+  auto why = register_apps(*node_, worker_apps_in(head->apps, wanted_), [this] { return pause(); });
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why.message));
+  return groups;
+}
+
+raft::expected<restore_plan, std::string> restorer::make_plan() {
+  const auto groups = prepare_groups();
+  if (!groups) return raft::unexpected(groups.error());
   const auto now_ms = median_time_ms(*node_);
   const auto now = status_now();
   restore_plan plan{progress().backup, {}};
@@ -436,23 +474,8 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
     plan.attempt = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
     plan.resumes_placement = placing == placement::placement_mode::running;
   }
-  for (;;) {
-    const auto saved = reader.next_group();
-    if (!saved) {
-      return raft::unexpected(saved.error());
-    }
-    if (!*saved) {
-      if (auto why = check_voters(plan.groups); !why.empty()) {
-        return raft::unexpected(std::move(why));
-      }
-      return with_number(std::move(plan), now_ms);
-    }
-    const auto target = std::find_if(wanted_.begin(), wanted_.end(),
-                                     [&](const auto& g) { return is_saved_as(g, (*saved)->name); });
-    if (target == wanted_.end()) {
-      continue;
-    }
-    const auto& name = *target;
+  for (const auto& saved : *groups) {
+    const auto& name = saved.name;
     if (!plan.attempt.empty()) {
       plan.groups.push_back({name, {}, {}});
       continue;
@@ -465,9 +488,11 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
                               "node " + to_string(now.id) +
                               " is not a voter of it, as during a restore on another node");
     }
-    const auto at = restored_index(std::max((*saved)->index, found->core.last), now_ms);
+    const auto at = restored_index(std::max(saved.index, found->core.last), now_ms);
     plan.groups.push_back({name, at, found->core.peers.voters});
   }
+  if (auto why = check_voters(plan.groups); !why.empty()) return raft::unexpected(std::move(why));
+  return with_number(std::move(plan), now_ms);
 }
 
 std::string restorer::accept() {

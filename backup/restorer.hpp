@@ -55,7 +55,9 @@ struct wanted_restore {
   bool replace = false;             ///< existing data may be discarded
   /// Those of `groups` that are left out, instead of rejected, if the cluster does not have them.
   std::vector<std::string> optional{};
-  std::vector<codec::backup_app> apps{};  ///< as in the backup's head
+  // As in the backup's head.
+  std::vector<codec::backup_app> apps{};
+  std::uint32_t level = 0;
 };
 
 /// Errors show when the file is read.
@@ -98,13 +100,20 @@ class restorer {
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
   [[nodiscard]] placement::placement_mode mode() const;
-  [[nodiscard]] raft::expected<placed_groups, error> admit(const wanted_restore& wanted);
+  /// Those of the wanted worker apps that the cluster does not have.
+  [[nodiscard]] raft::expected<std::vector<restored_group>, error> new_shards(
+      const wanted_restore& wanted);
+  [[nodiscard]] raft::expected<placed_groups, error> admit(
+      const wanted_restore& wanted, const std::vector<restored_group>& created);
   [[nodiscard]] persistence::status make_ready();
   void wake();
   actors::loop_actor::time_point step();
   void report(restore_state state, std::string why = {});
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string accept();
+  /// Verifies the whole file, and then registers its worker apps. Returns the wanted groups, by
+  /// their names in this cluster.
+  [[nodiscard]] raft::expected<std::vector<codec::backup_group>, std::string> prepare_groups();
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string check_level(std::uint32_t needed);

@@ -85,7 +85,7 @@ bool has_valid_names(const backup_head& head) {
   constexpr std::uint32_t shard_count_max = 256;
   std::set<std::string> shards;
   for (const auto& app : head.apps) {
-    if (!is_valid_group_name(app.name) || app.shard_count < 2 ||
+    if (!is_valid_group_name(app.name) || app.shard_count < (app.has_workers ? 1U : 2U) ||
         app.shard_count > shard_count_max || shards.size() > backup_groups_max) {
       return false;
     }
@@ -144,6 +144,7 @@ std::string backup_writer::begin(const backup_head& head) {
     add_text(body, app.name);
     add_number(body, app.shard_count);
     add_number(body, app.version);
+    if (version >= 3) add_number(body, static_cast<std::uint8_t>(app.has_workers));
   }
   if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
@@ -253,7 +254,8 @@ backup_reader::understood<backup_head> backup_reader::begin() {
   const auto apps = version == 1 ? 0 : fields.number<std::uint32_t>();
   for (std::uint32_t i = 0; fields.ok() && i < std::min(apps, backup_groups_max); ++i) {
     head_.apps.push_back({std::string(fields.text()), fields.number<std::uint32_t>(),
-                          fields.number<std::uint32_t>()});
+                          fields.number<std::uint32_t>(),
+                          version >= 3 && fields.number<std::uint8_t>() != 0});
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();
   const bool fits = first->kind == kind_begin && fields.ok() && fields.is_over() &&

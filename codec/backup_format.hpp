@@ -23,11 +23,13 @@ constexpr std::uint32_t backup_level_min = 3;
 /// A record frame ends after this many bytes; only a larger record makes a larger frame.
 constexpr std::size_t backup_frame_bytes = 1U << 20U;
 
-/// An app with several shards. Each is a group of the backup, named by shard_group_name().
+/// A worker app, or an app with several shards. Each shard is a group of the backup, named by
+/// shard_group_name().
 struct backup_app {
   std::string name;
   std::uint32_t shard_count = 0;
-  std::uint32_t version = 0;  ///< the highest that is active in a shard
+  std::uint32_t version = 0;  ///< the highest that is active in a shard; 0 with only one shard
+  bool has_workers = false;   ///< only in a backup with a `level`
   friend bool operator==(const backup_app&, const backup_app&) = default;
 };
 

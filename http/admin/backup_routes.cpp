@@ -67,10 +67,11 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
                         read["groups"].get<std::vector<std::string>>(), replace == true,
                         optional.get<std::vector<std::string>>()};
   try {
+    wanted.level = read.value("level", std::uint32_t{0});
     for (const auto& app : read.value("apps", nlohmann::json::array())) {
       wanted.apps.push_back({app.at("name").get<std::string>(),
                              app.at("shards").get<std::uint32_t>(),
-                             app.at("version").get<std::uint32_t>()});
+                             app.at("version").get<std::uint32_t>(), app.value("workers", false)});
     }
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

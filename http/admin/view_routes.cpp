@@ -8,6 +8,15 @@
 namespace troupe::http {
 namespace {
 
+response list_shard_counts(const durable::app_views& views) {
+  nlohmann::ordered_json body{{"apps", nlohmann::ordered_json::object()}};
+  for (const auto& app : views.apps()) {
+    body["apps"][app.name] = app.shard_count;
+    if (app.has_workers) body["worker_apps"].push_back(app.name);
+  }
+  return json_answer(body);
+}
+
 response pin_view(durable::app_views& views, const std::string& app) {
   const auto view = views.pin(app);
   if (!view) return answer_of(view.error());
@@ -42,7 +51,7 @@ std::function<void()> add_view_routes(router& routes, const std::shared_ptr<node
   constexpr const char* path = "/admin/v1/views/{view}";
   const auto views = std::make_shared<durable::app_views>(running);
   routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
-    call->respond(json_answer({{"apps", views->shard_counts()}}));
+    call->respond(list_shard_counts(*views));
   });
   routes.add("POST", "/admin/v1/apps/{app}/views",
              blocking_route(work, [views](const auto& r) { return pin_view(*views, r.captured); }));

@@ -83,6 +83,19 @@ TEST_CASE("restore plan: an app needs all its shards, their count and a supporte
   CHECK(groups::check_apps(cluster, {"bank"}, {}).code == error_code::refused);
 }
 
+TEST_CASE("restore plan: a worker app and a program's app do not replace each other") {
+  placement::directory cluster;
+  cluster.apps["bank"] = {"bank", 1, 1};
+  cluster.apps["shop"] = {"shop", 1, 1, 77};
+  const std::vector<codec::backup_app> marked{{"bank", 1, 0, true}, {"shop", 1, 0, true}};
+  CHECK(groups::check_apps(cluster, {"shop"}, marked, 3).code == error_code::ok);
+  CHECK(groups::check_apps(cluster, {"bank"}, marked, 3).code == error_code::refused);
+  CHECK(groups::check_apps(cluster, {"shop"}, {}, 3).code == error_code::refused);
+  // A backup without a level marks no app.
+  CHECK(groups::check_apps(cluster, {"shop"}, {}, 0).code == error_code::ok);
+  CHECK(groups::worker_apps_in(marked, {"kv", "shop"}) == std::vector{marked.back()});
+}
+
 TEST_CASE("restore plan: each group goes to one of its voters, if possible the receiving node") {
   placement::directory cluster;
   const auto add = [&](const std::string& name, std::uint64_t id, placement::node_list voters) {

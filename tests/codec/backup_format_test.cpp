@@ -183,6 +183,20 @@ TEST_CASE("backup: feature level 3 makes it format 3, which ends the head with t
   CHECK(read(backup_writer().begin(leveled)).find("invalid header") != std::string::npos);
 }
 
+TEST_CASE("backup: format 3 marks worker apps, and lists those with one shard too") {
+  backup_head marked{0, "c", "1", {"w"}, {}, {{"w", 1, 0, true}}, 3};
+  const auto file = backup_writer().begin(marked);
+  CHECK(hex(file.substr(0, file.size() - 8)) ==
+        "54524f555045424b00000003"
+        "6200000031000000000000000000000001630000000131"
+        "000000010000000177"
+        "000000010000000177000000010000000001"
+        "00000003");
+  CHECK(*backup_reader(bytes_of(file)).begin() == marked);
+  marked.apps.front().has_workers = false;
+  CHECK(read(backup_writer().begin(marked)).find("invalid header") != std::string::npos);
+}
+
 TEST_CASE("backup: a shard that belongs to no listed app is rejected") {
   for (const auto& invalid :
        {backup_head{0, "c", "1", {"b:0"}}, backup_head{0, "c", "1", {"b:2"}, {}, {{"b", 2, 1}}},

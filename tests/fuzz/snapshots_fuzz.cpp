@@ -47,16 +47,19 @@ auto read_backup_head(std::string_view file) {
       .begin();
 }
 
-/// In a frame of format 2 with a valid checksum, or no mutated header would be read.
+/// In a frame with a valid checksum, or no mutated header would be read.
 void check_backup_head(std::string_view body) {
   auto frame = "b" + std::string(sizeof(std::uint32_t), '\0') + std::string(body);
   codec::store_big_endian(static_cast<std::uint32_t>(body.size()), &frame[1]);
   std::string sum(sizeof(std::uint64_t), '\0');
   codec::store_big_endian(codec::checksum64(sum, frame), sum.data());
-  const auto head = read_backup_head("TROUPEBK" + std::string{0, 0, 0, 2} + frame + sum);
-  if (!head) return;
-  const auto again = read_backup_head(codec::backup_writer().begin(*head));
-  fuzz::demand(again && *again == *head, "a header is equal after it was written and read");
+  frame += sum;
+  for (const char format : {'\2', '\3'}) {
+    const auto head = read_backup_head("TROUPEBK" + std::string{0, 0, 0, format} + frame);
+    if (!head) continue;
+    const auto again = read_backup_head(codec::backup_writer().begin(*head));
+    fuzz::demand(again && *again == *head, "a header is equal after it was written and read");
+  }
 }
 
 }  // namespace

@@ -1,14 +1,16 @@
 #include "apps/ctl/backup/app_view.hpp"
 
+#include <set>
+
 #include "apps/ctl/backup/file.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 
-raft::expected<shard_counts, failure> ask_shard_counts(session& s) {
+raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
   const http_request request{"GET", "/admin/v1/shard-counts", {}, {}};
-  shard_counts counts;
+  apps_by_name apps;
   failure last;
   bool has_response = false;
   // All endpoints, because one may be behind, or run a release without this route.
@@ -20,10 +22,15 @@ raft::expected<shard_counts, failure> ask_shard_counts(session& s) {
     }
     has_response = true;
     const auto body = read_json<nlohmann::json>(answer->body).value;
-    if (body.contains("apps")) counts.merge(body.at("apps").get<shard_counts>());
+    if (!body.contains("apps")) continue;
+    const auto worker_apps = body.value("worker_apps", std::set<std::string>{});
+    for (const auto& [name, count] : body.at("apps").items()) {
+      apps.try_emplace(
+          name, codec::backup_app{name, count.get<std::uint32_t>(), 0, worker_apps.contains(name)});
+    }
   }
   if (!has_response) return raft::unexpected(last);
-  return counts;
+  return apps;
 }
 
 outcome check_whole_apps(const std::vector<std::string>& groups) {
@@ -37,19 +44,19 @@ outcome check_whole_apps(const std::vector<std::string>& groups) {
 }
 
 raft::expected<std::unique_ptr<app_view>, failure> app_view::pin(session& s,
-                                                                 const std::string& app) {
-  auto pinned =
-      send_for_json(s, {"POST", "/admin/v1/apps/" + http::percent_encode(app) + "/views", {}, {}});
+                                                                 const codec::backup_app& app) {
+  auto pinned = send_for_json(
+      s, {"POST", "/admin/v1/apps/" + http::percent_encode(app.name) + "/views", {}, {}});
   if (pinned) return std::make_unique<app_view>(s, app, *pinned);
   auto why = pinned.error();
   if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
-  why.message = "app " + app + " was not saved: " + why.message;
+  why.message = "app " + app.name + " was not saved: " + why.message;
   return raft::unexpected(why);
 }
 
-app_view::app_view(session& s, std::string app_name, const nlohmann::json& pinned)
-    : app{std::move(app_name), static_cast<std::uint32_t>(pinned.at("nodes").size()),
-          pinned.at("version").get<std::uint32_t>()},
+app_view::app_view(session& s, const codec::backup_app& listed, const nlohmann::json& pinned)
+    : app{listed.name, static_cast<std::uint32_t>(pinned.at("nodes").size()),
+          pinned.at("version").get<std::uint32_t>(), listed.has_workers},
       held_ms(pinned.at("held_ms").get<std::uint64_t>()),
       is_registered(pinned.at("registered").get<bool>()),
       session_(s),

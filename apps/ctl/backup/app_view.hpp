@@ -13,18 +13,19 @@
 
 namespace troupe::apps {
 
-using shard_counts = std::map<std::string, std::uint32_t>;
+using apps_by_name = std::map<std::string, codec::backup_app>;
 
-/// Of the apps in the directory; none in a cluster without one.
-raft::expected<shard_counts, failure> ask_shard_counts(session& s);
+/// Those of the directory, without versions; none in a cluster without one.
+raft::expected<apps_by_name, failure> ask_for_apps(session& s);
 
 /// Rejects the name of a single shard, which is consistent only with all others.
 outcome check_whole_apps(const std::vector<std::string>& groups);
 
 class app_view {
  public:
-  static raft::expected<std::unique_ptr<app_view>, failure> pin(session& s, const std::string& app);
-  app_view(session& s, std::string app_name, const nlohmann::json& pinned);
+  static raft::expected<std::unique_ptr<app_view>, failure> pin(session& s,
+                                                                const codec::backup_app& app);
+  app_view(session& s, const codec::backup_app& listed, const nlohmann::json& pinned);
   ~app_view();
   app_view(const app_view&) = delete;
   app_view& operator=(const app_view&) = delete;

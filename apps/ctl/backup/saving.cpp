@@ -346,7 +346,7 @@ class backup_run {
 };
 
 /// Replaces the shards that the endpoints list with a view of each of the `apps`.
-outcome plan_apps(session& s, const shard_counts& apps, backup_plan& plan) {
+outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan) {
   for (const auto& [name, planned] : plan.groups) {
     const std::string app(codec::app_of_shard(name));
     if (app == name || apps.contains(app)) continue;
@@ -361,19 +361,22 @@ outcome plan_apps(session& s, const shard_counts& apps, backup_plan& plan) {
   }
   std::erase_if(plan.groups,
                 [](const auto& group) { return codec::app_of_shard(group.first) != group.first; });
-  for (const auto& [app, count] : apps) {
-    if (count == 1 && !plan.groups.contains(app)) {
-      return backup_fails(exit_unreachable, "no endpoint has a replica of app " + app +
+  for (const auto& [name, app] : apps) {
+    if (app.shard_count != 1) continue;
+    if (!plan.groups.contains(name)) {
+      return backup_fails(exit_unreachable, "no endpoint has a replica of app " + name +
                                                 "; list all nodes in --endpoints");
     }
+    if (app.has_workers && !plan.groups.at(name).is_empty) plan.head.apps.push_back(app);
   }
-  for (const auto& [app, count] : apps) {
+  for (const auto& [name, app] : apps) {
+    const auto count = app.shard_count;
     if (count == 1) continue;
     auto view = app_view::pin(s, app);
     if (!view) return raft::unexpected(view.error());
     plan.head.apps.push_back((*view)->app);
     for (std::uint32_t shard = 0; shard < count; ++shard) {
-      plan.head.groups.push_back(codec::shard_group_name(app, shard, count));
+      plan.head.groups.push_back(codec::shard_group_name(name, shard, count));
       if (!(*view)->is_registered) plan.head.unregistered.push_back(plan.head.groups.back());
     }
     plan.views.push_back(*std::move(view));
@@ -395,7 +398,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     return backup_fails(exit_unreachable,
                         "no endpoint returned its group list; see troupectl status");
   }
-  auto apps = ask_shard_counts(s);
+  auto apps = ask_for_apps(s);
   if (!apps) return raft::unexpected(apps.error());
   std::erase_if(*apps, [&](const auto& app) {
     return !groups.empty() && std::ranges::find(groups, app.first) == groups.end();

@@ -180,12 +180,15 @@ class restore_run {
     json body{{"backup", backup_},
               {"groups", std::move(groups)},
               {"replace", given_.replace},
-              {"optional", optional_}};
+              {"optional", optional_},
+              {"level", head.level}};
     for (const auto& app : head.apps) {
       if (!is_selected(app.name)) continue;
-      apps_.push_back(app.name);
-      body["apps"].push_back(
-          {{"name", app.name}, {"shards", app.shard_count}, {"version", app.version}});
+      apps_.push_back(app);
+      body["apps"].push_back({{"name", app.name},
+                              {"shards", app.shard_count},
+                              {"version", app.version},
+                              {"workers", app.has_workers}});
     }
     const auto wanted = body.dump();
     auto [endpoints, is_in_progress, last] = candidates(backup_);
@@ -345,11 +348,13 @@ class restore_run {
       more["not_restored"] = left_out_;
     }
     for (const auto& app : apps_) {
-      if (left_out.contains(app)) continue;
+      if (left_out.contains(app.name)) continue;
+      // A single shard keeps running if it replaces the app that it was saved from.
       summary.append("; ")
-          .append(app)
-          .append(" is stopped until: troupectl app start ")
-          .append(app);
+          .append(app.name)
+          .append(app.shard_count > 1 ? " is" : " may be")
+          .append(" stopped until: troupectl app start ")
+          .append(app.name);
     }
     report_groups(session_, std::cout, saved_, sent_, summary, more);
     return check.verified;
@@ -387,7 +392,7 @@ class restore_run {
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
   std::string backup_;                 ///< identifies the backup and the chosen groups
-  std::vector<std::string> apps_;      ///< the selected ones with several shards
+  std::vector<codec::backup_app> apps_;  ///< the selected ones
   std::vector<std::string> optional_;  ///< groups that the cluster need not have
   std::vector<std::string> left_out_;  ///< those of them that it does not have
   progress_line line_;

@@ -1,0 +1,88 @@
+#include "backup/restored_apps.hpp"
+
+#include <chrono>
+
+#include "backup/awaited.hpp"
+#include "codec/group_name.hpp"
+#include "durable/protocol.hpp"
+#include "groups/directory/cluster_directory.hpp"
+#include "node/node_internals.hpp"
+#include "node/worker_apps.hpp"
+#include "placement/planner/app_plan.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// For each app.
+constexpr std::chrono::seconds app_start_timeout{60};
+
+error try_to_register(node& on, const codec::backup_app& app) {
+  awaited<registration_result> registered;
+  register_worker_app(on, {app.name, app.shard_count}, registered.taker());
+  if (const auto done = registered.wait(raft::unexpected(no_response())); !done) {
+    return done.error();
+  }
+  const raft::bytes request(durable::encode(durable::status_query{}));
+  const auto not_running = [](const std::string& shard) {
+    return error{error_code::no_leader, "shard " + shard + " is not running", {}};
+  };
+  for (std::uint32_t i = 0; i < app.shard_count; ++i) {
+    const auto shard = codec::shard_group_name(app.name, i, app.shard_count);
+    awaited<result> reply;
+    on.group(shard).query(request, {}, reply.taker());
+    if (!reply.wait(raft::unexpected(no_response()))) return not_running(shard);
+  }
+  // Another node may have responded while this one's replica is still being loaded.
+  awaited<node_status> status;
+  on.status(status.taker());
+  const auto now = status.wait({});
+  for (const auto& local : now.groups) {
+    if (!local.available && codec::app_of_shard(local.name) == app.name) {
+      return not_running(local.name);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+raft::expected<std::vector<restored_group>, error> shards_to_create(
+    node& on, const std::vector<codec::backup_app>& apps) {
+  const auto& cluster = on.inside().cluster;
+  // An app that this node has yet to learn of may have data.
+  awaited<error> caught_up;
+  cluster->catch_up(caught_up.taker());
+  if (auto why = caught_up.wait(no_response()); why.code != error_code::ok) {
+    return raft::unexpected(std::move(why));
+  }
+  const auto state = cluster->snapshot();
+  std::vector<restored_group> shards;
+  for (const auto& app : apps) {
+    if (state->apps.contains(app.name)) continue;  // see check_apps()
+    const auto allowed = find_registration(*state, {app.name, app.shard_count});
+    if (!allowed) return raft::unexpected(allowed.error());
+    for (std::uint32_t i = 0; i < app.shard_count; ++i) {
+      shards.push_back({codec::shard_group_name(app.name, i, app.shard_count),
+                        {},
+                        placement::default_voters(*state)});
+    }
+  }
+  return shards;
+}
+
+error register_apps(node& on, const std::vector<codec::backup_app>& apps,
+                    const std::function<bool()>& pause) {
+  for (const auto& app : apps) {
+    const auto end = std::chrono::steady_clock::now() + app_start_timeout;
+    for (;;) {
+      auto why = try_to_register(on, app);
+      if (why.code == error_code::ok) break;
+      const bool is_final =
+          why.code == error_code::refused || why.code == error_code::invalid_argument;
+      if (is_final || std::chrono::steady_clock::now() > end || !pause()) return why;
+    }
+  }
+  return {};
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,28 @@
+// restored_apps: registers the worker apps of a backup, which a new cluster does not have.
+// Independent of their data. See docs/internals/backup.md.
+//
+// All functions block.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "backup/restore_plan.hpp"
+
+namespace troupe {
+class node;
+}
+
+namespace troupe::groups {
+
+/// The shards that register_apps() would create, with the voters that they get while placement is
+/// disabled. Changes nothing. Errors: refused, or that of reading the directory.
+raft::expected<std::vector<restored_group>, error> shards_to_create(
+    node& on, const std::vector<codec::backup_app>& apps);
+
+/// Safe to repeat. Returns once every shard is running. `pause` waits between two attempts, and
+/// returns false to give up.
+error register_apps(node& on, const std::vector<codec::backup_app>& apps,
+                    const std::function<bool()>& pause);
+
+}  // namespace troupe::groups
