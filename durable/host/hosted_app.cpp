@@ -175,6 +175,8 @@ std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) co
   auto stored = local ? local->stored_schema() : nullptr;
   // A replica that is catching up may have an older one.
   if (stored && (!known || stored->version >= known->version)) return stored;
+  // A restore or a rescue may have lowered a worker app's version since it was fetched.
+  if (stored && app_->has_workers && read_local_time().monotonic_ms >= refetch_ms_) return stored;
   return known ? known : std::shared_ptr<const schema>(app_, &app_->schema);
 }
 
@@ -195,8 +197,10 @@ void app_on_node::keep_schema(std::uint32_t shard, std::shared_ptr<const schema>
   if (!app_->has_workers) return slots_[shard].fetched.store(std::move(fetched));
   const std::lock_guard lock(mutex_);
   const auto known = newest_fetched_.load();
-  if (!known || fetched->version >= known->version) newest_fetched_.store(std::move(fetched));
-  refetch_ms_ = read_local_time().monotonic_ms + 1'000;
+  const auto now_ms = read_local_time().monotonic_ms;
+  if (known && fetched->version < known->version && now_ms < refetch_ms_) return;
+  newest_fetched_.store(std::move(fetched));
+  refetch_ms_ = now_ms + 1'000;
 }
 
 void app_on_node::fetch_schema(std::uint32_t shard, std::function<void(error)> done) {
