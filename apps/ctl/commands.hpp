@@ -40,6 +40,7 @@ void add_move_command(CLI::App& group, command& selected);
 void add_actor_commands(CLI::App& app, command& selected);
 void add_workflow_commands(CLI::App& app, command& selected);
 void add_app_commands(CLI::App& app, command& selected);
+void add_app_removal(CLI::App& parent, command& selected);
 void add_kv_commands(CLI::App& app, command& selected);
 void add_config_commands(CLI::App& app, command& selected);
 void add_service_commands(CLI::App& app, command& selected);

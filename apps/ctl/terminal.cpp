@@ -126,6 +126,15 @@ void print_value(std::string_view bytes) {
   }
 }
 
+raft::expected<void, failure> ask_to_confirm(const std::string& action) {
+  std::cerr << "Type \"yes\" to " << action << ": " << std::flush;
+  std::string answer;
+  std::getline(std::cin, answer);
+  answer.erase(answer.find_last_not_of(" \r") + 1);
+  if (answer == "yes") return {};
+  return raft::unexpected<failure>({exit_refused, "not confirmed. Nothing was changed"});
+}
+
 std::optional<std::string> read_password(const std::string& whose, const char* variable) {
   const auto given = ask_for_password(whose, variable);
   if (!given.fault.empty()) std::cerr << "troupectl: warning: " << given.fault << '\n';

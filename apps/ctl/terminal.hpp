@@ -21,6 +21,10 @@ std::string painted(const std::string& text, tone how);
 /// than tabs and newlines, and ends the last line.
 void print_value(std::string_view bytes);
 
+/// Prompts on standard error with `Type "yes" to ACTION: `, and fails unless the next line of
+/// standard input is that.
+raft::expected<void, failure> ask_to_confirm(const std::string& action);
+
 /// Reads the environment variable, or else prompts on a terminal without echo, or else reads the
 /// first line of standard input. Passwords are never flags or arguments, because those are visible
 /// in the process list. Text that cannot be decoded is returned as it is, with a warning, because

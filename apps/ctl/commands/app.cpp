@@ -196,14 +196,6 @@ outcome reset_app_time(session& s, const app_arguments& given) {
   return operate_app(s, given.target("reset-time"), "reset the time of " + given.app);
 }
 
-outcome remove_app(session& s, const app_arguments& given) {
-  const auto done =
-      send_for_json(s, {"DELETE", "/admin/v1/apps/" + http::percent_encode(given.app), {}, {}});
-  if (!done) return raft::unexpected<failure>(done.error());
-  return report(s, {{"removed", true}},
-                "app " + given.app + " is removed; each node deletes its replicas");
-}
-
 }  // namespace
 
 void add_app_commands(CLI::App& app, command& selected) {
@@ -235,7 +227,7 @@ void add_app_commands(CLI::App& app, command& selected) {
   add("resume", "let the actors that a shard paused try again", resume_app);
   add("start", "start an app after a restore", start_app);
   add("reset-time", "set an app's time back to cluster time", reset_app_time);
-  add("remove", "delete an app that no running node registers, with all its data", remove_app);
+  add_app_removal(*parent, selected);
 }
 
 }  // namespace troupe::apps

@@ -14,6 +14,7 @@
 #include "apps/ctl/rescue_placement.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "apps/ctl/terminal.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
 
@@ -289,13 +290,7 @@ class rescue_run {
 
   /// The prompt may stay open for a long time, so check that the confirmed plan still holds.
   outcome confirm(const rescue_plan& plan) {
-    std::cerr << "Type \"yes\" to remove them: " << std::flush;
-    std::string answer;
-    std::getline(std::cin, answer);
-    answer.erase(answer.find_last_not_of(" \r") + 1);
-    if (answer != "yes") {
-      return raft::unexpected<failure>({exit_refused, "not confirmed. Nothing was changed"});
-    }
+    if (auto confirmed = ask_to_confirm("remove them"); !confirmed) return confirmed;
     const auto now = survey();
     if (now && *now == plan) return {};
     return not_yet(
