@@ -19,6 +19,18 @@
 namespace troupe::groups {
 namespace {
 
+error check_level_3(const node_facts& facts, const neighbours& others) {
+  constexpr auto needed = codec::group_level::level_3;
+  if (facts.nodes->agreed() >= needed) return {};
+  const bool knows_all = std::ranges::all_of(others.others(), &neighbours::other::is_connected);
+  if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
+    return {error_code::no_leader, "waits for all nodes to agree on feature level 3", {}};
+  }
+  return {error_code::refused,
+          "workers need feature level 3. Upgrade every node, then run troupectl finish-upgrade",
+          {}};
+}
+
 /// Reads the directory, creates the app if it is missing, and waits for the replica keeper.
 class pending_registration : public std::enable_shared_from_this<pending_registration> {
  public:
@@ -43,20 +55,13 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
   }
 
   [[nodiscard]] error check_node() const {
-    constexpr auto needed = codec::group_level::level_3;
     if (auto why = check_worker_app(wanted_); why.code != error_code::ok) return why;
     if (!parts_.apps->maker_of_worker_apps()) return refusal("this program runs no worker apps");
     if (is_used_by_program(parts_, wanted_.name)) {
       return refusal("the server's program uses this name. Rename the app");
     }
-    const auto& facts = *parts_.facts;
-    if (facts.nodes->agreed() >= needed) return {};
-    const bool knows_all = std::ranges::all_of(others_->others(), &neighbours::other::is_connected);
-    if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
-      return {error_code::no_leader, "waits for all nodes to agree on feature level 3", {}};
-    }
-    return refusal(
-        "it needs feature level 3. Upgrade every node, then run troupectl finish-upgrade");
+    const auto why = check_level_3(*parts_.facts, *others_);
+    return why.code == error_code::refused ? refusal(why.message) : why;
   }
 
   void read_directory() {
@@ -141,6 +146,10 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
 };
 
 }  // namespace
+
+error check_level_for_workers(node& on) {
+  return check_level_3(*on.inside().facts, *on.inside().others);
+}
 
 void register_worker_app(node& on, worker_app_request wanted,
                          std::function<void(registration_result)> done) {

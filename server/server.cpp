@@ -305,11 +305,11 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
     // No client is admitted until the accounts are loaded, which happens in start().
     running->inside().inbound->check_client_requests(
         [who = access.services.who, &on = *running](const auto& user, const auto& request) {
-          const auto find_app = [&on](const auto& name) {
+          const auto schema_of = [&on](const auto& name) {
             const auto app = durable::find_app(on, name);
-            return app ? &app->definition() : nullptr;
+            return app ? app->active_schema(0) : nullptr;
           };
-          return http::check_client_request(who->accounts(), user, request, find_app);
+          return http::check_client_request(who->accounts(), user, request, schema_of);
         });
   }
   apps::server_assembly server{options, running, http_options_from(options),

@@ -13,6 +13,8 @@
 #include "http/dialect/naming_text.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
+#include "node/node.hpp"
+#include "node/worker_apps.hpp"
 #include "processors/configuration.hpp"
 #include "processors/wildcard.hpp"
 
@@ -61,6 +63,22 @@ std::optional<response> check_password(std::string_view param, std::string_view 
   return caused_by(400, std::string(param) + ": must have 1 to " +
                             std::to_string(password_bytes_max) +
                             " bytes, none of them NUL: bcrypt ignores the rest");
+}
+
+/// Rejects a permission for workers that would permit nothing.
+std::optional<response> check_worker_permission(const view_ptr& view, std::string_view resource,
+                                                std::string_view action) {
+  const auto colon = resource.find(':');
+  if (resource.substr(0, colon) != worker_namespace) return std::nullopt;
+  const auto app = colon == std::string_view::npos ? "" : resource.substr(colon + 1);
+  if (app.empty() || app.find_first_of(":/") != std::string_view::npos) {
+    return caused_by(400, "resource: must be @worker:APP, as in @worker:shop");
+  }
+  if (action == "r") return caused_by(400, "action: a worker needs w");
+  const auto running = std::dynamic_pointer_cast<node>(view);
+  const auto why = running ? groups::check_level_for_workers(*running) : error{};
+  if (why.code == error_code::refused) return caused_by(400, why.message);
+  return std::nullopt;
 }
 
 std::string random_password() {
@@ -390,6 +408,7 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
   if (auto bad = check_name("resource", resource, auth::resource_bytes_max)) {
     return call->respond(*bad);
   }
+  if (auto bad = check_worker_permission(view_, resource, action)) return call->respond(*bad);
   if (!resource_pattern::parse(resource)) {
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "durable/app_definition.hpp"
+#include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
 #include "groups/requests/shard_names.hpp"
 
@@ -44,18 +45,18 @@ std::optional<durable::actor_address> actor_requested_by(const codec::request& r
 }
 
 /// A state may have fields that its queries withhold, so a type opts in by declaring an index.
-bool lists_hidden_states(const codec::request& r, const durable::app_definition& app) {
+bool lists_hidden_states(const codec::request& r, const durable::schema& active) {
   if (durable::operation_of(r.data.view()) != durable::operation::list_actors) return false;
   const auto list = std::get<durable::actors_query>(durable::decode_query(r.data.view()).value());
-  const auto* const type = app.find_actor(list.type);
-  return list.wants_states && (type == nullptr || type->indexes.empty());
+  const auto type = active.actors.find(list.type);
+  return list.wants_states && (type == active.actors.end() || type->second.indexes.empty());
 }
 
 }  // namespace
 
 error check_client_request(
     const account_table& accounts, const std::string& user, const codec::request& r,
-    const std::function<const durable::app_definition*(const std::string&)>& find_app) {
+    const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of) {
   if (accounts.is_administrator(user)) return {};
   const std::string app(groups::app_named_by(r.group));
   const bool is_shard_count =
@@ -80,11 +81,11 @@ error check_client_request(
             {}};
   }
   // Any other group would take the bytes for a request of its own.
-  const auto* const defined = find_app(app);
-  if (defined == nullptr) {
+  const auto active = schema_of(app);
+  if (!active) {
     return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
   }
-  if (!lists_hidden_states(r, *defined)) return {};
+  if (!lists_hidden_states(r, *active)) return {};
   return {error_code::refused,
           "authorization failed: only administrators may list the states of a type without indexes",
           {}};

@@ -10,7 +10,7 @@
 #include "http/access/authenticator.hpp"
 
 namespace troupe::durable {
-struct app_definition;
+struct schema;
 }  // namespace troupe::durable
 
 namespace troupe::http {
@@ -21,9 +21,9 @@ actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
 /// An administrator may send anything. Other users may only call, query, watch and list the actors
 /// that their permissions cover, and list the states only of types with indexes. Errors: refused;
-/// unknown_group if `find_app` returns null for the group's app.
+/// unknown_group if `schema_of` returns null for the group's app.
 [[nodiscard]] error check_client_request(
     const account_table& accounts, const std::string& user, const codec::request& r,
-    const std::function<const durable::app_definition*(const std::string&)>& find_app);
+    const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of);
 
 }  // namespace troupe::http

@@ -45,6 +45,7 @@ form_ptr whole_form(const exchange& call, const access_need& need) {
   // Where access does not depend on parameters, bodies have any bytes, which curl calls forms.
   const bool is_opaque =
       need.what == access_class::administrator || begins_with(call.request().path, "/actors/") ||
+      begins_with(call.request().path, "/workers/") ||
       (need.what == access_class::signed_in && !begins_with(call.request().path, "/nacos"));
   if (form || !is_opaque) return form;
   return read_form(without_body(call.request()));
@@ -134,6 +135,13 @@ void guard::admit(const exchange_ptr& call, const access_need& need,
   identify(call, *said, [this, call, need, form, pass = std::move(pass)](const std::string& user) {
     judge({call, need, form ? form : whole_form(*call, need), pass}, user);
   });
+}
+
+bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
+  if (!who_->settings().enabled || who_->is_server(call->request())) return true;
+  if (may(call->user(), {call, need, nullptr, {}})) return true;
+  conclude(call, call->user(), false, {});
+  return false;
 }
 
 void guard::identify(const exchange_ptr& call, const parameters& form,

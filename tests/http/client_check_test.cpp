@@ -3,7 +3,7 @@
 
 #include <future>
 
-#include "durable/app_definition.hpp"
+#include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
 #include "tests/http/secured_server.hpp"
 
@@ -44,17 +44,18 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   add_user("ann", "developer", "*:*:*", "rw");
   add_user("bob", "reader", "@actor:shop:order/a*", "r");
   add_user("eve", "writer", "@actor:*:*", "w");
-  durable::app_definition shop;
-  auto& indexes = shop.actors["order"].indexes;
+  const auto shop = std::make_shared<durable::schema>();
+  auto& indexes = shop->actors["order"].indexes;
   const auto allowed = [&](kind how, const std::string& group, const std::string& bytes) {
     codec::request r;
     r.kind = how;
     r.group = group;
     r.data = raft::bytes(bytes);
-    const auto find_app = [&](const std::string& name) { return name == "shop" ? &shop : nullptr; };
+    const auto schema_of = [&](const std::string& app) { return app == "shop" ? shop : nullptr; };
     std::string users;
     for (const std::string user : {"nacos", "ann", "bob", "eve", ""}) {
-      const auto checked = http::check_client_request(*server.cluster->accounts, user, r, find_app);
+      const auto checked =
+          http::check_client_request(*server.cluster->accounts, user, r, schema_of);
       if (checked.code == error_code::ok) users += user + ';';
     }
     return users;

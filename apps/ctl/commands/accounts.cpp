@@ -185,7 +185,7 @@ outcome permission_revoke(session& s, const account_arguments& arguments) {
 void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
   app.add_option("role", arguments.role, "name of the role")->required();
   app.add_option("resource", arguments.resource,
-                 "@actor:APP:TYPE/KEY, namespace:group:naming/SERVICE or\n"
+                 "@actor:APP:TYPE/KEY, @worker:APP, namespace:group:naming/SERVICE or\n"
                  "namespace:group:config/DATA-ID; * is a wildcard")
       ->required();
   app.add_option("action", arguments.action, "r, w or rw")
