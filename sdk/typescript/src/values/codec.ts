@@ -4,6 +4,7 @@ import * as z from "zod";
 import { InvalidValue } from "../errors.js";
 import { FormatBuilder, type WireFields } from "./formats.js";
 import { inside, parseJson } from "./json.js";
+import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
 import type { Format, WireType } from "./scalars.js";
 
 /** Its methods throw InvalidValue, with a path that starts at `path`. */
@@ -68,9 +69,17 @@ export class Codec {
   }
 
   #validate(value: unknown): unknown {
+    try {
+      return hasProtoKey(value) ? keepingProtoKey(value, this.#parse) : this.#parse(value);
+    } catch (error) {
+      throw inside(this.path, error);
+    }
+  }
+
+  readonly #parse = (value: unknown): unknown => {
     const parsed = this.#schema.safeParse(value);
     if (parsed.success) return parsed.data;
     const issue = parsed.error.issues[0];
-    throw new InvalidValue(issue?.message ?? "is invalid", [this.path, ...(issue?.path ?? [])]);
-  }
+    throw new InvalidValue(issue?.message ?? "is invalid", issue?.path);
+  };
 }

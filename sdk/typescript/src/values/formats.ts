@@ -2,7 +2,7 @@
 
 import * as z from "zod";
 import { messageOf } from "../errors.js";
-import { deeper, inside, writeArray, writeMembers } from "./json.js";
+import { deeper, inside, isPlainObject, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
 
@@ -82,10 +82,6 @@ function plainJson(schema: Schema, path: string): Format {
   return scalars.JSON_VALUE;
 }
 
-function isObject(json: unknown): json is Record<string, unknown> {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
-}
-
 function readMember(key: PropertyKey, format: Format, json: unknown): unknown {
   try {
     return format.read(json);
@@ -120,7 +116,7 @@ function mapOf(element: Format): Format {
     type: { map: element.type },
     zero: () => "{}",
     read: (json) => {
-      if (!isObject(json)) return json;
+      if (!isPlainObject(json)) return json;
       const entries = Object.entries(json);
       return Object.fromEntries(entries.map(([key, one]) => [key, readMember(key, element, one)]));
     },
@@ -140,7 +136,7 @@ function structOf(name: string, members: readonly Member[]): Format {
     zero: () =>
       `{${members.map((one) => `"${one.name}":${one.default ?? one.format.zero()}`).join()}}`,
     read: (json) => {
-      if (!isObject(json)) return json;
+      if (!isPlainObject(json)) return json;
       const value: Record<string, unknown> = {};
       for (const { name, format } of members) {
         const member = readMember(name, format, json[name]);

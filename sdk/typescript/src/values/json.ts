@@ -50,6 +50,12 @@ export function inside(key: PropertyKey, error: unknown): unknown {
     : error;
 }
 
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}
+
 type Write = (value: unknown, depth: number) => string;
 
 export function deeper(depth: number): number {
@@ -95,13 +101,8 @@ export function writeJson(value: unknown, depth = 0): string {
     if (value >= -(2n ** 63n) && value < 2n ** 64n) return String(value);
   }
   if (Array.isArray(value)) return writeArray(value, depth, writeJson);
+  if (isPlainObject(value)) return writeMembers(value, depth, writeJson);
   let what: string = typeof value === "number" ? String(value) : `a ${typeof value}`;
-  if (typeof value === "object") {
-    const prototype = Object.getPrototypeOf(value) as object | null;
-    if (prototype === Object.prototype || prototype === null) {
-      return writeMembers(value, depth, writeJson);
-    }
-    what = `a ${prototype.constructor.name}`;
-  }
+  if (typeof value === "object") what = `a ${value.constructor.name}`;
   throw new InvalidValue(`${what} is not a JSON value; convert it, or declare its type`);
 }

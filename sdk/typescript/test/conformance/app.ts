@@ -1,8 +1,12 @@
 // The app of docs/specification/conformance.md.
 
+import { readFileSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { actor, App, Cancelled, double, Reject, Retry, workflow } from "troupe";
+import {
+  actor, App, Cancelled, double, Reject, Retry, StepUncertain, workflow,
+  type Step, type WorkflowContext,
+} from "troupe";
 import * as z from "zod";
 
 const version = Number(process.env.CONFORMANCE_VERSION ?? 1);
@@ -55,13 +59,18 @@ const counted = { input: z.object({ count: z.int() }), result: z.int() };
 const Sum = workflow("Sum", counted);
 const Parent = workflow("Parent", counted);
 const Fan = workflow("Fan", { input: z.object({ count: z.int(), ms: z.int() }), result: z.int() });
+const signals = { approve: z.object({ ok: z.boolean() }) };
 const Approval = workflow("Approval", {
-  input: z.object({ timeout_ms: z.int() }),
-  result: z.string(),
-  signals: { approve: z.object({ ok: z.boolean() }) },
+  input: z.object({ timeout_ms: z.int() }), result: z.string(), signals,
 });
-const Effect = workflow("Effect", { input: z.object({ path: z.string() }), result: z.string() });
-const Guardian = workflow("Guardian", { result: z.string() });
+const reading = { input: z.object({ path: z.string() }), result: z.string() };
+const Effect = workflow("Effect", reading);
+const Batch = workflow("Batch", reading);
+const Race = workflow("Race", { ...reading, signals });
+const Changing = workflow("Changing", { ...reading, result: z.boolean(), signals });
+const Guardian = workflow("Guardian", {
+  input: z.object({ path: z.string().default("") }), result: z.string(),
+});
 const Loop = workflow("Loop", { input: z.object({ left: z.int() }), result: z.string() });
 
 const app = new App("conformance", { version, shards: 4 });
@@ -144,14 +153,50 @@ app.workflow(Approval, async (w, { timeout_ms }) => {
   }
 });
 
-app.workflow(Effect, async (w, { path }) => w.run("read", async ({ key }) => {
-  const text = await readFile(path, "utf8");
-  await appendFile(`${path}.log`, `${process.pid} ${key}\n`);
-  if (text === "throw") throw new Error("boom");
-  if (text === "reject") throw new Reject("declined");
-  if (text === "hang") await sleep(60_000);
-  return text;
-}, { retries: 2, retryDelayMinMs: 20, retryDelayMaxMs: 20 }));
+function read<W>(w: WorkflowContext<W>, path: string): Step<string> {
+  return w.run("read", async ({ key }) => {
+    const text = await readFile(path, "utf8");
+    await appendFile(`${path}.log`, `${process.pid} ${key}\n`);
+    if (text === "throw") throw new Error("boom");
+    if (text === "reject") throw new Reject("declined");
+    if (text === "hang") await sleep(60_000);
+    return text;
+  }, { retries: 2, retryDelayMinMs: 20, retryDelayMaxMs: 20 });
+}
+
+function guard<W>(w: WorkflowContext<W>): Step<string> {
+  return w.child(Approval, `${w.key}.child`, { timeout_ms: 3_600_000 });
+}
+
+app.workflow(Effect, async (w, { path }) => read(w, path));
+
+app.workflow(Batch, async (w, { path }) => {
+  try {
+    await read(w, path);
+  } catch (error) {
+    if (!(error instanceof StepUncertain)) throw error;
+  }
+  try {
+    return (await Promise.all([read(w, path), read(w, path)])).join("");
+  } catch (error) {
+    throw error instanceof StepUncertain ? new Error("call support") : error;
+  }
+});
+
+app.workflow(Race, async (w, { path }) => {
+  const step = read(w, path);
+  const winner = await w.race([step, w.signal("approve")]);
+  w.send(Counter, w.key, "add", { by: winner + 1 });
+  return step;
+});
+
+app.workflow(Changing, async (w, { path }) => {
+  if (readFileSync(path, "utf8") === "old") {
+    w.signal("approve");
+    await guard(w);
+  }
+  return (await w.signal("approve")).ok;
+});
 
 app.workflow(Parent, async (w, { count }) => {
   const added = await w.call(Counter, w.key, "add", { by: 2 });
@@ -160,7 +205,10 @@ app.workflow(Parent, async (w, { count }) => {
   return added + (await w.child(Sum, `${w.key}.child`, { count }));
 });
 
-app.workflow(Guardian, async (w) => w.child(Approval, `${w.key}.child`, { timeout_ms: 3_600_000 }));
+app.workflow(Guardian, async (w, { path }) => {
+  if (path) await read(w, path);
+  return guard(w);
+});
 
 app.workflow(Loop, async (w, { left }) => {
   if (left === 0) return "done";

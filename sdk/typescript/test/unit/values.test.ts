@@ -63,6 +63,12 @@ test("a value that JSON would alter is an error that names its field", () => {
   assert.equal(any.encode({ a: "\\ud800😀" }), '{"a":"\\\\ud800😀"}');
 });
 
+test("the key __proto__ is kept and checked like any other", () => {
+  const counts = codec(z.array(z.record(z.string(), z.int().min(0))));
+  assert.equal(counts.encode(counts.decodeText('[{"__proto__":1}]')), '[{"__proto__":1}]');
+  assert.throws(() => counts.decodeText('[{"__proto__":-1}]'), /v\.0\.__proto__/);
+});
+
 test("a message is cut at a whole character", () => {
   assert.equal(shorten("€".repeat(2000)), "€".repeat(1365));
 });
