@@ -94,6 +94,11 @@ class RandomDefault:
     value: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)
 
 
+class NoFieldHint:
+    LIMIT = 3
+    items = []
+
+
 class WrongDefault:
     value: str = None
 
@@ -101,7 +106,7 @@ class WrongDefault:
 @pytest.mark.parametrize("cls, text", [
     (Unstorable, "value: Troupe cannot store dict"), (NoHint, "amount: add a type hint"),
     (NoContext, "must start with"), (RandomDefault, "must be constant"),
-    (WrongDefault, "value: expected a str")])
+    (NoFieldHint, "items: add a type hint"), (WrongDefault, "value: expected a str")])
 def test_a_wrong_declaration_is_reported_with_its_line(cls, text):
     app = troupe.App("a")
     app.actor(cls)
@@ -156,6 +161,7 @@ def nested(levels):
     (lambda self, c: c.publish(1), "has no events"),
     (lambda self, c: c.send(Counter, "a", Counter.add), "not an actor type of the app a"),
     (lambda self, c: c.set_timer("t", timedelta(0), Store.put), "not a handler of Probe"),
+    (lambda self, c: c.set_timer("t", timedelta(0), self.run), "without an instance"),
     (lambda self, c: c.set_timer("t", 5, type(self).run), "expected a timedelta"),
     (lambda self, c: c.set_timer("t", timedelta(0), type(self).run, x=1), "no parameter 'x'"),
     (lambda self, c: c.send(type(self), "", type(self).run), "key: must have 1 to 256"),
@@ -163,7 +169,8 @@ def nested(levels):
     (lambda self, c: setattr(self, "data", [0] * 600_000), "values"),
 ])
 def test_a_mistake_fails_only_its_item(body, text):
-    assert text in outcome_of(body)["error"]
+    error = outcome_of(body)["error"]
+    assert text in error and "(test_actors.py:" in error
 
 
 def test_a_query_cannot_act():

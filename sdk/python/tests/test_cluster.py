@@ -2,8 +2,10 @@
 
 import base64
 import os
+import signal
 import ssl
 import subprocess
+import textwrap
 import urllib.request
 from datetime import timedelta
 
@@ -23,6 +25,7 @@ def test_the_client_calls_lists_and_fails_over(troupe_cluster):
     sample = Sample(big=2**63 - 1, data=b"\xff", color=Color.GREEN, names={"a": "é"})
     client.ref(Store, "..").call(Store.put, sample)
     assert client.ref(Store, "..").call(Store.get) == sample
+    assert client.ref("conformance/Counter", "wide").call("add", by=-2**63 + 1) == -2**63 + 1
     for number in range(150):
         client.ref(Counter, f"p/{number:03}").send(Counter.add)
     wait_until(lambda: list(client.keys(Counter, prefix="p/")) == [f"p/{n:03}" for n in range(150)])
@@ -36,6 +39,27 @@ def test_the_client_calls_lists_and_fails_over(troupe_cluster):
     assert client.ref(Counter, "a").call(Counter.add) == 3
     with pytest.raises(TimeoutError, match="not started"):
         client.workflow(conformance_app.total, "a").result(timedelta(seconds=0.1))
+
+
+def test_a_second_signal_ends_a_worker_whose_event_loop_is_blocked(tmp_path):
+    (tmp_path / "app.py").write_text(textwrap.dedent("""
+        import time, troupe
+        app = troupe.App("a")
+
+        @app.actor
+        class Careless:
+            @troupe.api
+            async def block(self, c) -> None:
+                time.sleep(3600)
+
+        app.run()"""))
+    with Cluster(1) as cluster:
+        worker = cluster.start_worker(tmp_path / "app.py")
+        cluster.client.ref("a/Careless", "a").send("block")
+        wait_until(lambda: "blocks the event loop" in worker.output)
+        os.kill(worker.pid, signal.SIGINT)
+        wait_until(lambda: "stopping; running turns: 1" in worker.output)
+        assert worker.stop() == -signal.SIGTERM
 
 
 @pytest.mark.skipif("SHOP" not in os.environ, reason="SHOP is not set")

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import logging
+import re
 import socket
 import threading
 from datetime import timedelta
@@ -46,6 +48,10 @@ class Probe:
 
     @troupe.api
     def blocked(self, c: troupe.Context) -> None:
+        gate.wait(60)
+
+    @troupe.api
+    async def careless(self, c: troupe.Context) -> None:
         gate.wait(60)
 
     @troupe.api
@@ -108,6 +114,18 @@ def test_a_thousand_blocked_handlers_delay_no_other_and_are_given_back_at_the_en
     run(scenario())
     assert any(each.get("leaving") for each in dealer.requests)
     assert dealer.results["999"] == dealer.results["h"] == []
+
+
+def test_a_call_that_blocks_the_event_loop_is_logged_with_its_line(caplog, monkeypatch):
+    dealer = Dealer(("c", "careless", False))
+    monkeypatch.setattr(logging.getLogger("troupe"), "filters", [lambda _: gate.set() or True])
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: dealer.results)
+
+    run(scenario())
+    assert re.search(r"blocks the event loop \(test_exchanges.py:\d+ in careless\)", caplog.text)
 
 
 def test_a_turn_with_alone_is_announced_after_the_others_have_ended():

@@ -189,7 +189,7 @@ def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them():
 
     run = Run(code(lambda w: True))
     run.deploy(code(lambda w: False), 2)
-    assert "step 1 (effect old) is now effect new" in run.after(1)["error"]
+    assert "step 1 (effect old) is now effect new (test_workflows.py:" in run.after(1)["error"]
     run.deploy(code(lambda w: w.version == 1), 3)
     run.call("resume")
     assert run.after()["result"] == 1

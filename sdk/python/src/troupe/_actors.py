@@ -100,6 +100,16 @@ def _is_named(hint: Any, name: str) -> bool:
     return hint is None or getattr(hint, "__name__", "") == name
 
 
+def _check_hints(cls: type) -> None:
+    """Without a hint, `items = []` would be shared by all actors and never be stored."""
+    hints = hints_of(cls)
+    for base in cls.__mro__:
+        for name, value in vars(base).items():
+            if not (name in hints or name.startswith("_") or name.isupper() or callable(value)
+                    or hasattr(value, "__get__")):
+                raise DefinitionError(f"{name}: add a type hint to store it, or ClassVar not to")
+
+
 class ActorType:
     """Hints are resolved at the first use, so that they may name classes further down."""
 
@@ -140,6 +150,8 @@ class ActorType:
             names = {each.name for each in fields}
             if unknown := [name for name in self._options["indexes"] if name not in names]:
                 raise DefinitionError(f"the index {unknown[0]!r} is not one of its fields")
+            if not self._is_model:  # A model checks this itself.
+                _check_hints(self.cls)
             return Record().define(self._known, fields)
         except DefinitionError as error:
             raise misdeclared(self.cls, error) from None
@@ -163,6 +175,8 @@ class ActorType:
 
     def handler(self, method: Callable[..., Any]) -> Handler:
         found = self.handlers.get(self._names.get(method, ""))
+        if found is None and inspect.ismethod(method):
+            raise TypeError(f"pass the handler as {method.__qualname__}, without an instance")
         if found is None:
             raise TypeError(f"{getattr(method, '__qualname__', method)} is not a handler of "
                             f"{self.name}; pass one as {self.cls.__name__}.NAME, from "

@@ -4,7 +4,8 @@ import asyncio
 import contextlib
 import logging
 import signal
-from collections.abc import Callable, Coroutine, Sequence
+import threading
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from datetime import timedelta
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
@@ -23,6 +24,25 @@ A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 _GRACE = timedelta(seconds=10)
+
+
+@contextlib.contextmanager
+def _on_signal(stop: Callable[[], None]) -> Iterator[None]:
+    """Unlike a handler of the event loop, this also works while an `async` handler blocks."""
+    def handle(*_: object) -> None:
+        for number in previous:
+            signal.signal(number, signal.SIG_DFL)
+        stop()
+
+    previous = {}
+    if threading.current_thread() is threading.main_thread():
+        for number in (signal.SIGTERM, signal.SIGINT):
+            previous[number] = signal.signal(number, handle)
+    try:
+        yield
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, handler)
 
 
 class App:
@@ -119,14 +139,11 @@ class App:
     def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
             **access: Unpack[Access]) -> None:
         """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
-        Exits with a message if the cluster rejects the app."""
+        A second signal ends the process. Exits with a message if the cluster rejects the app."""
         async def main() -> None:
             worker = self._worker(concurrency, grace, access)
-            for number in (signal.SIGTERM, signal.SIGINT):
-                # Not possible on Windows, or outside the main thread.
-                with contextlib.suppress(NotImplementedError, RuntimeError):
-                    asyncio.get_running_loop().add_signal_handler(number, worker.stop)
-            await worker.serve()
+            with _on_signal(worker.stop):
+                await worker.serve()
 
         # Does nothing if the program has configured logging.
         logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s: %(message)s")

@@ -1,6 +1,7 @@
 """HTTP to the nodes: endpoints, TLS, credentials and errors. Its users decide about retries."""
 
 import asyncio
+import errno
 import os
 import ssl
 from collections.abc import Mapping, Sequence
@@ -101,7 +102,9 @@ class Connection:
                     timeout=aiohttp.ClientTimeout(total=seconds, ceil_threshold=3600)) as response:
                 content = await response.read()
         except aiohttp.ClientConnectorError as error:
-            raise Error("unreachable", f"{endpoint}: {error}", retriable=True) from None
+            why = ("connection refused; check that the cluster runs, and TROUPE_ENDPOINTS"
+                   if error.errno == errno.ECONNREFUSED else error)
+            raise Error("unreachable", f"{endpoint}: {why}", retriable=True) from None
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             why = str(error) or f"no response in {seconds:.1f} s"
             raise Error("outcome_unknown", f"{endpoint}: {why}") from None

@@ -5,7 +5,9 @@ import logging
 import os
 import sysconfig
 import traceback
+from collections.abc import Iterable
 from datetime import timedelta
+from types import CodeType, FrameType
 from typing import Any
 
 log = logging.getLogger("troupe")
@@ -75,16 +77,26 @@ def bounded(text: str) -> str:
     return text.encode(errors="replace")[:TEXT_BYTES_MAX].decode(errors="ignore")
 
 
-def describe(error: BaseException) -> str:
-    """Such as "KeyError: 'a' (shop.py:12 in pay)", with the innermost line of the user's code."""
-    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
-    own = ([each for each in frames if not each[0].co_filename.startswith(_LIBRARIES)]
-           or [each for each in frames if not each[0].co_filename.startswith(_PACKAGE)])
-    text = bounded(f"{type(error).__name__}: {error}")[:900]
-    if not own:
-        return text
-    code, line = own[-1]
-    return bounded(f"{text} ({os.path.basename(code.co_filename)}:{line} in {code.co_name})")
+def _place(code: CodeType, line: int) -> str:
+    return f" ({os.path.basename(code.co_filename)}:{line} in {code.co_name})"
+
+
+def locate(frames: Iterable[tuple[FrameType, int]]) -> str:
+    """Such as " (shop.py:12 in pay)", for the first frame of the user's code, or else the first of
+    another library."""
+    others = [(frame.f_code, line) for frame, line in frames
+              if not frame.f_code.co_filename.startswith(_PACKAGE)]
+    own = [each for each in others if not each[0].co_filename.startswith(_LIBRARIES)] or others
+    return _place(*own[0]) if own else ""
+
+
+def describe(error: BaseException, function: object = None) -> str:
+    """Such as "KeyError: 'a' (shop.py:12 in pay)". If the user's code has already returned, as when
+    its result does not fit, the place is that of `function`."""
+    place = locate(reversed(list(traceback.walk_tb(error.__traceback__))))
+    if not place and (code := getattr(function, "__code__", None)):
+        place = _place(code, code.co_firstlineno)
+    return bounded(bounded(f"{type(error).__name__}: {error}")[:900] + place)
 
 
 def misdeclared(declared: Any, problem: object) -> DefinitionError:

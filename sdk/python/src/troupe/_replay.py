@@ -6,7 +6,9 @@ higher numbers, so every later pass decides the same.
 """
 
 import enum
+import inspect
 import math
+import traceback
 import types
 from collections.abc import Callable, Coroutine, Generator
 from dataclasses import dataclass
@@ -14,7 +16,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 
 from ._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
-                      log)
+                      locate, log)
 from ._journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 from ._values import VOID, Codec, Mismatch, milliseconds, time_ms
 
@@ -133,7 +135,7 @@ class Pass:
             if self.outcome is None:
                 self.cause = error
                 advice = f"; {_ONLY_STEPS}" if "event loop" in str(error) else ""
-                self._decide(Outcome.STUCK, describe(error) + advice)
+                self._decide(Outcome.STUCK, describe(error, self.workflow._function) + advice)
         self.has_diverged = len(self.steps) < len(recorded) and not self._wanted
         if self.has_diverged and self.outcome is not Outcome.STUCK:
             self.outcome = None
@@ -186,7 +188,8 @@ class Pass:
             if any(known.get(part) != entry.get(part) for part in ("kind", "name", "to", "args")):
                 change = ("now has other arguments" if label(known) == label(entry)
                           else f"is now {label(entry)}")
-                self.end(Outcome.STUCK, _divergence(f"{step} {change}"))
+                place = locate(traceback.walk_stack(inspect.currentframe()))
+                self.end(Outcome.STUCK, _divergence(f"{step} {change}{place}"))
         elif step._number > STEPS_MAX:
             self.end(Outcome.STUCK,
                      f"{step} exceeds the limit of {STEPS_MAX} steps; continue with w.restart")

@@ -48,8 +48,10 @@ class Turn:
     alternate until `is_done`."""
 
     __slots__ = ("id", "is_done", "task", "_app", "_type", "_turn", "_items", "_results", "_bytes",
-                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_result", "_awaited")
+                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_function", "_result",
+                 "_awaited")
     _context: Context
+    _function: Callable[..., Any] | None
     _result: Codec
 
     def __init__(self, app: "App", turn: dict[str, Any]) -> None:
@@ -103,6 +105,7 @@ class Turn:
     def _begin(self) -> None:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
+        self._function = None
         try:
             actor = self._actor
             if actor is None:
@@ -111,11 +114,11 @@ class Turn:
                     self._type.migrate(actor, context, self._turn["state_version"])
             if item["kind"] == "response":
                 self._result = VOID
-                method, response = self._response(item)
-                value = method(actor, context, response)
+                self._function, response = self._response(item)
+                value = self._function(actor, context, response)
             else:
                 handler = self._type.handlers[item["name"]]
-                self._result = handler.result
+                self._function, self._result = handler.function, handler.result
                 context._is_open = item["kind"] != "query"
                 try:
                     params = handler.params.decode(item["params"])
@@ -169,8 +172,9 @@ class Turn:
             code = {"code": error.code} if isinstance(error, CodedReject) else {}
             self._end(to_json({"reject": bounded(str(error)), **code}))
         else:
-            log.error("%s failed", self, exc_info=error)
-            self._end(to_json({"error": describe(error)}))
+            problem = describe(error, self._function)
+            log.error("%s failed: %s", self, problem, exc_info=error)
+            self._end(to_json({"error": problem}))
 
     def _end(self, result: bytes, is_last: bool = False) -> None:
         self._context._is_open = False

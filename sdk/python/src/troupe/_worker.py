@@ -14,8 +14,10 @@ import pathlib
 import random
 import secrets
 import socket
+import sys
 import threading
 import time
+import traceback
 from collections import deque
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
@@ -23,7 +25,7 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from ._connection import Connection, is_transient
-from ._errors import Error, log
+from ._errors import Error, locate, log
 from ._threads import Threads
 from ._turn import Turn
 
@@ -37,9 +39,24 @@ _FINISHED_MAX = 4096
 _FINISHED_BYTES_MAX = 1 << 20
 _WAIT_MS = 1000
 _RENEWAL_SECONDS = 0.25
+_BLOCKED_SECONDS = 0.25
 # After a response, quick handlers get this long to finish, so that one request can return their
 # results and ask for more.
 _GATHER_SECONDS = 0.002
+
+
+async def _report_blocking(loop: asyncio.AbstractEventLoop, thread: int) -> None:
+    """Logs each line once at which a task keeps the other thread's loop from running."""
+    reported = set()
+    while True:
+        task = asyncio.current_task(loop)
+        await asyncio.sleep(_BLOCKED_SECONDS)
+        if task and task is asyncio.current_task(loop):
+            place = locate(traceback.walk_stack(sys._current_frames()[thread]))
+            if place not in reported:
+                reported.add(place)
+                log.warning("a call blocks the event loop%s, so all async handlers wait; await it, "
+                            "or move it to a plain handler", place)
 
 
 class Worker:
@@ -55,6 +72,7 @@ class Worker:
         self._registration = ""
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
         self._handler_loop = asyncio.get_running_loop()
+        self._handler_thread = threading.get_ident()
         self._loop = asyncio.new_event_loop()
         self._threads = Threads(self._run_plain)
         self._changed = asyncio.Event()
@@ -96,19 +114,21 @@ class Worker:
             raise
 
     def stop(self) -> None:
-        """Thread-safe. A second call ends the grace period."""
+        """Thread-safe."""
         with contextlib.suppress(RuntimeError):  # It has already stopped.
-            self._loop.call_soon_threadsafe(
-                lambda: self._begin_stop(self._grace_seconds if self._stop_at is None else 0))
+            self._loop.call_soon_threadsafe(self._begin_stop)
 
-    def _begin_stop(self, grace_seconds: float) -> None:
+    def _begin_stop(self) -> None:
+        if self._stop_at is not None:
+            return
         log.info("stopping; running turns: %d", len(self._running))
-        self._stop_at = time.monotonic() + grace_seconds
+        self._stop_at = time.monotonic() + self._grace_seconds
         for poll in self._polls:
             poll.cancel()
         self._changed.set()
 
     async def _work(self) -> None:
+        watchdog = asyncio.create_task(_report_blocking(self._handler_loop, self._handler_thread))
         try:
             while self._fatal is None and not self._may_leave():
                 self._send_what_is_due()
@@ -126,7 +146,9 @@ class Worker:
             if self._fatal:
                 raise self._fatal
         finally:
+            watchdog.cancel()
             self._threads.close()
+            await asyncio.wait([watchdog])
             await self._connection.close()
 
     def _may_leave(self) -> bool:
@@ -286,7 +308,7 @@ class Worker:
         if self._stop_at is None:
             log.warning("version %d of %s gets no more work: %s", self._app.version,
                         self._app.name, why)
-            self._begin_stop(self._grace_seconds)
+            self._begin_stop()
 
     async def _leave(self) -> None:
         self._collect()
