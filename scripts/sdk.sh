@@ -8,10 +8,8 @@ sdk_check() {
   local output begin=$SECONDS
   if output=$(cd "$2" && "${@:3}" 2>&1); then
     say "ok $1, $((SECONDS - begin)) s"
-    count 1 0
   else
-    say "$output"$'\n'"failed $1"
-    count 0 1
+    say "  ${output//$'\n'/$'\n'  }"$'\n'"failed $1"
     return 1
   fi
 }
@@ -22,8 +20,6 @@ install_python_sdk() {
 }
 
 test_sdk_python() {
-  install_packages packages-sdk.txt
-  install_packages packages-lint.txt flake8
   sdk_check "python: install" . install_python_sdk || return
   sdk_check "python: flake8" . flake8 --isolated --max-line-length=100 sdk/python examples/python
   sdk_check "python: mypy" sdk/python "$SDK_BIN/mypy" --cache-dir ../../build/sdk/mypy
@@ -36,7 +32,6 @@ test_sdk_python() {
 
 # Its tests with a cluster and a browser are among the process tests.
 test_sdk_typescript() {
-  install_packages_for npm packages-npm.txt
   sdk_check "typescript: install" sdk/typescript npm ci --ignore-scripts --no-audit --no-fund &&
     sdk_check "typescript: build" sdk/typescript npm run build || return
   sdk_check "typescript: eslint" sdk/typescript npm run lint
@@ -47,14 +42,27 @@ test_sdk_typescript() {
 
 # test_sdk [LANGUAGE…]. Programs named by TROUPED, TROUPECTL and SHOP are taken as they are.
 test_sdk() {
-  local language built=$TROUPE_ROOT/build/release
+  local language line built=$TROUPE_ROOT/build/release
   if [ -z "${TROUPED:-}" ]; then
     try_build release trouped troupectl shop || return
     local -x TROUPED=$built/apps/trouped TROUPECTL=$built/apps/troupectl
     local -x SHOP=$built/tests/shop
   fi
-  # shellcheck disable=SC2048
-  for language in ${*:-python typescript}; do
-    "test_sdk_$language"
-  done
+  install_packages packages-sdk.txt
+  install_packages packages-lint.txt flake8
+  install_packages_for npm packages-npm.txt
+  while IFS= read -r line; do
+    say "$line"
+    case $line in
+      "ok "*) count 1 0 ;;
+      "failed "*) count 0 1 ;;
+    esac
+  done < <(
+    # Side by side, because nodes and workers mostly wait.
+    # shellcheck disable=SC2048
+    for language in ${*:-python typescript}; do
+      declare -F "test_sdk_$language" >/dev/null || say "failed $language: there is no such SDK"
+      "test_sdk_$language" &
+    done
+  )
 }

@@ -154,6 +154,7 @@ test_all() {
   build_ahead >build/ahead.log 2>&1 &
   ahead=$!
   timed process
+  timed sdk
   timed clients
   timed install
   wait "$ahead"

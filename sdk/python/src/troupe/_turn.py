@@ -48,8 +48,8 @@ class Turn:
     alternate until `is_done`."""
 
     __slots__ = ("id", "is_done", "task", "_app", "_type", "_turn", "_items", "_results", "_bytes",
-                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_function", "_result",
-                 "_awaited")
+                 "_deadline", "_state", "_actor", "_is_outdated", "_context", "_function",
+                 "_result", "_awaited")
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
