@@ -9,12 +9,10 @@ import functools
 import pathlib
 import subprocess
 import sys
-import tarfile
 
 from programs import ROOT
 
 SDK = ROOT / "sdk" / "typescript"
-CONFORMANCE_WORKER = ["node", "--enable-source-maps", str(SDK / "build/test/conformance/app.js")]
 
 
 def run(command, directory=SDK, **options):
@@ -41,15 +39,11 @@ def built():
 
 def install(project):
     """Makes a project with the archive of `npm pack`, and the SDK's own Zod and TypeScript."""
-    modules = project / "node_modules"
-    (modules / ".bin").mkdir(parents=True)
     (project / "package.json").write_text('{"type": "module"}\n')
-    run(["npm", "pack", "--ignore-scripts", "--pack-destination", str(project)])
-    with tarfile.open(next(project.glob("troupe-*.tgz"))) as archive:
-        archive.extractall(modules)
-    (modules / "package").rename(modules / "troupe")
-    for name in ("zod", "typescript", "@types", ".bin/tsc"):
-        (modules / name).symlink_to(SDK / "node_modules" / name)
+    archive = run(["npm", "pack", "--silent", "--ignore-scripts", str(SDK)], project).strip()
+    linked = [str(SDK / "node_modules" / name) for name in ("zod", "typescript", "@types/node")]
+    run(["npm", "install", "--offline", "--ignore-scripts", "--no-audit", "--install-links=false",
+         f"./{archive}", *linked], project)
 
 
 if __name__ == "__main__":

@@ -12,6 +12,10 @@ export interface ConnectionOptions {
 }
 
 export const CONNECTION_OPTIONS = ["endpoints", "token", "account"];
+/** A browser does not let a page know that its origin was rejected. */
+export const CHECK_NODES = "location" in globalThis
+  ? "check that the nodes run, and that their --http-origins has this page's origin"
+  : "check that the nodes run, and the option endpoints or TROUPE_ENDPOINTS";
 
 const LOCAL_NODES = "127.0.0.1:8101,127.0.0.1:8102,127.0.0.1:8103";
 const SIGN_IN_TIMEOUT_MS = 5000;

@@ -4,7 +4,7 @@
 export class TroupeError extends Error {
   override name = "TroupeError";
   /** Set if a watch failed at an event that is too large: the cursor after that event. */
-  cursor?: string;
+  declare cursor?: string;
 
   constructor(readonly code: string, message: string, options?: ErrorOptions) {
     super(message, options);

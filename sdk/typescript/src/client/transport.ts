@@ -1,6 +1,8 @@
 // Sends a client's request until a node responds or the time is up.
 
-import { Credentials, endpointsOf, errorOf, type ConnectionOptions } from "../connection.js";
+import {
+  CHECK_NODES, Credentials, endpointsOf, errorOf, type ConnectionOptions,
+} from "../connection.js";
 import { messageOf, TroupeError } from "../errors.js";
 import { parseJson } from "../values/json.js";
 
@@ -37,10 +39,6 @@ const FIRST_ATTEMPT_MS = 2000;
 const ATTEMPT_MS_MAX = 60_000;
 /** The node's own timeout should come first, since its error says more. */
 const NETWORK_ALLOWANCE_MS = 500;
-/** A browser does not tell a page that its origin was rejected. */
-const ADVICE = "location" in globalThis
-  ? "check that the nodes run, and that their --http-origins has this page's origin"
-  : "check that the nodes run, and the option endpoints or TROUPE_ENDPOINTS";
 
 export function pause(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
@@ -92,7 +90,7 @@ export class Transport {
         const isUnknown = request.isCommand && token !== undefined && !wasNotSent(error);
         failure = error instanceof TroupeError ? error : new TroupeError(
           isUnknown ? "outcome_unknown" : "unreachable",
-          `${endpoint}: ${messageOf(error)}; ${ADVICE}`, { cause: error });
+          `${endpoint}: ${messageOf(error)}; ${CHECK_NODES}`, { cause: error });
       }
       if (failure.code === "forbidden" && token !== undefined && !hasRenewed) {
         hasRenewed = true;

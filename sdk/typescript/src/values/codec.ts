@@ -1,7 +1,7 @@
 // Validates values with their Zod schema, and converts them to and from JSON.
 
 import * as z from "zod";
-import { InvalidValue } from "../errors.js";
+import { InvalidValue, messageOf } from "../errors.js";
 import { FormatBuilder, type WireFields } from "./formats.js";
 import { inside, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
@@ -20,7 +20,12 @@ export class Codec {
       throw new TypeError(`${path} must be a Zod 4 schema, such as z.object({ ... })`);
     }
     const builder = new FormatBuilder();
-    this.#format = builder.build(schema, path);
+    try {
+      this.#format = builder.build(schema, path);
+    } catch (error) {
+      // The stack of a nested field's error is too deep to include the user's line.
+      throw new TypeError(messageOf(error));
+    }
     this.type = this.#format.type;
     this.structs = builder.structs;
     // Zod would drop a misspelled field silently.

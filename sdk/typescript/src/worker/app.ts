@@ -6,7 +6,7 @@ import {
 } from "../actor.js";
 import { messageOf, Reject, StepUncertain } from "../errors.js";
 import { parseJson } from "../values/json.js";
-import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
+import { Workflow, type InputOut, type OutcomeIn, type WorkflowDeclaration } from "../workflow.js";
 import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import { implementWorkflow } from "../workflow/handlers.js";
 import type { Context, QueryContext, Response } from "./context.js";
@@ -51,7 +51,6 @@ export class App {
   readonly #options: AppOptions;
   readonly #types = new Map<string, Implementation>();
   readonly #starts: object[] = [];
-  #hasWorkflows = false;
 
   constructor(readonly name: string, options: AppOptions = {}) {
     const known = ["version", "shards", "idempotencyKeyTtlMs", "workflowRetentionMs"];
@@ -102,7 +101,6 @@ export class App {
       types: this.#types,
     });
     for (const implementation of implementations) this.#add(implementation);
-    this.#hasWorkflows = true;
     return this;
   }
 
@@ -117,15 +115,16 @@ export class App {
   }
 
   /** Registers the app and serves it in the background. Waits for as long as no node responds. */
-  start(options: WorkerOptions = {}): Promise<Worker> {
-    return new Promise((resolve, reject) => {
-      const worker: Worker = new Worker(this.program(), options, () => resolve(worker));
-      if (this.#hasWorkflows) process.on("unhandledRejection", ignoreStepErrors);
-      void worker.stopped.then(() => resolve(worker), (error: Error) => {
-        (options.logger ?? console).error(`troupe: ${this.name} stopped: ${error.message}`);
-        reject(error);
-      }).finally(() => this.#hasWorkflows && process.off("unhandledRejection", ignoreStepErrors));
-    });
+  async start(options: WorkerOptions = {}): Promise<Worker> {
+    const worker = await Worker.start(this.program(), options);
+    const log = options.logger ?? console;
+    const ended = worker.stopped
+      .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`));
+    if ([...this.#types.values()].some(({ type }) => type instanceof Workflow)) {
+      process.on("unhandledRejection", ignoreStepErrors);
+      void ended.then(() => process.off("unhandledRejection", ignoreStepErrors));
+    }
+    return worker;
   }
 
   /** Serves the app until SIGTERM or SIGINT, or until a newer version is active. */

@@ -71,6 +71,12 @@ export class TurnRun implements TurnScope {
     return this.#host.log;
   }
 
+  /** Names the current handler, such as `Seat.hold of "a1"`. */
+  get label(): string {
+    const item = this.turn.items[Math.max(0, this.#next - 1)];
+    return `${this.type.name}.${item?.name} of ${JSON.stringify(this.turn.key)}`;
+  }
+
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;
   }
@@ -190,8 +196,8 @@ export class TurnRun implements TurnScope {
       return this.#add(c, `{"retry_ms":${Math.ceil(error.afterMs)}}`);
     }
     const text = describe(error, this.#code.location);
-    const what = `${this.type.name}.${c.item.name} of ${JSON.stringify(this.turn.key)}`;
-    this.log.error(`troupe: ${what} failed: ${text}\n${inspect(error)}`);
+    const isPlain = error instanceof InvalidValue || !(error instanceof Error);
+    this.log.error(`troupe: ${this.label} failed: ${text}${isPlain ? "" : `\n${inspect(error)}`}`);
     this.#add(c, JSON.stringify({ error: shorten(text) }));
   }
 

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker as Thread } from "node:worker_threads";
 import { checkOptions } from "../actor.js";
-import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
+import { CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import { messageOf } from "../errors.js";
 import type { Logger } from "./context.js";
 import type { Connections } from "./http.js";
@@ -52,13 +52,13 @@ function finishedMember(batch: Finished[]): string {
 }
 
 export class Worker {
-  /** Settles when the worker has stopped. Rejects if the cluster does not accept it. */
-  readonly stopped: Promise<void>;
+  #stopped = Promise.resolve();
   readonly #program: Program;
   readonly #link: Link;
   readonly #log: Logger;
   readonly #concurrency: number;
   readonly #graceMs: number;
+  readonly #signal: AbortSignal | undefined;
   readonly #host: TurnHost;
   readonly #leases = new LeaseList();
   /** Every turn that has arrived and not ended, including those in the next two. */
@@ -81,8 +81,7 @@ export class Worker {
   #onStop: (() => void) | undefined;
   #onIdle: (() => void) | undefined;
 
-  /** @internal Calls `onRegistered` unless it stops first. */
-  constructor(program: Program, options: WorkerOptions, onRegistered: () => void) {
+  private constructor(program: Program, options: WorkerOptions) {
     const known = [...CONNECTION_OPTIONS, "concurrency", "graceMs", "logger", "signal"];
     checkOptions(options, known, `the worker of ${program.name}`);
     const { concurrency = 4096, graceMs = 10_000, logger = console, signal } = options;
@@ -103,50 +102,37 @@ export class Worker {
       log: logger,
       finish: (run, results) => this.#finish(run, results),
     };
-    const stop = (): void => this.#beginStop();
-    signal?.addEventListener("abort", stop);
+    this.#signal = signal;
     this.#isStopping = signal?.aborted ?? false;
-    this.stopped = this.#run(onRegistered).finally(() => {
-      signal?.removeEventListener("abort", stop);
-    });
+    signal?.addEventListener("abort", this.#beginStop);
+  }
+
+  /** @internal Resolves when it has registered, or was stopped before that. */
+  static async start(program: Program, options: WorkerOptions): Promise<Worker> {
+    const worker = new Worker(program, options);
+    let isRegistered = false;
+    try {
+      isRegistered = await worker.#register();
+    } finally {
+      if (isRegistered) worker.#stopped = worker.#serve();
+      else worker.#close();
+    }
+    return worker;
+  }
+
+  /** Settles when the worker has stopped. Rejects if the cluster no longer accepts it. */
+  get stopped(): Promise<void> {
+    return this.#stopped;
   }
 
   /** Takes no more work, lets running handlers end, and returns their results. */
   stop(): Promise<void> {
     this.#beginStop();
-    return this.stopped;
-  }
-
-  async #run(onRegistered: () => void): Promise<void> {
-    const { name, version } = this.#program;
-    let renewals: NodeJS.Timeout | undefined;
-    let thread: Thread | undefined;
-    try {
-      this.#onStop = () => this.#link.close();
-      if (!(await this.#register())) return;
-      this.#log.info(`troupe: serving ${name}, version ${version}`);
-      if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
-      const script = new URL("lease-thread.js", import.meta.url);
-      thread = new Thread(script, { workerData: this.#leases.memory, execArgv: [] });
-      thread.on("error", (error) => this.#log.warn(
-        `troupe: a handler that blocks for a second may run twice: ${error.message}`));
-      renewals = setInterval(() => this.#renew(), RENEW_MS);
-      const stopping = new Promise<void>((resolve) => (this.#onStop = resolve));
-      this.#schedule();
-      onRegistered();
-      await stopping;
-      if (!this.#isRemoved) await this.#drain();
-      if (!this.#isRemoved) await this.#leave();
-      if (this.#failure) throw this.#failure;
-    } finally {
-      this.#isClosed = true;
-      clearInterval(renewals);
-      this.#link.close();
-      await thread?.terminate();
-    }
+    return this.#stopped;
   }
 
   async #register(): Promise<boolean> {
+    this.#onStop = () => this.#link.close();
     while (!this.#isStopping) {
       const { node } = this.#link;
       try {
@@ -161,21 +147,48 @@ export class Worker {
     return false;
   }
 
+  async #serve(): Promise<void> {
+    const script = new URL("lease-thread.js", import.meta.url);
+    const thread = new Thread(script, { workerData: this.#leases.memory, execArgv: [] });
+    thread.on("error", (error) => this.#log.warn(
+      `troupe: a handler that blocks for a second may run twice: ${error.message}`));
+    const renewals = setInterval(() => this.#renew(), RENEW_MS);
+    try {
+      this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
+      if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+      this.#schedule();
+      await new Promise<void>((resolve) => (this.#onStop = resolve));
+      if (!this.#isRemoved) await this.#drain();
+      if (!this.#isRemoved) await this.#leave();
+      if (this.#failure) throw this.#failure;
+    } finally {
+      clearInterval(renewals);
+      this.#close();
+      await thread.terminate();
+    }
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.#signal?.removeEventListener("abort", this.#beginStop);
+    this.#link.close();
+  }
+
   /** Returns the pause before the next request: none until every node has failed. */
   #noteFailure(node: Connections, error: unknown): number {
     this.#link.leave(node);
     if (++this.#failures === this.#link.nodeCount) {
-      this.#log.warn(`troupe: no node serves this worker; retrying. ${node.endpoint}: ` +
-        messageOf(error));
+      this.#log.warn(`troupe: no node serves this worker, which keeps trying; ${CHECK_NODES}. ` +
+        `${node.endpoint}: ${messageOf(error)}`);
     }
     const rounds = Math.floor(this.#failures / this.#link.nodeCount);
     return Math.min(250, 20 * (2 ** rounds - 1));
   }
 
-  #beginStop(): void {
+  readonly #beginStop = (): void => {
     this.#isStopping = true;
     this.#onStop?.();
-  }
+  };
 
   async #drain(): Promise<void> {
     for (const run of this.#turns.values()) run.endEarly();
@@ -191,8 +204,9 @@ export class Worker {
     clearTimeout(timer);
     this.#isClosed = true;
     if (this.#turns.size > 0) {
-      this.#log.warn(`troupe: ${this.#turns.size} handlers did not end within ` +
-        `${this.#graceMs} ms, and will run again`);
+      const [first] = this.#turns.values();
+      this.#log.warn(`troupe: handlers did not end within ${this.#graceMs} ms, and will run ` +
+        `again: ${this.#turns.size}, such as ${first?.label}`);
     }
     for (const run of this.#turns.values()) this.#finish(run, run.abort("the worker is stopping"));
   }
@@ -383,8 +397,7 @@ export class Worker {
   #cancel(id: string): void {
     const run = this.#turns.get(id);
     if (!run) return;
-    this.#log.warn(`troupe: a handler of ${run.turn.type} ${JSON.stringify(run.turn.key)} ` +
-      "timed out, or another worker has finished it");
+    this.#log.warn(`troupe: ${run.label} has timed out, or another worker has finished it`);
     this.#turns.delete(id);
     this.#alone = this.#alone.filter((other) => other !== run);
     if (run === this.#aloneNow) this.#aloneNow = undefined;

@@ -78,11 +78,13 @@ test("a declaration that cannot be stored fails at once", () => {
   const fields: [z.ZodType, RegExp][] = [
     [z.number().default(Math.random), /constant/],
     [z.date().default(() => new Date()), /constant/],
+    [z.array(z.array(z.array(z.object({ s: z.map(z.int(), z.int()) })))), /use z\.record/],
     [z.string().transform(Number), /in the handler/],
     [z.union([z.string(), z.object({ at: z.date() })]), /A\.f: .*plain JSON, but Date/],
   ];
   for (const [f, cause] of fields) {
-    assert.throws(() => actor("A", { state: z.object({ f }) }), cause);
+    assert.throws(() => actor("A", { state: z.object({ f }) }),
+      { message: cause, stack: /values\.test\.ts/ });
   }
   assert.throws(() => actor("A", { api: { a: {} }, queries: { a: {} } }), /twice/);
   assert.throws(() => actor("A", { api: { a: { parms: z.object({}) } as object } }), /"parms"/);

@@ -127,7 +127,20 @@ test("a worker whose app was removed does not register it again", async (t) => {
 
 test("a rejected registration fails the start with the node's message", async (t) => {
   const only = await FakeNode.start(t);
+  const error = { code: "invalid_argument", message: "raise the version" };
   const started = start([only]);
-  (await only.next()).respond({ code: "invalid_argument", message: "raise the version" }, 400);
-  await assert.rejects(started, { code: "invalid_argument", message: "raise the version" });
+  (await only.next()).respond(error, 400);
+  await assert.rejects(started, { ...error, stack: /worker\.test\.ts/ });
+});
+
+test("a worker without a node says so, and can be stopped", async (t) => {
+  const only = await FakeNode.start(t);
+  const stop = new AbortController();
+  const started = start([only], { signal: stop.signal });
+  (await only.next()).drop();
+  await only.next();
+  stop.abort();
+  const { worker, log } = await started;
+  await worker.stopped;
+  assert.match(log.join(), /^troupe: no node serves .* TROUPE_ENDPOINTS\. http:.*hang up$/);
 });
