@@ -55,10 +55,15 @@ export interface Ending {
   text: string;
 }
 
+interface Winner {
+  step: ReplayedStep;
+  arrival: Arrival;
+}
+
 interface Wait {
   steps: readonly ReplayedStep[];
-  /** It needs no result, only the step that ended first. */
-  isRace: boolean;
+  /** The step whose result arrived first, if any has. */
+  winner: () => Winner | undefined;
   resolve(index: number): void;
   reject(error: unknown): void;
 }
@@ -204,10 +209,15 @@ export class Replay {
     return { kind: "stuck", text: divergence(`it did not reach ${step}`) };
   }
 
+  /** A race needs no result, only the step that ended first. */
   wait(steps: readonly ReplayedStep[], isRace: boolean): Promise<number> {
     this.#checkCaller();
     if (this.#ending) return never();
-    return new Promise((resolve, reject) => this.#waits.push({ steps, isRace, resolve, reject }));
+    // Only a queued signal can go to another wait meanwhile.
+    const known = this.#earliest(steps, isRace);
+    const hasSignal = steps.some((step) => step.record.kind === "signal");
+    const winner = hasSignal ? () => this.#earliest(steps, isRace) : () => known;
+    return new Promise((resolve, reject) => this.#waits.push({ steps, winner, resolve, reject }));
   }
 
   sleep(ms: number, name = ""): ReplayedStep {
@@ -272,22 +282,31 @@ export class Replay {
     return kind === "signal" ? this.signals.find((signal) => signal.name === name) : undefined;
   }
 
+  #earliest(steps: readonly ReplayedStep[], isRace: boolean): Winner | undefined {
+    let first: Winner | undefined;
+    for (const step of steps) {
+      const arrival = this.#arrivalFor(step.record, isRace);
+      if (arrival && arrival.order < (first?.arrival.order ?? Infinity)) first = { step, arrival };
+    }
+    return first;
+  }
+
+  /** A result that the function has seen before involves no waiting. */
+  #isInterruptible(): boolean {
+    return this.#waits.length > 0 && this.#waits.every((wait) => wait.steps.every(
+      ({ record: { kind }, isReturned }) => kind !== "call" && kind !== "effect" && !isReturned));
+  }
+
   #wakeNext(): boolean {
-    let first: { wait: Wait; step: ReplayedStep; arrival: Arrival } | undefined;
-    let isInterruptible = this.#waits.length > 0;
+    let first: Winner & { wait: Wait } | undefined;
     for (const wait of this.#waits) {
-      for (const step of wait.steps) {
-        const arrival = this.#arrivalFor(step.record, wait.isRace);
-        if (arrival && arrival.order < (first?.arrival.order ?? Infinity)) {
-          first = { wait, step, arrival };
-        }
-        const { kind } = step.record;
-        // A result that the function has seen before involves no waiting.
-        if (kind === "call" || kind === "effect" || step.isReturned) isInterruptible = false;
+      const winner = wait.winner();
+      if (winner && winner.arrival.order < (first?.arrival.order ?? Infinity)) {
+        first = { wait, ...winner };
       }
     }
-    const cancellation = this.isCancelPending && isInterruptible && this.#history.cancellation;
-    if (cancellation &&
+    const cancellation = this.isCancelPending && this.#history.cancellation;
+    if (cancellation && this.#isInterruptible() &&
         cancellation.order < Math.max(this.#lastOrder, first?.arrival.order ?? Infinity)) {
       this.stepsBeforeCancelled = this.steps.length;
       this.#consume(cancellation);
