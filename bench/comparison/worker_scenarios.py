@@ -3,7 +3,6 @@
 import asyncio
 import json
 import time
-from collections.abc import Callable
 
 from comparison import cluster_pool, clusters, restate, sdks, temporal
 from comparison.actor_scenarios import BUSY, Results, Run, output_of, ratio
@@ -16,8 +15,9 @@ RATE_TARGETS = {"TypeScript": 10, "Python": 7}
 CPU_CLIENTS = 64
 INTERRUPTED_TURNS = 100
 SLOW_HANDLERS = 1_000
-SLOW_SECONDS = 5
+SLOW_MS = 5_000
 SLOW_CLIENTS = 16
+SLOW_KINDS = {"TypeScript": {"wait": "async"}, "Python": {"wait": "async", "block": "blocking"}}
 UNITS = {"per_second": "per second", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
          "node_cpu_us": "node CPU us each", "worker_cpu_us": "worker CPU us each",
          "load_cpu_us": "CPU us each of the clients' process"}
@@ -155,21 +155,18 @@ def workflows(run: Run) -> None:
                     best[name] = max(rates, key=rates.__getitem__)
                 busy[name] = record(run, f"{name}, {best[name]} clients",
                                     run_chains(cluster, best[name], seconds))
-                record(run, f"{name}, 1 client", run_chains(cluster, 1, seconds / 3))
         if "Temporal" in busy:
             run.found.add("rate of Python / Temporal", ratio(busy["Python"], busy["Temporal"]),
                           at_least=20)
         order.reverse()
 
 
-async def call_sleepers(cluster: WorkerCluster, count: int, handler: str, seconds: int,
-                        attempts: int) -> float:
-    """Returns the time of the last response. Each handler must have run `attempts` times."""
-    found = await asyncio.gather(*(
-        call(cluster.address, f"/actors/v1/bench/sleeper/{key}/{handler}?timeout_ms=30000",
-             {"ms": seconds * 1000}) for key in range(count)))
-    if set(found) != {attempts}:
-        raise RuntimeError(f"handlers returned the attempts {set(found)}, not {attempts}")
+async def call_sleeper(cluster: WorkerCluster, key: int, handler: str, ms: int,
+                       attempt: int) -> float:
+    """Returns the time of the response, which must come from this attempt."""
+    path = f"/actors/v1/bench/sleeper/{key}/{handler}?timeout_ms=30000"
+    if (found := await call(cluster.address, path, {"ms": ms})) != attempt:
+        raise RuntimeError(f"{path}: attempt {found} responded, not attempt {attempt}")
     return time.monotonic()
 
 
@@ -187,9 +184,10 @@ async def seconds_after_kill(cluster: WorkerCluster, has_standby: bool) -> float
             cluster.start_worker("worker")
         return killed
 
-    responded, killed = await asyncio.gather(
-        call_sleepers(cluster, INTERRUPTED_TURNS, "wait", 25, attempts=2), asyncio.to_thread(kill))
-    return responded - killed
+    killed, *responded = await asyncio.gather(
+        asyncio.to_thread(kill), *(call_sleeper(cluster, key, "wait", 25_000, attempt=2)
+                                   for key in range(INTERRUPTED_TURNS)))
+    return float(max(responded) - killed)
 
 
 def killed_worker(run: Run) -> None:
@@ -201,42 +199,38 @@ def killed_worker(run: Run) -> None:
                 run.found.add(f"{language}, {name}: longest time to respond, s", longest, at_most=2)
 
 
-async def beside_slow_handlers(cluster: WorkerCluster, handler: str,
-                               load: Callable[[], Results]) -> tuple[Results, float]:
-    """The load spans the handlers' starts and ends. Also returns when the last one responded."""
-    started = time.monotonic()
-    results, ended, _ = await asyncio.gather(
-        asyncio.to_thread(load),
-        call_sleepers(cluster, SLOW_HANDLERS, handler, SLOW_SECONDS, attempts=1),
-        asyncio.to_thread(cluster.wait_until, lambda: cluster.running_turns() >= SLOW_HANDLERS,
-                          "all slow handlers run at once"))
-    return results, ended - started
+async def beside_slow_handlers(cluster: WorkerCluster, counters: Counters, handler: str,
+                               seconds: float) -> Results:
+    """Each caller repeats its call during the load. The first calls have different lengths, so
+    that handlers start and end at an even rate."""
+    def load() -> Results:
+        cluster.wait_until(lambda: cluster.running_turns() >= 0.95 * SLOW_HANDLERS,
+                           "the slow handlers run at once")
+        return counters.load(SLOW_CLIENTS, seconds)
+
+    async def keep_waiting(key: int) -> None:
+        await call_sleeper(cluster, key, handler, 500 + SLOW_MS * key // SLOW_HANDLERS, attempt=1)
+        while not loading.done():
+            await call_sleeper(cluster, key, handler, SLOW_MS, attempt=1)
+
+    loading = asyncio.create_task(asyncio.to_thread(load))
+    await asyncio.gather(*map(keep_waiting, range(SLOW_HANDLERS)))
+    return await loading
 
 
 def slow_handlers(run: Run) -> None:
     for language in run.args.languages:
-        order = ["", "wait", "block"] if language == "Python" else ["", "wait"]
         with troupe_in(run, language) as cluster:
             counters = Counters(run, cluster)
-
-            def load() -> Results:
-                return counters.load(SLOW_CLIENTS, SLOW_SECONDS + 1)
-
             for _ in range(run.args.rounds):
-                found = {}
-                for handler in order:
-                    name = f"{language}, {SLOW_HANDLERS if handler else 0:,} {handler or 'wait'}"
-                    if handler:
-                        results, took = asyncio.run(beside_slow_handlers(cluster, handler, load))
-                        run.found.add(f"{name}: the last responds after, s", took)
-                    else:
-                        results = load()
-                    found[handler] = name, record(run, f"{name}: other actors", results)
-                _, without = found.pop("")
-                for name, results in found.values():
-                    run.found.add(f"{name}: p99 / p99 without them",
+                without = record(run, f"{language}, no slow handlers",
+                                 counters.load(SLOW_CLIENTS, run.args.seconds))
+                for handler, kind in SLOW_KINDS[language].items():
+                    name = f"{language}, beside {kind} handlers"
+                    results = record(run, name, asyncio.run(
+                        beside_slow_handlers(cluster, counters, handler, run.args.seconds)))
+                    run.found.add(f"{name}, p99 / p99 without them",
                                   ratio(results, without, "p99_ms"), at_most=2)
-                order.reverse()
             asyncio.run(counters.check_sum())
 
 
