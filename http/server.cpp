@@ -16,6 +16,7 @@
 #include "http/metrics/metrics_sources.hpp"
 #include "http/routes.hpp"
 #include "http/unsupported_guarantees.hpp"
+#include "http/wire/cross_origin.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/session.hpp"
 #include "persistence/descriptor_share.hpp"
@@ -32,10 +33,13 @@ constexpr std::size_t long_answers_max = 64;
 constexpr std::chrono::milliseconds answers_looked_for{5};
 
 /// What every request has to pass before its handler, unless its route has a gate of its own.
-void admit(const guard& door, const std::vector<extension>& extensions, const exchange_ptr& call,
+void admit(const guard& door, const std::vector<extension>& extensions,
+           const std::vector<std::string>& origins, const exchange_ptr& call,
            std::function<void()> pass) {
   const auto& r = call->request();
-  if (auto rejected = door.reject_foreign_page(r)) return call->respond(std::move(*rejected));
+  if (allowed_origin_of(r, origins).empty()) {
+    if (auto rejected = door.reject_foreign_page(r)) return call->respond(std::move(*rejected));
+  }
   if (auto rejected = reject_unsupported_guarantee(r)) return call->respond(std::move(*rejected));
   for (const auto& e : extensions) {
     if (auto closed = e.reject ? e.reject(r) : std::nullopt) {
@@ -70,10 +74,10 @@ class server::core {
     access_.who->hasher().show_in(*parts.queues);
     const auto now_ms = shared_->options.now_ms ? shared_->options.now_ms : system_now_ms;
     const auto door = std::make_shared<const guard>(access_.who, now_ms);
-    shared_->routes.set_gate(
-        [door, extensions = extensions_](const exchange_ptr& call, std::function<void()> pass) {
-          admit(*door, *extensions, call, std::move(pass));
-        });
+    shared_->routes.set_gate([door, extensions = extensions_, origins = shared_->options.origins](
+                                 const exchange_ptr& call, std::function<void()> pass) {
+      admit(*door, *extensions, origins, call, std::move(pass));
+    });
     add_account_routes(shared_->routes, view, access_);
     add_key_value_routes(shared_->routes, view, *door);
     add_admin_routes(shared_->routes, view, parts.directory);

@@ -63,6 +63,7 @@ struct trouped_options {
   std::uint32_t weight = 1;
   std::uint32_t node_log_mib_max = 0;
   std::vector<std::string> http_hosts;  ///< further names that a Host header may have
+  std::vector<std::string> http_origins;  ///< of front ends, spelled as browsers send them
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

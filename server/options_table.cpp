@@ -126,6 +126,15 @@ const setting settings[] = {
      },
      {.otherwise = "only localhost and this node's own names"}},
     {addresses,
+     "http-origins",
+     "ORIGINS",
+     "",
+     "origins of web pages that may sign in and call actors, such as https://app.example.com",
+     [](auto&, auto& options, auto& text) {
+       return store(parse_origins(text), options.http_origins);
+     },
+     {.otherwise = "none"}},
+    {addresses,
      "http-connections-max",
      "N",
      "20000",

@@ -178,6 +178,27 @@ std::optional<std::string> clash(const std::vector<member_address>& members,
   return std::nullopt;
 }
 
+/// Without a final slash and without the scheme's default port.
+std::optional<std::string> normal_origin(std::string_view url) {
+  const auto scheme =
+      url.substr(0, url.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789+-."));
+  auto rest = url.substr(scheme.size());
+  if (scheme.empty() || !rest.starts_with("://")) return std::nullopt;
+  rest.remove_prefix(3);
+  if (rest.ends_with('/')) rest.remove_suffix(1);
+  const auto colon = rest.ends_with(']') ? std::string_view::npos : rest.rfind(':');
+  const auto host = rest.substr(0, colon);
+  const bool is_name = !host.empty() && std::ranges::all_of(host, is_name_character);
+  const bool is_address = host.starts_with('[') && codec::is_ipv6(codec::without_brackets(host));
+  if (!is_name && !is_address) return std::nullopt;
+  auto origin = std::string(scheme).append("://").append(host);
+  if (colon == std::string_view::npos) return origin;
+  const auto port = digits(rest.substr(colon + 1));
+  if (!port || *port == 0 || *port > port_max) return std::nullopt;
+  const bool is_default = (scheme == "http" && *port == 80) || (scheme == "https" && *port == 443);
+  return is_default ? origin : origin + ':' + std::to_string(*port);
+}
+
 }  // namespace
 
 parsed<std::uint64_t> parse_number(std::string_view text, std::uint64_t least, std::uint64_t most) {
@@ -268,6 +289,20 @@ parsed<std::vector<std::string>> parse_host_names(std::string_view text) {
     names.emplace_back(name);
   }
   return names;
+}
+
+parsed<std::vector<std::string>> parse_origins(std::string_view text) {
+  std::vector<std::string> origins;
+  for (const auto element : split_members(text)) {
+    auto origin = normal_origin(small_letters(element));
+    if (!origin) {
+      return because("element \"" + std::string(element) +
+                     "\" must be a scheme, an ASCII host and an optional port, such as "
+                     "https://app.example.com, without a path or wildcard");
+    }
+    origins.push_back(*std::move(origin));
+  }
+  return origins;
 }
 
 parsed<std::vector<member_address>> parse_members(std::string_view text) {

@@ -44,6 +44,8 @@ parsed<std::string> parse_header_name(std::string_view text);
 parsed<std::string> parse_cluster_name(std::string_view text);
 /// "a.example,b.example", without ports; "*" is a name too.
 parsed<std::vector<std::string>> parse_host_names(std::string_view text);
+/// "https://a.example,http://localhost:5173". Returns each as a browser sends it (RFC 6454 §6.2).
+parsed<std::vector<std::string>> parse_origins(std::string_view text);
 /// "1=host:port,2=host:port", with commas, blanks or both: sorted by id; ids and addresses are
 /// unique.
 parsed<std::vector<member_address>> parse_members(std::string_view text);

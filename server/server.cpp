@@ -103,6 +103,7 @@ http::server_options http_options_from(const apps::trouped_options& o) {
   h.node = o.node_id;
   h.data_directory = o.data_dir;
   h.connections_max = o.http_connections_max;
+  h.origins = o.http_origins;
   h.agreed_wait = std::chrono::milliseconds(o.election_timeout_ms);
   return h;
 }

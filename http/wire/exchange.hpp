@@ -28,6 +28,7 @@ struct request {
   std::vector<std::pair<std::string_view, std::string_view>> headers;
   std::string_view body;
   std::string_view remote;  ///< address of the other end of the connection, without port
+  std::string_view base{};  ///< the context path, if it was removed from the start of `path`
 
   /// The first header of this name, case-insensitive.
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "actors/tls/settings.hpp"
 #include "raft/types.hpp"
@@ -54,6 +55,7 @@ struct server_options {
   shared_settings shared{};  ///< for GET /admin/v1/settings
   /// See context_path.hpp. Empty: the root. Without a value, routes have only their own paths.
   std::optional<std::string> context_path{};
+  std::vector<std::string> origins{};  ///< see cross_origin.hpp; spelled as browsers send them
 };
 
 }  // namespace troupe::http

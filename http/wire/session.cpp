@@ -16,6 +16,7 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "http/wire/administration_body.hpp"
+#include "http/wire/cross_origin.hpp"
 #include "http/wire/date_forms.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/header_rules.hpp"
@@ -186,6 +187,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (closed_) return;
     if (!reader_) {
       owe(true);
+      allowed_origin_ = {};
       const auto& o = shared_->options;
       reader_ = std::make_unique<request_reader>(o.header_bytes_max, o.body_bytes_max, remote_,
                                                  o.client_memory.get(), &shared_->context);
@@ -196,7 +198,10 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (has_folded_line({static_cast<const char*>(received.data()), received.size()})) {
       return refuse(invalid_argument("header: folded lines are not supported"));
     }
-    if (const auto failure = parse()) return refuse(failure);
+    const auto failure = parse();
+    // Also after a failure, so that a front end can read why its body is too large.
+    allowed_origin_ = allowed_origin_of(reader_->request(), shared_->options.origins);
+    if (failure) return refuse(failure);
     if (!reader_->is_header_done()) return read(beast::read_size(buffer_, read_bytes_max));
     if (auto wrong = refuse_header(reader_->request(), reader_->version())) {
       return refuse(std::move(*wrong));
@@ -239,6 +244,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   void refuse(error_code failure);
   void refuse(response why);
   void dispatch();
+  std::string head_of(response& a, bool has_length) const;
   void answer(response a);
   void write_part(response part, std::function<void()> next);
 
@@ -301,6 +307,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   bool owes_ = false;
   bool is_streaming_ = false;
   std::string remote_;
+  std::string_view allowed_origin_;  ///< of the current request
   std::uint64_t calls_ = 0;     ///< answered so far
   std::function<void()> gone_;  ///< of the call in work
 };
@@ -469,9 +476,15 @@ void session::dispatch() {
   const auto c = std::make_shared<call>(shared_from_this(), std::move(reader_));
   const actors::held_thread watched([&c] { return c->name(); });
   c->guard([this, &c] {
-    auto rejected = reject_administration_body(c->request());
-    rejected ? c->respond(*std::move(rejected)) : shared_->routes.route(c);
+    auto early = allowed_origin_.empty() ? reject_administration_body(c->request())
+                                         : preflight_response(c->request());
+    early ? c->respond(*std::move(early)) : shared_->routes.route(c);
   });
+}
+
+std::string session::head_of(response& a, bool has_length) const {
+  if (!shared_->options.origins.empty()) add_cross_origin_headers(a, allowed_origin_);
+  return response_head(a, {version_, keep_alive_, date_now(), has_length});
 }
 
 void session::answer(response a) {
@@ -486,7 +499,7 @@ void session::answer(response a) {
     out_memory_.hold(a.body.size());
   }
   keep_alive_ = keep_alive_ && !shared_->is_draining();
-  out_head_ = response_head(a, {version_, keep_alive_, date_now()});
+  out_head_ = head_of(a, true);
   // RFC 7230 §3.3: neither has a body, whatever length is told.
   out_body_ = is_head_ || a.status == 304 ? std::string() : std::move(a.body);
   const std::array<asio::const_buffer, 2> out{asio::buffer(std::as_const(out_head_)),
@@ -504,9 +517,7 @@ void session::write_part(response part, std::function<void()> next) {
   if (closed_) return;
   out_memory_.hold(part.body.size());
   keep_alive_ = false;
-  out_head_ = std::exchange(is_streaming_, true)
-                  ? std::string()
-                  : response_head(part, {version_, keep_alive_, date_now(), false});
+  out_head_ = std::exchange(is_streaming_, true) ? std::string() : head_of(part, false);
   out_body_ = std::move(part.body);
   expires_after(shared_->options.write_timeout);
   stream_.async_write(

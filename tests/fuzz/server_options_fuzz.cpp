@@ -75,6 +75,9 @@ std::vector<std::string> flags_of(const trouped_options& o) {
   std::string hosts;
   for (const auto& name : o.http_hosts) hosts += (hosts.empty() ? "" : ",") + name;
   if (!hosts.empty()) flags.push_back("--http-hosts=" + hosts);
+  std::string origins;
+  for (const auto& origin : o.http_origins) origins += (origins.empty() ? "" : ",") + origin;
+  if (!origins.empty()) flags.push_back("--http-origins=" + origins);
   if (o.insecure_listen) flags.emplace_back("--insecure-listen");
   if (o.auth) {
     flags.insert(flags.end(), {"--auth", "--auth-token-key=" + o.auth_token_key,

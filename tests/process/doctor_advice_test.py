@@ -27,7 +27,7 @@ MAY_DIFFER = """config node-id members join begin-incomplete data-dir listen htt
     health-probes-max health-probes-per-host-max push-subscriptions-max tls-certificate tls-key
     tls-public-certificate tls-public-key tls-public-authority zone weight node-log-mib-max
     tls-authority threads client-memory-mib-max log-level log-format log-file help
-    http-hosts version""".split()
+    http-hosts http-origins version""".split()
 
 
 class DoctorAdviceTest(unittest.TestCase):

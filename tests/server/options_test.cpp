@@ -330,6 +330,17 @@ TEST_CASE("further host names are a list without ports") {
   }
 }
 
+TEST_CASE("origins are spelled as browsers send them, and have no path or wildcard") {
+  const config_file file(
+      R"(http-origins = ["HTTPS://App.example:443/", "http://[::1]:5173", "tauri://localhost"])");
+  CHECK(parse_with({"--config", file.path()})->http_origins ==
+        std::vector<std::string>{"https://app.example", "http://[::1]:5173", "tauri://localhost"});
+  for (const auto* bad : {"", "*", "null", "a.example", "https://", "https://*.example",
+                          "https://a/b", "https://a:0", "https://a:", "https://ann@a"}) {
+    CHECK_THAT(complaint_about({"--http-origins", bad}), Contains("must be a scheme"));
+  }
+}
+
 TEST_CASE("a missing file is refused with its path") {
   CHECK_THAT(complaint_about({"--config", "/nowhere/troupe.toml"}),
              Contains("--config is \"/nowhere/troupe.toml\""));
