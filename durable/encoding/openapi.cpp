@@ -35,6 +35,28 @@ document number_schema(const schema_type& type) {
   return described;
 }
 
+/// A regular expression for the decimal numbers from 1 to `limit`, whose first digit is not 0.
+std::string pattern_up_to(std::string_view limit) {
+  auto pattern = "[1-9][0-9]{0," + std::to_string(limit.size() - 2) + "}";
+  // Those with as many digits as the limit, by the first digit that is lower.
+  for (std::size_t i = 0; i < limit.size(); ++i) {
+    const char lowest = i == 0 ? '1' : '0';
+    if (limit[i] == lowest) continue;
+    pattern.append("|").append(limit.substr(0, i));
+    pattern += {'[', lowest, '-', static_cast<char>(limit[i] - 1), ']'};
+    pattern += "[0-9]{" + std::to_string(limit.size() - i - 1) + "}";
+  }
+  return pattern.append("|").append(limit);
+}
+
+std::string decimal_pattern(const schema_type& type) {
+  const bool is_signed = type.kind == type_kind::signed_integer;
+  const auto highest = ~std::uint64_t{0} >> (64U - type.bits + (is_signed ? 1U : 0U));
+  const auto positive = pattern_up_to(std::to_string(highest));
+  if (!is_signed) return "^(0|" + positive + ")$";
+  return "^(0|-?(" + positive + ")|-" + std::to_string(highest + 1) + ")$";
+}
+
 document integer_schema(const schema_type& type, bool is_string) {
   document described = {{"type", "string"}};
   if (!type.names.empty()) {
@@ -42,7 +64,7 @@ document integer_schema(const schema_type& type, bool is_string) {
   } else if (is_string) {
     const bool is_signed = type.kind == type_kind::signed_integer;
     described["format"] = (is_signed ? "int" : "uint") + std::to_string(type.bits);
-    described["pattern"] = is_signed ? "^(0|-?[1-9][0-9]{0,18})$" : "^(0|[1-9][0-9]{0,19})$";
+    described["pattern"] = decimal_pattern(type);
   } else {
     described = number_schema(type);
   }
@@ -102,7 +124,7 @@ class openapi_types {
       case type_kind::real:
         return real_schema(type, direction);
       case type_kind::text:
-        if (type.unit == json_unit) return {{"nullable", true}, {"description", "Any JSON value."}};
+        if (type.unit == json_unit) return {{"description", "Any JSON value."}};
         return {{"type", "string"}};
       case type_kind::bytes:
         return {{"type", "string"}, {"format", "byte"}};
@@ -175,7 +197,7 @@ class openapi_types {
     // OpenAPI 3.0 ignores the siblings of a reference, and `nullable` without a type.
     if (inner.contains("$ref")) inner = {{"type", "object"}, {"allOf", document::array({inner})}};
     if (inner.contains("enum")) inner["enum"].push_back(nullptr);
-    inner["nullable"] = true;
+    if (inner.contains("type")) inner["nullable"] = true;
     return inner;
   }
 
@@ -200,7 +222,8 @@ class openapi_types {
       auto& property = properties[name] = describe(field.type, direction);
       if (field.is_required) required.push_back(name);
       // Generators differ on other defaults.
-      if (field.is_required || field.type.kind > type_kind::text) continue;
+      if (field.is_required || field.type.kind > type_kind::text || field.type.unit == json_unit)
+        continue;
       const auto text = value_to_json(active_, field.type, field.default_value.view(),
                                       json_output_bytes_max, wide_);
       if (!text || *text == "null") continue;
@@ -274,6 +297,20 @@ document consistency_parameter() {
                    {{"type", "string"}, {"enum", document::array({"linearizable", "local"})}});
 }
 
+bool has_required_field(const schema& active, const schema_type& message) {
+  if (message.kind != type_kind::structure) return true;
+  return std::ranges::any_of(active.structs.at(message.name),
+                             [](const auto& field) { return field.second.is_required; });
+}
+
+void allow_async(document& command) {
+  const document preference = {{"type", "string"}, {"enum", document::array({"respond-async"})}};
+  command["parameters"].push_back(
+      parameter("Prefer", "header", "Respond with 202 once the command is stored.", preference));
+  command["responses"]["202"] = {{"description", "The command is stored, and will run."},
+                                 {"headers", command["responses"]["200"]["headers"]}};
+}
+
 document call_operation(const std::string& actor, const std::string& name,
                         const schema_handler& handler, openapi_types& types) {
   auto parameters = key_parameters();
@@ -309,6 +346,7 @@ document events_operation(const std::string& actor, const document& event) {
       parameter("wait_ms", "query", "How long to wait for an event.", range_schema(0, 60'000)));
   parameters.push_back(
       parameter("limit", "query", "The most events to return.", range_schema(1, 1000)));
+  parameters.push_back(timeout_parameter());
   return {{"operationId", actor + "_poll_events"},
           {"tags", document::array({actor})},
           {"summary", "Wait for the events after a cursor"},
@@ -400,7 +438,11 @@ std::string openapi_document(const schema& active, const openapi_options& option
     add("", "get", list_operation(active, type, types));
     for (const auto& [name, handler] : actor.handlers) {
       if (!handler.is_public) continue;
-      add("/{key}/" + name, "post", call_operation(type, name, handler, types));
+      auto call = call_operation(type, name, handler, types);
+      // Otherwise an empty body means {}.
+      if (has_required_field(active, handler.message)) call["requestBody"]["required"] = true;
+      if (options.has_workers && !handler.is_query) allow_async(call);
+      add("/{key}/" + name, "post", std::move(call));
     }
     if (actor.event.kind == type_kind::nothing) continue;
     add("/{key}/events", "get",

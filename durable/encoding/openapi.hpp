@@ -13,6 +13,7 @@ struct openapi_options {
   std::string base_path{};
   /// With `string`, each operation has the required parameter `int64=string`.
   int64_form wide = int64_form::number;
+  bool has_workers = false;  ///< commands then accept `Prefer: respond-async`
 };
 
 /// JSON text with one operation for each public handler and each event stream.

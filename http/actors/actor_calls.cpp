@@ -24,13 +24,15 @@ struct called_handler {
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
+                                                    durable::int64_form wide,
                                                     std::size_t json_bytes_max) const {
     std::optional<response> out;
     if (!reply.pending_key.empty()) {
       out = response{202, {}, {}, {{"Preference-Applied", "respond-async"}}};
     } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
-    } else if (auto text = json_of_value(*active, described->result, reply.value, json_bytes_max)) {
+    } else if (auto text =
+                   json_of_value(*active, described->result, reply.value, json_bytes_max, wide)) {
       out = json_text_response(*std::move(text));
     } else if (json_bytes_max < durable::json_output_bytes_max) {
       return std::nullopt;
@@ -45,14 +47,16 @@ struct called_handler {
   }
 
   /// On the connection's strand. The size of the JSON shows only while it is written.
-  void respond(const exchange_ptr& call, const troupe::response& r) const {
+  void respond(const exchange_ptr& call, const troupe::response& r,
+               durable::int64_form wide) const {
     if (r.data.size() <= inline_json_bytes_max) {
-      auto out = response_to(reply_in<durable::call_reply>(r), inline_json_bytes_max);
+      auto out = response_to(reply_in<durable::call_reply>(r), wide, inline_json_bytes_max);
       if (out) return call->respond(*std::move(out));
     }
-    auto work = [call, called = *this, r] {
+    auto work = [call, called = *this, r, wide] {
       const auto reply = reply_in<durable::call_reply>(r);
-      respond_within_budget(call, called.response_to(reply, durable::json_output_bytes_max).value(),
+      respond_within_budget(call,
+                            called.response_to(reply, wide, durable::json_output_bytes_max).value(),
                             !called.described->is_query);
     };
     auto* const aside = dynamic_cast<answers_aside*>(call.get());
@@ -62,9 +66,10 @@ struct called_handler {
   }
 };
 
-completion respond_to_call(const exchange_ptr& call, const called_handler& called) {
+completion respond_to_call(const exchange_ptr& call, const called_handler& called,
+                           durable::int64_form wide) {
   return on_strand(
-      call, [call, called](const troupe::response& r) { called.respond(call, r); },
+      call, [call, called, wide](const troupe::response& r) { called.respond(call, r, wide); },
       [](const error& why) { return answer_of(why); });
 }
 
@@ -74,7 +79,7 @@ void send_actor_query(const exchange_ptr& call, durable::hosted_app& app, const 
   if (!given) return call->respond(given.error());
   app.query(app.shard_of(path.actor),
             durable::actor_query{path.actor, path.name, std::move(message), call->user()},
-            given->options, respond_to_call(call, called));
+            given->options, respond_to_call(call, called, given->wide));
 }
 
 /// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
@@ -95,6 +100,8 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
                         const called_handler& called, std::string message) {
   const auto query = read_query(call->request(), propose_options{}.timeout);
   if (!query) return call->respond(query.error());
+  const auto wide = read_int64_form(*query);
+  if (!wide) return call->respond(wide.error());
   durable::call_command command{path.actor, path.name, std::move(message), call->user()};
   if (const auto key = call->request().header("Idempotency-Key")) {
     const auto problem = durable::check_key("Idempotency-Key", *key);
@@ -109,7 +116,8 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   command.trace = durable::first_trace_link(
       options.trace == nullptr ? traceparent_of(call->request())
                                : codec::encode_traceparent(options.trace->context()));
-  app.propose(app.shard_of(path.actor), std::move(command), options, respond_to_call(call, called));
+  app.propose(app.shard_of(path.actor), std::move(command), options,
+              respond_to_call(call, called, *wide));
 }
 
 durable::encoded_outcome message_in(const request& r, const called_handler& called) {

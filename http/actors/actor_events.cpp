@@ -14,12 +14,14 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
     return call->respond(
         invalid_argument("actor type '" + path.actor.type + "' publishes no events"));
   }
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
   const auto poll = [app](const durable::poll_query& sent, const query_options& options,
                           completion done) { return app->poll(sent, options, std::move(done)); };
-  const auto to_json = [app, shard, name = path.actor.type](std::string_view value,
-                                                            std::size_t bytes_max) {
+  const auto to_json = [app, shard, name = path.actor.type, wide = given->wide](
+                           std::string_view value, std::size_t bytes_max) {
     const auto current = output_schema(app, shard);
-    return json_of_value(*current, current->actors.at(name).event, value, bytes_max);
+    return json_of_value(*current, current->actors.at(name).event, value, bytes_max, wide);
   };
   serve_events(call,
                {.actor = path.actor,

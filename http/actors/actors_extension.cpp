@@ -1,10 +1,10 @@
 #include "http/actors/actors_extension.hpp"
 
-#include "durable/encoding/openapi.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/actor_events.hpp"
 #include "http/actors/actor_listing.hpp"
 #include "http/actors/app_administration.hpp"
+#include "http/actors/app_document.hpp"
 #include "http/actors/app_metrics.hpp"
 
 namespace troupe::http {
@@ -37,11 +37,7 @@ void serve_actor_request(const guard& door, const exchange_ptr& call, const app_
     if (path.segments < 4) return call->respond(wrong_actor_method(r, "GET, HEAD"));
     return call_actor(call, app, path);
   }
-  if (path.is_openapi()) {
-    return post_aside(call, [call, app] {
-      call->respond(json_text_response(durable::openapi_document(*app->active_schema(0))));
-    });
-  }
+  if (path.is_openapi()) return serve_openapi_document(call, app);
   if (path.segments == 2) return list_actors(call, app, path);
   if (path.segments == 3) return inspect_actor(call, app, path);
   if (path.name != "events") return call->respond(wrong_actor_method(r, "POST"));

@@ -26,12 +26,21 @@ or_refusal<std::uint32_t> read_page_limit(const query_string& query) {
   return static_cast<std::uint32_t>(*limit);
 }
 
+or_refusal<durable::int64_form> read_int64_form(const query_string& query) {
+  const auto wanted = query.values.find("int64").value_or("number");
+  if (wanted == "number") return durable::int64_form::number;
+  if (wanted == "string") return durable::int64_form::string;
+  return malformed_part(R"(int64: is neither "number" nor "string")");
+}
+
 or_refusal<read_parameters> parameters_of_read(const request& r) {
   auto query = read_query(r, query_options{}.timeout);
   if (!query) return raft::unexpected(query.error());
   const auto options = read_options(*query);
   if (!options) return raft::unexpected(options.error());
-  return read_parameters{*std::move(query), *options};
+  const auto wide = read_int64_form(*query);
+  if (!wide) return raft::unexpected(wide.error());
+  return read_parameters{*std::move(query), *options, *wide};
 }
 
 std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::uint32_t shard) {
@@ -41,8 +50,9 @@ std::shared_ptr<const durable::schema> output_schema(const app_ptr& app, std::ui
 
 raft::expected<std::string, error> json_of_value(const durable::schema& active,
                                                  const durable::schema_type& type,
-                                                 std::string_view bytes, std::size_t bytes_max) {
-  auto text = durable::value_to_json(active, type, bytes, bytes_max);
+                                                 std::string_view bytes, std::size_t bytes_max,
+                                                 durable::int64_form wide) {
+  auto text = durable::value_to_json(active, type, bytes, bytes_max, wide);
   if (!text && text.error().code != error_code::too_large) {
     throw std::runtime_error("cannot convert a value to JSON: " + text.error().message);
   }

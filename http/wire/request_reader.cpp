@@ -60,6 +60,9 @@ void request_reader::on_request_impl(boost::beast::http::verb, text method, text
   const auto question = wanted.find('?');
   request_.path = wanted.substr(0, question);
   if (const auto mapped = context_ != nullptr ? context_->resolve(request_.path) : std::nullopt) {
+    if (request_.path.ends_with(*mapped)) {
+      request_.base = request_.path.substr(0, request_.path.size() - mapped->size());
+    }
     request_.path = kept(*mapped);
   }
   if (request_.path.ends_with('/') || request_.path.find("//") != std::string_view::npos) {

@@ -1,0 +1,42 @@
+#include "http/actors/app_document.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <string>
+#include <string_view>
+
+#include "durable/encoding/openapi.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+/// What precedes /actors in the client's URL: a prefix that a proxy removed, then the context path.
+or_refusal<std::string> base_path_of(const request& r) {
+  const auto removed = r.header("X-Forwarded-Prefix").value_or("");
+  const bool is_path = std::ranges::all_of(removed, [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("/-._~%").find(c) != std::string_view::npos;
+  });
+  if (!is_path) return malformed_part("X-Forwarded-Prefix: is not one path, such as /api");
+  auto path = std::string("/").append(removed).append("/").append(r.base).append("/");
+  // Two slashes at the start would name a host.
+  const auto repeats = [](char a, char b) { return a == '/' && b == '/'; };
+  path.erase(std::unique(path.begin(), path.end(), repeats), path.end());
+  path.pop_back();
+  return path;
+}
+
+}  // namespace
+
+void serve_openapi_document(const exchange_ptr& call, const app_ptr& app) {
+  const auto given = parameters_of_read(call->request());
+  if (!given) return call->respond(given.error());
+  const auto base_path = base_path_of(call->request());
+  if (!base_path) return call->respond(base_path.error());
+  const durable::openapi_options options{*base_path, given->wide, app->definition().has_workers};
+  post_aside(call, [call, app, options] {
+    call->respond(json_text_response(durable::openapi_document(*app->active_schema(0), options)));
+  });
+}
+
+}  // namespace troupe::http
