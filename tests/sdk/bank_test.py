@@ -226,6 +226,7 @@ class BankTest(unittest.TestCase):
                 self.faults[fault.__name__] += 1
                 lasting.enter_context(contextlib.contextmanager(fault)())
             time.sleep(FAULT_S)
+        ended = time.monotonic()
         self.cluster.wait_ready()
         self.wait_for_workers()
         wanted = self.bank.counts["transfers"] + 10 * CUSTOMERS
@@ -237,6 +238,8 @@ class BankTest(unittest.TestCase):
             return self.bank.counts["transfers"] >= wanted
 
         wait_until(has_resumed, "more transfers")
+        print(f"{time.strftime('%T')} {', '.join(fault.__name__ for fault in faults)}: "
+              f"recovered in {time.monotonic() - ended:.1f} s", flush=True)
 
     def inject_for(self, seconds):
         """Each kind of fault occurs, however slow the machine is."""
