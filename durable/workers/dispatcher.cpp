@@ -213,29 +213,48 @@ bool dispatcher::lose(std::uint64_t id, lease& lost, std::uint64_t now_ms) {
 
 // ---- output ------------------------------------------------------------------------------------
 
-/// Reads only as many turns as the waiting takes can hold, so that a turn has its actor's latest
-/// items.
-void dispatcher::search(std::uint32_t index, led_shard& shard, std::uint64_t now_ms) {
+void dispatcher::advance(std::uint32_t index, led_shard& shard, std::uint64_t now_ms) {
   for (; !shard.read.empty() && shard.read.front().expires_ms <= now_ms; shard.read.pop_front()) {
     const auto& read = shard.read.front().read;
     if (shard.schedule.is_current(read)) shard.schedule.give_back(read.basis.actor, now_ms);
   }
   out_.wake_ms = std::min(out_.wake_ms, shard.schedule.advance(now_ms));
   if (!shard.pause.is_over(now_ms, out_.wake_ms)) return;
-  const auto send = [&](turn_search wanted) {
-    out_.requests.push_back({++requests_, index, true, encode(query_of(wanted))});
-    shard_of_request_.emplace(requests_, index);
-    shard.reading += wanted.wanted.size();
-    shard.searches.emplace(requests_, std::move(wanted));
-  };
-  if (auto page = shard.schedule.begin_scan()) send(*std::move(page));
-  if (!shard.schedule.has_ready() || shard.reading > 0) return;
-  std::size_t demand = 0;
-  for (const auto& take : takes_) {
-    if (take.request.schema_hash == shard.schema_hash) demand += take.request.capacity;
+  if (auto page = shard.schedule.begin_scan()) search(index, shard, *std::move(page));
+}
+
+void dispatcher::search(std::uint32_t index, led_shard& shard, turn_search wanted) {
+  out_.requests.push_back({++requests_, index, true, encode(query_of(wanted))});
+  shard_of_request_.emplace(requests_, index);
+  shard.reading += wanted.wanted.size();
+  shard.searches.emplace(requests_, std::move(wanted));
+}
+
+/// All shards together read only as many turns as the waiting takes can hold, so that a turn has
+/// its actor's latest items. A shard whose read is slow does not hold up the others for long.
+void dispatcher::read_for_takes(std::uint64_t now_ms) {
+  std::map<std::uint64_t, std::size_t> demand;  // by schema
+  for (const auto& take : takes_) demand[take.request.schema_hash] += take.request.capacity;
+  if (demand.empty()) return;
+  for (const auto& [index, shard] : shards_) {
+    if (shard.reading == 0 || shard.reading_until_ms <= now_ms) continue;
+    auto& left = demand[shard.schema_hash];
+    left -= std::min(left, shard.reading);
+    if (left == 0) out_.wake_ms = std::min(out_.wake_ms, shard.reading_until_ms);
   }
-  if (demand <= shard.read.size()) return;
-  send(shard.schedule.begin_read(std::min(demand - shard.read.size(), read_turns_max)));
+  auto at = shards_.lower_bound(next_read_);
+  for (auto count = shards_.size(); count > 0; --count, ++at) {
+    if (at == shards_.end()) at = shards_.begin();
+    auto& [index, shard] = *at;
+    if (!shard.schedule.has_ready() || shard.reading > 0) continue;
+    auto& left = demand[shard.schema_hash];
+    if (left == 0 || !shard.pause.is_over(now_ms, out_.wake_ms)) continue;
+    search(index, shard, shard.schedule.begin_read(std::min(left, read_turns_max)));
+    shard.reading_until_ms = now_ms + read_turn_ms;
+    left -= shard.reading;
+    if (left == 0) out_.wake_ms = std::min(out_.wake_ms, shard.reading_until_ms);
+    next_read_ = index + 1;
+  }
 }
 
 dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint64_t now_ms) {
@@ -298,7 +317,7 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
     expire(now_ms);
     expire_ms_ = now_ms + lease_check_ms;
   }
-  for (auto& [index, shard] : shards_) search(index, shard, now_ms);
+  for (auto& [index, shard] : shards_) advance(index, shard, now_ms);
   for (auto at = takes_.begin(); at != takes_.end();) {
     describe_versions(*at);
     const auto& reply = at->reply;
@@ -313,9 +332,8 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
       ++at;
     }
   }
-  // Turns that fill() has dropped or left need another round.
-  for (auto& [index, shard] : shards_) {
-    if (!takes_.empty() && shard.schedule.has_ready()) search(index, shard, now_ms);
+  read_for_takes(now_ms);
+  for (const auto& [index, shard] : shards_) {
     if (!shard.read.empty()) out_.wake_ms = std::min(out_.wake_ms, shard.read.front().expires_ms);
   }
   if (!leased_.empty() || !queries_.empty()) {

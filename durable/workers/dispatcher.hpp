@@ -76,6 +76,7 @@ class dispatcher {
     std::deque<read_turn> read{};
     std::map<std::uint64_t, turn_search> searches{};  ///< by request ID
     std::size_t reading = 0;                          ///< turns
+    std::uint64_t reading_until_ms = 0;               ///< they count against the takes until then
     request_pause pause{};
   };
   struct waiting_take {
@@ -114,7 +115,10 @@ class dispatcher {
 
   void expire(std::uint64_t now_ms);
   [[nodiscard]] bool lose(std::uint64_t id, lease& lost, std::uint64_t now_ms);
-  void search(std::uint32_t index, led_shard& shard, std::uint64_t now_ms);
+  /// Drops the turns that no take has fetched, ends pauses, and continues the scan.
+  void advance(std::uint32_t index, led_shard& shard, std::uint64_t now_ms);
+  void search(std::uint32_t index, led_shard& shard, turn_search wanted);
+  void read_for_takes(std::uint64_t now_ms);
   void fill(waiting_take& take, std::uint64_t now_ms);
   lease& hand_out(waiting_take& take, turn read, std::uint64_t now_ms);
 
@@ -124,6 +128,7 @@ class dispatcher {
   std::map<std::uint32_t, led_shard> shards_;
   std::map<std::uint64_t, std::uint32_t> shard_of_request_;
   std::uint32_t next_shard_ = 0;  ///< where the next take starts, so that shards take turns
+  std::uint32_t next_read_ = 0;   ///< likewise for reads
   std::deque<waiting_take> takes_;
   std::map<std::string, present_worker> workers_;
   std::deque<held_query> queries_;

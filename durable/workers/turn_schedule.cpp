@@ -46,9 +46,10 @@ std::uint64_t turn_schedule::ended(const ended_turn& end, std::uint64_t now_ms) 
     work.now = phase::pausing;
     work.since_ms = now_ms + *end.retry_ms;
     pauses_.emplace(work.since_ms, at);
-  } else if (end.has_more) {
+  } else if (end.has_more && ready_.size() < ready_max) {
     make_ready(at, now_ms);
   } else {
+    has_overflowed_ = has_overflowed_ || end.has_more;
     actors_.erase(at);
   }
   return lease;
@@ -62,10 +63,14 @@ std::uint64_t turn_schedule::advance(std::uint64_t now_ms) {
 }
 
 std::optional<turn_search> turn_schedule::begin_scan() {
-  if (is_scanning_ || ready_.size() > ready_max / 2) return std::nullopt;
+  // Busy actors can keep the queue full, so the scan also gets the places that turns have left.
+  const bool has_space = ready_.size() <= ready_max / 2 ||
+                         (read_since_scan_ >= page_items_max && ready_.size() <= ready_max);
+  if (is_scanning_ || !has_space) return std::nullopt;
   if (!scan_from_ && std::exchange(has_overflowed_, false)) scan_from_ = "";
   if (!scan_from_) return std::nullopt;
   is_scanning_ = true;
+  read_since_scan_ = 0;
   return turn_search{.list_from = scan_from_};
 }
 
@@ -88,6 +93,7 @@ turn_search turn_schedule::begin_read(std::size_t count_max) {
     work.is_woken = work.is_outdated = false;
     search.wanted.push_back({actor, work.single_until});
   }
+  read_since_scan_ += search.wanted.size();
   return search;
 }
 

@@ -85,6 +85,7 @@ class turn_schedule {
   std::multimap<std::uint64_t, actor_table::iterator> pauses_;
   std::optional<std::string> scan_from_ = "";
   bool is_scanning_ = false;
+  std::size_t read_since_scan_ = 0;  ///< actors
   bool has_overflowed_ = false;  ///< since the scan began
 };
 

@@ -2,6 +2,7 @@
 #include "durable/workers/dispatcher.hpp"
 
 #include <catch2/catch.hpp>
+#include <set>
 
 #include "tests/durable/workers/worker_shard.hpp"
 
@@ -170,6 +171,62 @@ TEST_CASE("a schedule finds the actors that did not fit by scanning the shard") 
   CHECK(!schedule.begin_scan());
   CHECK(!schedule.begin_read(turn_schedule::ready_max / 2).wanted.empty());
   CHECK(schedule.begin_scan());
+}
+
+TEST_CASE("actors that always have work do not starve those that did not fit") {
+  std::vector<actor_address> all;
+  all.reserve(turn_schedule::ready_max + 3'000);
+  while (all.size() < all.capacity()) all.push_back({"Log", std::to_string(all.size())});
+  turn_schedule schedule;
+  std::set<actor_address> served;
+  for (std::uint64_t turns = 0; turns < 3 * all.size();) {
+    if (const auto scan = schedule.begin_scan()) {
+      const auto from = std::stoul("0" + scan->list_from.value());
+      const auto to = std::min<std::size_t>(from + page_items_max, all.size());
+      const found_turns page{.listed = {all.data() + from, all.data() + to},
+                             .next = to == all.size() ? "" : std::to_string(to)};
+      schedule.end_scan(&page, 0);
+    }
+    const auto search = schedule.begin_read(256);
+    found_turns found{.searched = 256};
+    for (const auto& one : search.wanted) found.turns.push_back({{one.actor, ++turns, 1}});
+    for (const auto& read : schedule.end_read(search, std::move(found), 0)) {
+      served.insert(read.basis.actor);
+      schedule.ended({read.basis.actor, 0, read.basis.first + 1, true}, 0);
+      schedule.wake(read.basis.actor, 0);
+    }
+    REQUIRE(schedule.report(0).waiting_actors <= turn_schedule::ready_max + page_items_max);
+  }
+  CHECK(served.size() == all.size());
+}
+
+TEST_CASE("shards share the capacity of a take, and a slow one holds up no other") {
+  dispatcher turns{1, 100};
+  commit_summary woken{.schema_hash = 7};
+  woken.status.schema_version = 1;
+  for (int i = 0; i < 10; ++i) woken.turns.woken.push_back({"Log", std::to_string(i)});
+  for (std::uint32_t shard = 0; shard < 8; ++shard) {
+    turns.lead(shard, 1, 7);
+    turns.committed(shard, woken, 0);
+  }
+  turns.take(1, {.worker = "w", .version = 1, .schema_hash = 7, .capacity = 15}, 0);
+  std::uint64_t wake_ms = 0;
+  const auto reads_at = [&](std::uint64_t now_ms) {
+    std::map<std::uint32_t, std::size_t> wanted;
+    const auto out = turns.take_output(now_ms);
+    for (const auto& sent : out.requests) {
+      const auto query = std::get<turns_query>(decode_query(sent.bytes).value());
+      const auto count = decode_turns<turn_search>(query.search).value().wanted.size();
+      if (count != 0) wanted[sent.shard] = count;
+    }
+    wake_ms = out.wake_ms;
+    return wanted;
+  };
+  using counts = std::map<std::uint32_t, std::size_t>;
+  CHECK(reads_at(0) == counts{{0, 10}, {1, 5}});
+  CHECK(reads_at(1).empty());
+  CHECK(wake_ms == 100);
+  CHECK(reads_at(100) == counts{{2, 10}, {3, 5}});
 }
 
 }  // namespace troupe::durable::worker_test
