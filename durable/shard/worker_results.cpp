@@ -23,14 +23,14 @@ run_result handler_run::adopt(const item_result& given, std::uint32_t worker_ver
   }
   const bool keeps_state = given.state.empty() && record_.revision != 0;
   version_ = keeps_state ? record_.version : worker_version;
+  const auto& state = keeps_state ? record_.state : given.state;
   try {
     for (const auto& action : given.actions) perform(action);
-    charge(given.state.size());
+    charge(state.size());
   } catch (const handler_failure& e) {
     return {how::failed, as_final({e.code(), e.what(), {}})};
   }
-  state_ = keeps_state ? record_.state : given.state;
-  if (state_.empty()) state_ = encoded_defaults;
+  state_ = state.empty() ? encoded_defaults : state;
   return {.response = given.value};
 }
 
@@ -117,7 +117,7 @@ void work_run::finish_turn(const finished_turn& done) {
   const auto count =
       holds(done.basis) ? std::min<std::size_t>(done.results.size(), done.basis.items) : 0;
   ended_turn end{actor, done.lease};
-  for (std::size_t i = 0; i < count; ++i) {
+  for (std::size_t i = 0; i < count && written_bytes_ < w_.limits.entry_written_bytes_max; ++i) {
     const auto& given = done.results[i];
     if (given.how == result_kind::retry) end.retry_ms = given.retry_ms;
     if (end.retry_ms || !adopt_first(done.basis, given)) break;

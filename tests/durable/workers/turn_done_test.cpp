@@ -291,6 +291,17 @@ TEST_CASE("without a worker, calls get overloaded once the inbox is full") {
   CHECK(s.apply(s.call_of("b", "y")).success);
 }
 
+TEST_CASE("an entry ignores the results beyond its budget, which counts a state that is kept") {
+  worker_shard s(registered(described_app()), 0, {.entry_written_bytes_max = 1500});
+  s.call(s.call_of("a", "x"));
+  s.finish(s.turn_of("a"),
+           R"([{"value":"","state":{"lines":[")" + std::string(1000, 'x') + R"("]}}])");
+  for (int i = 0; i < 3; ++i) s.call(s.call_of("a", "y"));
+  s.finish(s.turn_of("a"), R"([{"value":""},{"value":""},{"value":""}])");
+  CHECK(s.summary.turns.calls.size() == 2);
+  CHECK(s.turn_of("a")["items"].size() == 1);
+}
+
 TEST_CASE("a worker's actor is paused while too many of its messages wait") {
   worker_shard s(registered(described_app()), 0, {.message_bytes_hard = 10});
   const std::string sends = R"([{"do":"send","type":"Log","key":"b","name":"copy"}])";
