@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <string_view>
 
 #include "troupe/group.hpp"
 
@@ -17,6 +18,9 @@ class reply_gate {
   /// `done`, which the gate must call by the deadline. Thread-safe.
   [[nodiscard]] virtual completion hold_reply(std::chrono::steady_clock::time_point deadline,
                                               completion done) = 0;
+  /// Whether held replies wait for such a request. They keep their places among the group's pending
+  /// requests, so it may exceed that limit by as much again.
+  [[nodiscard]] virtual bool releases_replies(std::string_view request) const = 0;
 };
 
 }  // namespace troupe::groups

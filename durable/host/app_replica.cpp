@@ -112,6 +112,11 @@ completion app_replica::hold_reply(std::chrono::steady_clock::time_point deadlin
   return workers()->hold_reply(index_, deadline, std::move(done));
 }
 
+bool app_replica::releases_replies(std::string_view request) const {
+  const auto what = operation_of(request);
+  return what == operation::turn_done || what == operation::read_turns;
+}
+
 std::shared_ptr<processor> app_replica::shard_processor() {
   return {shared_from_this(), &shard_};
 }

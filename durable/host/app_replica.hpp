@@ -46,6 +46,7 @@ class app_replica final : public shard_gate, public groups::reply_gate {
   [[nodiscard]] bool may_hold_reply(const raft::bytes& command) const override;
   [[nodiscard]] completion hold_reply(std::chrono::steady_clock::time_point deadline,
                                       completion done) override;
+  [[nodiscard]] bool releases_replies(std::string_view request) const override;
 
  private:
   class reporting_shard final : public shard {

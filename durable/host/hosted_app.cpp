@@ -432,6 +432,11 @@ bool is_waiting_poll(std::string_view request) {
   return poll != nullptr && poll->wait_ms != 0;
 }
 
+bool may_wait_for_worker(std::string_view request) {
+  const auto what = operation_of(request);
+  return what == operation::call || what == operation::query || is_waiting_poll(request);
+}
+
 void serve_app_reports(node::internals& parts) {
   auto respond = [weak = std::weak_ptr(parts.apps)](const raft::bytes& name,
                                                     const completion& done) {
@@ -464,7 +469,7 @@ groups::app_spec spec_of_app(const std::shared_ptr<const app_definition>& app,
           .host = host,
           .drain = [host] { host->release_polls(); },
           .stop = [host] { host->stop(); },
-          .may_wait = is_waiting_poll};
+          .may_wait = app->has_workers ? may_wait_for_worker : is_waiting_poll};
 }
 
 }  // namespace

@@ -203,7 +203,8 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
     if (std::cmp_greater(waits.use_count(), waits_per_node_max(facts))) {
       return p->done->fail(error_code::overloaded, "this node forwards at most " +
                                                        std::to_string(waits_per_node_max(facts)) +
-                                                       " watches to node " + to_string(to));
+                                                       " watches and calls to workers to node " +
+                                                       to_string(to));
     }
     place = waits;
   }

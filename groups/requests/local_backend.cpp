@@ -7,6 +7,7 @@
 #include "groups/directory/cluster_directory.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/replica_watch.hpp"
+#include "groups/reply_gate.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -140,12 +141,13 @@ struct local_backend::shard_request final : routed_request {
         error{error_code::no_leader, "the forwarder of this node was restarted", {}});
     const auto& facts = *p->shared->facts;
     const auto count_max = facts.requests_max - (p->may_wait ? facts.requests_max / 2 : 0);
+    const auto bytes_max = facts.request_bytes_max / (p->may_wait ? 2 : 1);
     p->done = std::make_shared<actors::promise>(std::move(then), not_taken);
-    if (p->count > count_max || p->bytes > facts.request_bytes_max) {
+    if (p->count > count_max || p->bytes > bytes_max) {
       return p->done->fail(error_code::overloaded,
                            "this node forwards at most " + std::to_string(facts.requests_max) +
                                " requests and " + std::to_string(facts.request_bytes_max) +
-                               " bytes at once, and half as many watches");
+                               " bytes at once, and half as many watches or calls to workers");
     }
     if (const auto to = p->shared->router->get()) actors::send(*to, groups::route{std::move(p)});
   }
@@ -189,8 +191,9 @@ void local_backend::stop() {
   if (routing_) routing_->is_stopping = true;
 }
 
-bool local_backend::admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
-                          const completion& done) const {
+bool local_backend::admit(const group_entry_ptr& entry, const std::string& group,
+                          std::string_view request, const completion& done) const {
+  const auto bytes = request.size();
   if (is_stopping_) {
     fail(done, {error_code::shutting_down, "the node is stopping", {}});
     return false;
@@ -204,6 +207,12 @@ bool local_backend::admit(const group_entry_ptr& entry, const std::string& group
     return false;
   }
   if (entry->admit(bytes, facts_->requests_max, facts_->request_bytes_max)) return true;
+  const auto* const holder = dynamic_cast<const reply_gate*>(entry->gate());
+  if (holder != nullptr && holder->releases_replies(request) &&
+      entry->admit(bytes, 2 * std::min(facts_->requests_max, UINT32_MAX / 2),
+                   2 * facts_->request_bytes_max)) {
+    return true;
+  }
   fail(done, {error_code::overloaded,
               "group '" + group + "' on this node has " + std::to_string(entry->waiting()) +
                   " pending requests; the limit is " + std::to_string(facts_->requests_max) +
@@ -241,6 +250,8 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
   p->group = group;
   p->needs = needs;
   p->deadline = deadline;
+  const auto app = routing_->apps->find(app_named_by(group));
+  p->may_wait = app && app->may_wait(p->request.data.view());
   return p;
 }
 
@@ -264,8 +275,6 @@ void local_backend::route(const std::string& group, raft::bytes request,
   auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query,
                          std::move(request));
   auto p = routed(group, std::move(sent), service_for(wanted), deadline);
-  const auto app = routing_->apps->find(app_named_by(group));
-  p->may_wait = app && app->may_wait(p->request.data.view());
   shard_request::submit(std::move(p), std::move(done));
 }
 
@@ -319,7 +328,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
                  std::move(done));
   }
   if (!may_forward && redirects(entry, group, done)) return;
-  if (!admit(entry, group, command.size(), done)) return;
+  if (!admit(entry, group, command.view(), done)) return;
   const auto submit = [&](auto then) {
     auto fresh = entry->proposals().add(
         proposal(entry, std::move(command), options, may_forward, std::move(then), now));
@@ -339,7 +348,7 @@ void local_backend::query(const std::string& group, raft::bytes request,
     return route(group, std::move(request), options, deadline_after(now, options.timeout),
                  std::move(done));
   }
-  if (!admit(entry, group, request.size(), done) || is_held(*entry, request, options, done)) return;
+  if (!admit(entry, group, request.view(), done) || is_held(*entry, request, options, done)) return;
   const auto submit = [&](auto then) {
     hand_over(entry, question(entry, std::move(request), options, std::move(then), now));
   };
@@ -359,7 +368,7 @@ void local_backend::transfer(const std::string& group, const std::string& peer,
   if (redirects(entry, group, done)) return;
   const auto to = resolve(*facts_, *groups_, group, peer);
   if (to.why.code != error_code::ok) return fail(done, to.why);
-  if (!admit(entry, group, 0, done)) return;
+  if (!admit(entry, group, {}, done)) return;
   hand_over(entry, transfer_request{peer, to.node, deadline, may_forward,
                                     admitted(entry, 0, std::move(done))});
 }
@@ -373,7 +382,7 @@ void local_backend::change(const std::string& group, codec::membership_request w
     return shard_request::submit(routed(group, std::move(sent), service::local_reads, deadline),
                                  std::move(done));
   }
-  if (redirects(entry, group, done) || !admit(entry, group, 0, done)) return;
+  if (redirects(entry, group, done) || !admit(entry, group, {}, done)) return;
   hand_over(entry, change_request{std::move(wanted), deadline, may_forward,
                                   admitted(entry, 0, std::move(done))});
 }
@@ -397,20 +406,20 @@ void local_backend::control(const std::string& group, const codec::control& want
 gathered_requests::gathered_requests(local_backend& backend, const std::string* client)
     : backend_(backend), client_(client), now_(backend.now_()) {}
 
-gathered_requests::part* gathered_requests::admit(const std::string& group, std::size_t bytes,
-                                                  completion& done) {
+gathered_requests::part* gathered_requests::admit(const std::string& group,
+                                                  std::string_view request, completion& done) {
   if (newest_ == nullptr || newest_->to->name() != group) {
     const auto entry = backend_.groups_->find(group);
-    if (backend_.is_routed(entry, service::local_reads, bytes)) {
+    if (backend_.is_routed(entry, service::local_reads, request.size())) {
       backend_.redirect(group, std::move(done));
       return nullptr;
     }
-    if (!backend_.admit(entry, group, bytes, done)) return nullptr;
+    if (!backend_.admit(entry, group, request, done)) return nullptr;
     newest_ = &parts_[entry->id()];
     newest_->to = entry;
     return newest_;
   }
-  return backend_.admit(newest_->to, group, bytes, done) ? newest_ : nullptr;
+  return backend_.admit(newest_->to, group, request, done) ? newest_ : nullptr;
 }
 
 /// Replaces an admitted request with what the gate made of it. False: `done` has the error.
@@ -422,12 +431,12 @@ bool gathered_requests::readmit(const part& to, request_gate::screened screened,
     return false;
   }
   request = *std::move(screened);
-  return backend_.admit(to.to, to.to->name(), request.size(), done);
+  return backend_.admit(to.to, to.to->name(), request.view(), done);
 }
 
 void gathered_requests::propose(const std::string& group, raft::bytes command,
                                 const propose_options& options, bool may_forward, completion done) {
-  auto* const to = admit(group, command.size(), done);
+  auto* const to = admit(group, command.view(), done);
   if (to == nullptr) return;
   auto* const gate = to->to->gate();
   const bool bypasses_gate = gate != nullptr && options.in_session && gate->allows_sessions();
@@ -453,7 +462,7 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
 
 void gathered_requests::query(const std::string& group, raft::bytes request,
                               const query_options& options, completion done) {
-  auto* const to = admit(group, request.size(), done);
+  auto* const to = admit(group, request.view(), done);
   if (to == nullptr) return;
   auto* const gate = client_ == nullptr ? nullptr : to->to->gate();
   if (gate != nullptr && !readmit(*to, gate->screen_query(request, *client_), request, done)) {

@@ -74,8 +74,8 @@ class local_backend : public timed_backend {
   auto or_routed(const group_entry_ptr& entry, group_entry::service needs, const raft::bytes& data,
                  const Options& options, clock::time_point now, completion done);
 
-  /// The group, with room for one more request of this size; else `done` was told why not.
-  bool admit(const group_entry_ptr& entry, const std::string& group, std::size_t bytes,
+  /// The group, with room for this request; else `done` was told why not.
+  bool admit(const group_entry_ptr& entry, const std::string& group, std::string_view request,
              const completion& done) const;
 
   std::shared_ptr<const node_facts> facts_;
@@ -104,7 +104,7 @@ class gathered_requests {
     request_batch requests;
   };
 
-  part* admit(const std::string& group, std::size_t bytes, completion& done);
+  part* admit(const std::string& group, std::string_view request, completion& done);
 
   bool readmit(const part& to, request_gate::screened screened, raft::bytes& request,
                const completion& done);

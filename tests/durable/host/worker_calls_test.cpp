@@ -115,4 +115,21 @@ TEST_CASE("a C++ client gets a worker's result, and never a pending reply") {
   CHECK(queried.get().value() == 9);
 }
 
+TEST_CASE("calls that wait for a worker leave room for its turns and results") {
+  constexpr std::uint32_t requests_max = 8;
+  testing::cluster nodes(1, {"counter"}, [](node_options& o) { o.requests_max = requests_max; });
+  auto& only = nodes.at(1);
+  durable::host_worker_apps(only);
+  test_worker worker(only);
+  const auto group = only.inside().groups->find("tallies");
+  std::vector<std::future<result>> calls;
+  REQUIRE(eventually([&] {
+    const durable::call_command call{{"tally", "a"}, "add", durable::encode_value(add{1})};
+    calls.push_back(only.group("tallies").propose(encode(call), {patience}));
+    return group->waiting() == requests_max;
+  }));
+  worker.finish(worker.take(), 1);
+  CHECK(calls.front().get());
+}
+
 }  // namespace worker_calls_test
