@@ -74,7 +74,7 @@ class Dealer:
     async def respond(self, request):
         body = await request.json()
         self.requests.append(body)
-        if self.errors and (failure := self.errors.pop(0)):
+        if self.errors and (failure := self.errors.pop(0)) is not None:
             return failure
         if request.method == "PUT":
             return web.json_response({"registration": "r"})
