@@ -3,9 +3,14 @@
 A standard pool wakes a thread for each job, which costs several times as much as a quick handler.
 Here a thread takes jobs until none is left, and keeps one more thread awake. That one gets the
 interpreter when the first blocks, and then does the same. The caller bounds the number of jobs.
+
+Jobs that compute must not all get a thread: the thread that renews their leases would hardly run.
+So a woken thread takes no job until it gets the interpreter promptly.
 """
 
+import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Generic, TypeVar
@@ -13,6 +18,7 @@ from typing import Generic, TypeVar
 from ._errors import log
 
 T = TypeVar("T")
+_PROBES = 3
 
 
 class Threads(Generic[T]):
@@ -22,7 +28,10 @@ class Threads(Generic[T]):
         self._lock = threading.Lock()
         self._idle: list[threading.Lock] = []
         self._is_waking = False
+        self._woken_at = 0.0
         self._is_closed = False
+        # Longer than one computing thread keeps the interpreter from another.
+        self._prompt_seconds = 1.6 * sys.getswitchinterval()
 
     def submit(self, jobs: Iterable[T]) -> None:
         self.waiting.extend(jobs)
@@ -39,7 +48,7 @@ class Threads(Generic[T]):
         with self._lock:
             if self._is_waking or not self.waiting:
                 return
-            self._is_waking = True
+            self._is_waking, self._woken_at = True, time.monotonic()
             if self._idle:
                 self._idle.pop().release()
                 return
@@ -53,20 +62,37 @@ class Threads(Generic[T]):
     def _serve(self) -> None:
         parked = threading.Lock()
         parked.acquire()
-        self._is_waking = False
+        while True:
+            self._wait_while_contended()
+            self._is_waking = False
+            self._run_quick_jobs()
+            with self._lock:
+                if self._is_closed:
+                    return
+                if self.waiting and not self._is_waking:
+                    self._is_waking, self._woken_at = True, time.monotonic()
+                    continue
+                self._idle.append(parked)
+            parked.acquire()
+
+    def _wait_while_contended(self) -> None:
+        """Threads get the interpreter in no fixed order, so one short wait may be luck."""
+        needed = 0 if time.monotonic() - self._woken_at < self._prompt_seconds else _PROBES
+        while needed and self.waiting:
+            began = time.monotonic()
+            time.sleep(0.0001)
+            needed = needed - 1 if time.monotonic() - began < self._prompt_seconds else _PROBES
+
+    def _run_quick_jobs(self) -> None:
+        """Returns after a slow job, so that the number of active threads can also fall."""
         while True:
             try:
                 job = self.waiting.popleft()
             except IndexError:
-                with self._lock:
-                    if self._is_closed:
-                        return
-                    if self.waiting:
-                        continue
-                    self._idle.append(parked)
-                parked.acquire()
-                self._is_waking = False
-                continue
+                return
             if self.waiting and not self._is_waking:
                 self._wake()
+            began = time.monotonic()
             self._run(job)
+            if time.monotonic() - began >= self._prompt_seconds:
+                return
