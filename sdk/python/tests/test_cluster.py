@@ -37,8 +37,12 @@ def test_the_client_calls_lists_and_fails_over(troupe_cluster):
     troupe_cluster.nodes[0].pause()
     assert once.call(Counter.add, 2) == 2
     assert client.ref(Counter, "a").call(Counter.add) == 3
+    run = client.workflow(conformance_app.total, "a")
     with pytest.raises(TimeoutError, match="not started"):
-        client.workflow(conformance_app.total, "a").result(timedelta(seconds=0.1))
+        run.result(timedelta(seconds=0.1))
+    for _ in range(2):  # No event follows the second start.
+        run.start(2)
+        assert run.result() == 6
 
 
 def test_a_second_signal_ends_a_worker_whose_event_loop_is_blocked(tmp_path):

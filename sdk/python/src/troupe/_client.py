@@ -29,6 +29,8 @@ TIMEOUT = timedelta(seconds=10)
 # The first attempt gets this long before another node is tried. It doubles with each attempt.
 _FIRST_ATTEMPT_SECONDS = 2
 _WATCH_SECONDS = 10
+# Waiting for the end of a run that has just started saves a query. But it may have ended already.
+_SHORT_RUN_SECONDS = 0.25
 
 
 @dataclass(frozen=True)
@@ -275,10 +277,12 @@ class AsyncRun(Generic[P, R]):
     def __init__(self, workflow: WorkflowType[P, R], ref: AsyncRef[Any]) -> None:
         self._workflow = workflow
         self._ref = ref
+        self._start_cursor = ""
 
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """A repeat with the same input changes nothing, and another input is rejected."""
-        await self._ref._post("start", self._workflow._input(args, kwargs))
+        reply = await self._ref._post("start", self._workflow._input(args, kwargs))
+        self._start_cursor = reply.cursor
 
     async def signal(self, signal: object) -> None:
         await self._ref._post(*self._workflow._signal(signal))
@@ -296,6 +300,9 @@ class AsyncRun(Generic[P, R]):
     async def result(self, timeout: timedelta | None = None) -> R:
         """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
         deadline = math.inf if timeout is None else time.monotonic() + timeout.total_seconds()
+        cursor, self._start_cursor = self._start_cursor, ""
+        if cursor:
+            await self._wait_for_event(cursor, min(deadline - time.monotonic(), _SHORT_RUN_SECONDS))
         while True:
             read = await self._read()
             status = read.value
@@ -307,11 +314,14 @@ class AsyncRun(Generic[P, R]):
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
                                    + (f": {status.error}" if status.error else ""))
-            try:
-                await self._ref._events(read.cursor, min(left, _WATCH_SECONDS), self._ref._timeout)
-            except Error as error:
-                if error.code != "cursor_expired":
-                    raise
+            await self._wait_for_event(read.cursor, min(left, _WATCH_SECONDS))
+
+    async def _wait_for_event(self, cursor: str, seconds: float) -> None:
+        try:
+            await self._ref._events(cursor, max(seconds, 0.001), self._ref._timeout)
+        except Error as error:
+            if error.code != "cursor_expired":
+                raise
 
     async def _read(self) -> Observed[RunStatus[Any]]:
         reply = await self._ref._post("status", {}, is_query=True)
