@@ -46,11 +46,12 @@ export function endpointsOf(options: ConnectionOptions): string[] {
 }
 
 /** An error response. One that is not from a node, such as a proxy's, is judged by its status. */
-export function errorOf(status: number, body: string): TroupeError {
+export function errorOf(status: number, body: string, token: string): TroupeError {
   try {
     const { code, message, cursor } = JSON.parse(body) as Record<string, unknown>;
     if (typeof code === "string" && typeof message === "string") {
-      const error = new TroupeError(code, message);
+      const advice = code === "forbidden" && !token ? "; give a token or an account" : "";
+      const error = new TroupeError(code, message + advice);
       if (typeof cursor === "string") error.cursor = cursor;
       return error;
     }

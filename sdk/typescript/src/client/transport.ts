@@ -141,7 +141,7 @@ async function attempt(
       signal: controller.signal,
     });
     const text = await response.text();
-    if (!response.ok) throw errorOf(response.status, text);
+    if (!response.ok) throw errorOf(response.status, text, token);
     const cursor = response.headers.get("Troupe-Cursor") ?? "";
     return { json: text ? parseJson(text) : null, cursor };
   } finally {

@@ -94,7 +94,7 @@ export class Link {
       const token = this.#credentials.token ?? (await this.#signIn(node));
       const { status, body } = await node.send(method, path, token, text, timeoutMs);
       if (status === 200) return parseJson(body);
-      const error = errorOf(status, body);
+      const error = errorOf(status, body, token);
       if (error.code === "forbidden" && mayRenew && this.#credentials.discard(token)) continue;
       const isTemporary = status >= 500 || [408, 421, 429].includes(status) ||
         error.code === "not_registered";

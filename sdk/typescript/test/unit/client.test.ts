@@ -48,6 +48,8 @@ test("a rejected token is renewed once", async (t) => {
   const client = new Client("a", { endpoints: node.endpoint, token: () => `t${seen.length}` });
   await assert.rejects(client.ref(Counter, "a").call("add"), { code: "forbidden" });
   assert.deepEqual(seen, ["Bearer t0", "Bearer t1"]);
+  const anonymous = new Client("a", { endpoints: node.endpoint, token: "" });
+  await assert.rejects(anonymous.ref(Counter, "a").call("add"), /give a token or an account/);
 });
 
 test("a watch resumes at its cursor after a failure, and ends when aborted", async (t) => {
