@@ -48,7 +48,7 @@ class Threads(Generic[T]):
         with self._lock:
             if self._is_waking or not self.waiting:
                 return
-            self._is_waking, self._woken_at = True, time.monotonic()
+            self._is_waking, self._woken_at = True, time.process_time()
             if self._idle:
                 self._idle.pop().release()
                 return
@@ -70,18 +70,19 @@ class Threads(Generic[T]):
                 if self._is_closed:
                     return
                 if self.waiting and not self._is_waking:
-                    self._is_waking, self._woken_at = True, time.monotonic()
+                    self._is_waking, self._woken_at = True, time.process_time()
                     continue
                 self._idle.append(parked)
             parked.acquire()
 
     def _wait_while_contended(self) -> None:
-        """Threads get the interpreter in no fixed order, so one short wait may be luck."""
-        needed = 0 if time.monotonic() - self._woken_at < self._prompt_seconds else _PROBES
+        """Measures waits in the process's CPU time, because a busy machine is no reason to hold
+        back. Threads get the interpreter in no fixed order, so one short wait may be luck."""
+        needed = 0 if time.process_time() - self._woken_at < self._prompt_seconds else _PROBES
         while needed and self.waiting:
-            began = time.monotonic()
+            began = time.process_time()
             time.sleep(0.0001)
-            needed = needed - 1 if time.monotonic() - began < self._prompt_seconds else _PROBES
+            needed = needed - 1 if time.process_time() - began < self._prompt_seconds else _PROBES
 
     def _run_quick_jobs(self) -> None:
         """Returns after a slow job, so that the number of active threads can also fall."""
