@@ -303,6 +303,7 @@ void worker_host::send(node_take sent) {
   take_callback done = [self = shared_from_this(), id = sent.id](auto reply) {
     self->update([&](std::uint64_t now_ms) { self->relay_.taken(id, std::move(reply), now_ms); });
   };
+  sent.request.node = node_.facts->self.value();
   if (sent.node == node_.facts->self.value()) return take(std::move(sent.request), std::move(done));
   node_.nodes->ask(raft::node_id(sent.node), std::string(workers_part) + app_,
                    raft::bytes(encode_take(sent.request)), take_timeout,

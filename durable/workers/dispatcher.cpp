@@ -50,7 +50,7 @@ bool dispatcher::committed(std::uint32_t shard, const commit_summary& summary,
   const auto old_hash = std::exchange(led->second.schema_hash, summary.schema_hash);
   for (const auto& end : summary.turns.ended) {
     const auto ended = led->second.schedule.ended(end, now_ms);
-    if (leased_.erase(ended) != 0 && ended != end.lease) cancelled_[ended] = now_ms + presence_ms;
+    if (finish(ended, now_ms) && ended != end.lease) cancelled_[ended] = now_ms + presence_ms;
   }
   for (const auto& actor : summary.turns.woken) led->second.schedule.wake(actor, now_ms);
   const auto has_more = [](const ended_turn& end) { return end.has_more || end.retry_ms; };
@@ -80,7 +80,7 @@ void dispatcher::take(std::uint64_t id, take_request request, std::uint64_t now_
     out_.takes.emplace_back(id, no_result(error_code::overloaded, "the app has too many workers"));
     return;
   }
-  workers_[request.worker] = {request.version, request.schema_hash, now_ms};
+  workers_[request.worker] = {request.version, request.schema_hash, now_ms, request.node};
   if (request.is_gone) workers_.erase(request.worker);
   if (request.is_gone || request.capacity != 0) end_take(request.worker);
   waiting_take added{id, std::move(request), now_ms + take_wait_ms};
@@ -104,7 +104,7 @@ void dispatcher::note(take_request& request, take_reply& reply, std::uint64_t no
     const auto at = leased_.find(id);
     if (at == leased_.end() || !at->second.query) continue;
     end_query(*at->second.query, reply_to_query(at->second.query->read, std::move(given)));
-    leased_.erase(at);
+    finish(id, now_ms);
   }
   for (const auto id : request.returned) {
     const auto ended = leased_.extract(id);
@@ -163,6 +163,14 @@ void dispatcher::end_query(const held_query& query, raft::expected<call_reply, e
 }
 
 // ---- leases ------------------------------------------------------------------------------------
+
+bool dispatcher::finish(std::uint64_t id, std::uint64_t now_ms) {
+  const auto ended = leased_.extract(id);
+  if (!ended) return false;
+  ++counts_.finished_turns;
+  counts_.finished_ms += now_ms - ended.mapped().began_ms;
+  return true;
+}
 
 void dispatcher::expire(std::uint64_t now_ms) {
   std::erase_if(workers_,
@@ -263,8 +271,12 @@ dispatcher::lease& dispatcher::hand_out(waiting_take& take, turn read, std::uint
   const auto deadline_ms = read.is_alone ? never_ms : now_ms + timeout_ms;
   auto& added =
       leased_[read.lease] = {take.request.worker, 0, read.basis, now_ms, timeout_ms, deadline_ms};
+  const auto& first = read.items.front();
+  added.began_ms = now_ms;
+  added.name = first.kind == item_kind::response ? "response" : first.name;
+  added.attempt = read.attempt;
+  added.waited_ms = read.now_ms - std::min(read.now_ms, first.time_ms);
   read.node = node_;
-  ++counts_.turns;
   take.bytes += read.bytes();
   take.reply.turns.push_back(std::move(read));
   return added;
@@ -346,22 +358,34 @@ dispatcher_output dispatcher::take_output(std::uint64_t now_ms) {
 
 turns_report dispatcher::report(std::uint64_t now_ms) const {
   std::map<std::string_view, std::uint64_t> by_worker;
-  std::map<std::uint32_t, std::uint64_t> by_shard;
-  for (const auto& [id, one] : leased_) {
-    ++by_worker[one.worker];
-    if (!one.query) ++by_shard[one.shard];
-  }
+  std::map<std::uint32_t, shard_turns> by_shard;
   auto out = counts_;
+  out.running_turns = leased_.size();
+  for (const auto& [id, one] : leased_) {  // the oldest first
+    const auto age_ms = now_ms - one.began_ms;
+    ++by_worker[one.worker];
+    if (out.running.size() < reported_turns_max) {
+      out.running.push_back({one.basis.actor, one.name, one.worker, one.attempt, age_ms});
+    }
+    if (one.query) continue;
+    auto& leased = by_shard[one.shard];
+    ++leased.running_turns;
+    // An actor that cannot keep up with its inbox never waits for a turn, but its items do.
+    if (one.attempt == 1 && age_ms < handler_timeout_ms_default) {
+      leased.waiting_ms = std::max(leased.waiting_ms, one.waited_ms);
+    }
+  }
   std::map<std::uint64_t, std::uint64_t> by_schema;
   for (const auto& [name, worker] : workers_) {
-    out.workers.push_back({name, worker.version, by_worker[name]});
+    out.workers.push_back({name, worker.version, by_worker[name], worker.node});
     ++by_schema[worker.schema_hash];
   }
   for (const auto& [index, shard] : shards_) {
     auto& one = out.shards.emplace_back(shard.schedule.report(now_ms));
     one.shard = index;
     one.workers = by_schema[shard.schema_hash];
-    one.running_turns = by_shard[index];
+    one.running_turns = by_shard[index].running_turns;
+    one.waiting_ms = std::max(one.waiting_ms, by_shard[index].waiting_ms);
   }
   return out;
 }

@@ -90,6 +90,7 @@ class dispatcher {
     std::uint32_t version = 0;
     std::uint64_t schema_hash = 0;
     std::uint64_t seen_ms = 0;
+    std::uint64_t node = 0;
   };
   struct held_query {
     std::uint64_t id = 0;
@@ -105,6 +106,11 @@ class dispatcher {
     std::uint64_t deadline_ms = 0;
     bool is_alone = false;  ///< it is running alone now
     std::optional<held_query> query{};
+    // For reports. The last three describe its first item.
+    std::uint64_t began_ms = 0;
+    std::string name{};
+    std::uint32_t attempt = 1;
+    std::uint64_t waited_ms = 0;
   };
   using lease_table = std::map<std::uint64_t, lease>;
 
@@ -113,6 +119,8 @@ class dispatcher {
   void describe_versions(waiting_take& take) const;
   void end_query(const held_query& query, raft::expected<call_reply, error> outcome);
 
+  /// Ends a lease whose result has arrived. Returns false if there is none.
+  bool finish(std::uint64_t id, std::uint64_t now_ms);
   void expire(std::uint64_t now_ms);
   [[nodiscard]] bool lose(std::uint64_t id, lease& lost, std::uint64_t now_ms);
   /// Drops the turns that no take has fetched, ends pauses, and continues the scan.

@@ -1,6 +1,7 @@
 #include "durable/workers/takes.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "durable/turn_fields.hpp"
 
@@ -32,6 +33,7 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   f("results", m.results, codec::as::list{any_count, "result", codec::as::tuple{8}});
   f("alone", m.alone);
   f("is_gone", m.is_gone);
+  f("node", m.node);
 }
 
 void fields(auto& f, codec::is<take_reply> auto& m) {
@@ -46,6 +48,15 @@ void fields(auto& f, codec::is<worker_report> auto& m) {
   f("name", m.name);
   f("version", m.version);
   f("running_turns", m.running_turns);
+  f("node", m.node);
+}
+
+void fields(auto& f, codec::is<running_turn> auto& m) {
+  f("actor", m.actor);
+  f("name", m.name);
+  f("worker", m.worker);
+  f("attempt", m.attempt);
+  f("age_ms", m.age_ms);
 }
 
 void fields(auto& f, codec::is<shard_turns> auto& m) {
@@ -55,12 +66,17 @@ void fields(auto& f, codec::is<shard_turns> auto& m) {
   f("waiting_ms", m.waiting_ms);
   f("running_turns", m.running_turns);
   f("retrying_actors", m.retrying_actors);
+  f("retried_ms", m.retried_ms);
+  f("retried", m.retried);
 }
 
 void fields(auto& f, codec::is<turns_report> auto& m) {
-  f("workers", m.workers, codec::as::list{workers_max, "worker", codec::as::tuple{3}});
-  f("shards", m.shards, codec::as::list{shard_count_max, "shard", codec::as::tuple{6}});
-  f("turns", m.turns);
+  f("workers", m.workers, codec::as::list{workers_max, "worker", codec::as::tuple{4}});
+  f("shards", m.shards, codec::as::list{shard_count_max, "shard", codec::as::tuple{9}});
+  f("running_turns", m.running_turns);
+  f("running", m.running, codec::as::list{reported_turns_max, "turn", codec::as::tuple{6}});
+  f("finished_turns", m.finished_turns);
+  f("finished_ms", m.finished_ms);
   f("lost_turns", m.lost_turns);
   f("timed_out_turns", m.timed_out_turns);
 }
@@ -83,7 +99,12 @@ void add_report(turns_report& total, const turns_report& one) {
     const auto at = std::ranges::lower_bound(total.shards, shard.shard, {}, &shard_turns::shard);
     if (at == total.shards.end() || at->shard != shard.shard) total.shards.insert(at, shard);
   }
-  total.turns += one.turns;
+  total.running.insert(total.running.end(), one.running.begin(), one.running.end());
+  std::ranges::sort(total.running, std::greater{}, &running_turn::age_ms);
+  total.running.resize(std::min(total.running.size(), reported_turns_max));
+  total.running_turns += one.running_turns;
+  total.finished_turns += one.finished_turns;
+  total.finished_ms += one.finished_ms;
   total.lost_turns += one.lost_turns;
   total.timed_out_turns += one.timed_out_turns;
 }

@@ -44,6 +44,7 @@ struct take_request {
   std::vector<query_result> results{};
   std::uint64_t alone = 0;  ///< the lease that now runs alone on the worker
   bool is_gone = false;     ///< ends the worker's request that waits, and its presence
+  std::uint64_t node = 0;   ///< to which the worker is connected
 };
 
 struct take_reply {
@@ -60,24 +61,42 @@ struct worker_report {
   std::string name{};
   std::uint32_t version = 0;
   std::uint64_t running_turns = 0;
+  std::uint64_t node = 0;  ///< to which it is connected
 };
+
+/// A turn or query that a worker has.
+struct running_turn {
+  actor_address actor{};
+  std::string name{};  ///< of its first item's handler
+  std::string worker{};
+  std::uint32_t attempt = 1;
+  std::uint64_t age_ms = 0;
+};
+
+inline constexpr std::size_t reported_turns_max = 100;
 
 /// A shard as its leader sees it.
 struct shard_turns {
   std::uint32_t shard = 0;
   std::uint64_t workers = 0;  ///< that have the shard's schema
-  std::uint64_t waiting_actors =
-      0;                         ///< that have work and no turn, as far as the leader knows them
-  std::uint64_t waiting_ms = 0;  ///< how long the first of them has waited
+  /// That have work and no turn, as far as the leader knows them.
+  std::uint64_t waiting_actors = 0;
+  /// The longest wait of one of them, or of an item whose first attempt has recently begun.
+  std::uint64_t waiting_ms = 0;
   std::uint64_t running_turns = 0;
   std::uint64_t retrying_actors = 0;  ///< that wait for the end of a retry's pause
+  std::uint64_t retried_ms = 0;       ///< the longest time since an item's first retry
+  actor_address retried{};            ///< that item's actor
 };
 
 struct turns_report {
   std::vector<worker_report> workers{};  ///< by name
   std::vector<shard_turns> shards{};     ///< those whose leader has responded
+  std::uint64_t running_turns = 0;       ///< with queries, unlike those of the shards
+  std::vector<running_turn> running{};   ///< the oldest first, up to reported_turns_max
   // Since the node started.
-  std::uint64_t turns = 0;
+  std::uint64_t finished_turns = 0;
+  std::uint64_t finished_ms = 0;  ///< the sum of their ages
   std::uint64_t lost_turns = 0;
   std::uint64_t timed_out_turns = 0;
 };

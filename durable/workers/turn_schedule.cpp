@@ -12,7 +12,9 @@ void turn_schedule::make_ready(actor_table::iterator at, std::uint64_t now_ms) {
 }
 
 void turn_schedule::move_on(actor_work& work, std::uint64_t first) {
-  if (std::exchange(work.first, first) != first) work.attempts = work.losses = work.strikes = 0;
+  if (std::exchange(work.first, first) == first) return;
+  work.attempts = work.losses = work.strikes = 0;
+  work.first_retry_ms = never_ms;
 }
 
 void turn_schedule::wake(const actor_address& actor, std::uint64_t now_ms) {
@@ -43,6 +45,7 @@ std::uint64_t turn_schedule::ended(const ended_turn& end, std::uint64_t now_ms) 
   move_on(work, end.next);
   if (end.retry_ms) {
     ++work.attempts;
+    work.first_retry_ms = std::min(work.first_retry_ms, now_ms);
     work.now = phase::pausing;
     work.since_ms = now_ms + *end.retry_ms;
     pauses_.emplace(work.since_ms, at);
@@ -159,10 +162,17 @@ bool turn_schedule::lose(const turn_basis& basis, loss how, std::uint64_t now_ms
 }
 
 shard_turns turn_schedule::report(std::uint64_t now_ms) const {
-  return {
+  shard_turns out{
       .waiting_actors = ready_.size(),
       .waiting_ms = ready_.empty() ? 0 : now_ms - std::min(now_ms, ready_.front()->second.since_ms),
       .retrying_actors = pauses_.size()};
+  for (const auto& [actor, work] : actors_) {
+    const auto retried_ms = now_ms - std::min(now_ms, work.first_retry_ms);
+    if (retried_ms <= out.retried_ms) continue;
+    out.retried_ms = retried_ms;
+    out.retried = actor;
+  }
+  return out;
 }
 
 }  // namespace troupe::durable

@@ -74,6 +74,7 @@ class turn_schedule {
     std::uint32_t attempts = 0;
     std::uint32_t losses = 0;
     std::uint32_t strikes = 0;  ///< the losses that it has caused
+    std::uint64_t first_retry_ms = never_ms;
   };
   using actor_table = std::map<actor_address, actor_work>;
 
