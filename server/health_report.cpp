@@ -1,10 +1,13 @@
 #include "server/health_report.hpp"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "actors/tls/context.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/hosted_app.hpp"
+#include "durable/host/worker_host.hpp"
 #include "http/metrics/process_figures.hpp"
 #include "persistence/free_space.hpp"
 
@@ -32,7 +35,8 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       .dead_letters_dropped = status.dead_letters_dropped,
       .undeclared_results = status.backlogs.undeclared_results,
       .last_gap_ms = status.last_gap_ms,
-      .last_gap_from = status.last_gap_from};
+      .last_gap_from = status.last_gap_from,
+      .version = status.schema_version};
   for (const auto& runs : status.runs) out.stuck_runs += runs.stuck;
   if (!status.runs.empty()) out.oldest_run_version = status.runs.front().version;
   for (const auto reason : durable::pause_reasons) {
@@ -42,6 +46,14 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
     }
   }
   return out;
+}
+
+void add_turns_to(health::shard_report& out, const durable::shard_turns& turns) {
+  out.workers = turns.workers;
+  out.waiting_actors = turns.waiting_actors;
+  out.waiting_ms = turns.waiting_ms;
+  out.retried_ms = turns.retried_ms;
+  if (turns.retried_ms != 0) out.retried_actor = turns.retried.type + '/' + turns.retried.key;
 }
 
 /// Asks a shard that this node leads for its oldest effect and its longest pauses.
@@ -97,8 +109,12 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
   for (const auto& one : here.overdue_effects) {
     out.overdue.push_back({one.name, one.node, one.count, one.longest_ms});
   }
+  const auto workers = app->workers();
+  const auto turns = workers ? workers->report().shards : std::vector<durable::shard_turns>{};
   for (const auto& shard : here.shards) {
-    out.shards[group_of(shard)] = health_of_shard(shard);
+    auto& added = out.shards[group_of(shard)] = health_of_shard(shard);
+    const auto led = std::ranges::find(turns, shard.shard, &durable::shard_turns::shard);
+    if (led != turns.end()) add_turns_to(added, *led);
     if (shard.clock.state == durable::clock_state::disagreeing) out.do_clocks_disagree = true;
   }
   report.update([&](health::node_report& all) { all.apps[name] = std::move(out); });

@@ -67,7 +67,10 @@ class app_check {
       note(kind_named("clock"), "the two known clocks of its voters differ by over 2 s",
            remedy("start any node that is down, and on each machine: timedatectl set-ntp true"));
     }
-    if (check_state()) check_queues();
+    if (!check_state()) return;
+    if (const auto* shard = longest_without_worker()) return note_no_worker(*shard);
+    check_queues();
+    check_turns();
   }
 
   /// The version of the oldest unfinished workflow run, and the nodes whose programs are too new
@@ -110,6 +113,16 @@ class app_check {
       longest = std::max(longest, ms_between(shard->*since_ms, shard->cluster_time_ms));
     }
     return longest;
+  }
+
+  /// The shard with the highest value; null unless that is above `limit`.
+  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::*value,
+                                            std::uint64_t limit) const {
+    const shard_report* found = nullptr;
+    for (const auto& [group, shard] : shards_) {
+      if (shard->*value > (found == nullptr ? limit : found->*value)) found = shard;
+    }
+    return found;
   }
 
   /// Returns whether the app runs. If it does not, its queues are expected to wait.
@@ -168,6 +181,44 @@ class app_check {
           "list them with their errors: troupectl app effects " + name_);
   }
 
+  /// Of the shards whose work waits while no worker has their version; null if there is none. That
+  /// also explains late messages, and the pauses of their senders.
+  [[nodiscard]] const shard_report* longest_without_worker() const {
+    const shard_report* longest = nullptr;
+    for (const auto& [group, shard] : shards_) {
+      if (shard->waiting_actors == 0 || shard->workers != 0) continue;
+      if (longest == nullptr || shard->waiting_ms > longest->waiting_ms) longest = shard;
+    }
+    return longest;
+  }
+
+  void note_no_worker(const shard_report& longest) const {
+    const auto version = std::to_string(longest.version);
+    note(kind_named("no_worker"),
+         "work waits, and no worker of version " + version + " is running (waiting actors: " +
+             std::to_string(total(&shard_report::waiting_actors)) + "; the first for " +
+             seconds_text(longest.waiting_ms) + ")",
+         remedy("start a worker of version " + version +
+                ", and check that it appears: troupectl app workers " + name_));
+  }
+
+  void check_turns() const {
+    if (const auto* late = highest(&shard_report::waiting_ms, work_late_ms_max)) {
+      note(
+          kind_named("backlog"),
+          "its workers are behind (work has waited for " + seconds_text(late->waiting_ms) + ")",
+          remedy("start more workers, or look for a slow handler: troupectl app workers " + name_));
+    }
+    if (const auto* late = highest(&shard_report::retried_ms, effect_age_ms_max)) {
+      note(kind_named("backlog"),
+           "a handler of " + late->retried_actor + " has asked for retries for " +
+               seconds_text(late->retried_ms),
+           remedy("read the workers' logs, and check the service that it calls. To see the item: "
+                  "troupectl actor show " +
+                  name_ + " TYPE KEY"));
+    }
+  }
+
   void check_dead_letters() const {
     const auto letters = total(&shard_report::dead_letters);
     if (letters == 0) return;
@@ -206,7 +257,7 @@ class app_check {
       if (reason == "operator") {
         note(kind_named("paused"), "an operator has paused actors" + detail,
              fix.say("; then: troupectl actor resume " + name_ + " TYPE KEY"));
-      } else if (all.longest_ms > pause_ms_max) {
+      } else if (all.longest_ms > pause_ms_max && longest_without_worker() == nullptr) {
         fix.offer("; deploy a fix and run ", {action::resume_app, {}, name_});
         note(kind_named("paused"),
              (reason == "own_sends" ? "actors are paused because too many of their sends wait"

@@ -70,6 +70,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"app_stopped", "app"},
     {"restore_unfinished", "app"},
     {"app_unavailable", "app"},
+    {"no_worker", "worker"},
     {"schema_conflict", "schema", severity::critical},
     {"undeclared_results", "schema"},
     {"dead_letters", "dead letters"},

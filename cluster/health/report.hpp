@@ -87,6 +87,14 @@ struct shard_report {
   std::map<std::string, pause_report> pauses{};  ///< by reason
   std::uint64_t stuck_runs = 0;                  ///< of workflows
   std::uint32_t oldest_run_version = 0;          ///< of the unfinished runs; 0 if there is none
+  std::uint32_t version = 0;                     ///< of the schema
+
+  // Only from the leader of a worker app's shard; see durable::shard_turns.
+  std::uint64_t workers = 0;
+  std::uint64_t waiting_actors = 0;
+  std::uint64_t waiting_ms = 0;
+  std::uint64_t retried_ms = 0;
+  std::string retried_actor{};  ///< TYPE/KEY
 };
 
 /// The attempts of one effect that still run on a node after their deadline.

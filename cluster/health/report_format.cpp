@@ -79,6 +79,12 @@ void fields(auto& f, codec::is<shard_report> auto& m) {
   f("pauses", m.pauses, map_of(as::tuple{3}));
   f("stuck_runs", m.stuck_runs);
   f("oldest_run_version", m.oldest_run_version);
+  f("version", m.version);
+  f("workers", m.workers);
+  f("waiting_actors", m.waiting_actors);
+  f("waiting_ms", m.waiting_ms);
+  f("retried_ms", m.retried_ms);
+  f("retried_actor", m.retried_actor, as::binary{});
 }
 
 void fields(auto& f, codec::is<overdue_report> auto& m) {
@@ -93,7 +99,7 @@ void fields(auto& f, codec::is<app_report> auto& m) {
   f("has_schema_conflict", m.has_schema_conflict);
   f("do_clocks_disagree", m.do_clocks_disagree);
   f("overdue", m.overdue, list_of(as::tuple{4}));
-  f("shards", m.shards, map_of(as::tuple{20}));
+  f("shards", m.shards, map_of(as::tuple{26}));
   f("oldest_version", m.oldest_version);
 }
 

@@ -128,3 +128,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "most attempts of {{ $labels.effect }} fail: see troupectl app effects {{ $labels.app }}"
+      # A worker that is killed once loses its turns at one moment, which raises no alert.
+      - alert: TroupeTurnsFail
+        expr: >
+          sum by (app) (increase(troupe_app_turns_lost_total[5m])
+            + increase(troupe_app_turns_timed_out_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "workers of {{ $labels.app }} keep crashing or timing out: see troupectl app workers {{ $labels.app }}"

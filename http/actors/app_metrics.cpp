@@ -4,9 +4,11 @@
 #include <cmath>
 #include <limits>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 
+#include "durable/host/worker_host.hpp"
 #include "http/actors/app_status.hpp"
 
 namespace troupe::http {
@@ -16,6 +18,8 @@ namespace {
 using metrics::counter;
 using metrics::gauge;
 using metrics::number;
+
+constexpr double no_series = std::numeric_limits<double>::quiet_NaN();
 
 /// The shards of an app that have a replica on this node.
 struct local_app : durable::shard_report, durable::app_report {
@@ -35,18 +39,41 @@ struct local_app : durable::shard_report, durable::app_report {
       counters.effects.try_emplace(name);
       counters.overdue_attempts.try_emplace(name);
     }
+    if (const auto workers = app.workers()) {
+      has_workers = true;
+      turns = workers->report();
+      add_worker_handlers(*app.active_schema(shards.empty() ? 0 : shards.front().shard));
+    }
   }
 
-  /// NaN, for no series, if the node has no replica from which it could know.
+  void add_worker_handlers(const durable::schema& active) {
+    for (const auto& [type, actor] : active.actors) {
+      counters.handlers.try_emplace({type, "response"});
+      for (const auto& [name, handler] : actor.handlers) {
+        if (!handler.is_query) counters.handlers.try_emplace({type, name});
+      }
+    }
+  }
+
+  /// No series if the node has no replica from which it could know.
   [[nodiscard]] double flag(bool holds) const {
     if (!holds) return 0;
-    return shards.empty() ? std::numeric_limits<double>::quiet_NaN() : 1;
+    return shards.empty() ? no_series : 1;
   }
   [[nodiscard]] bool is_running() const {
     return has_leaders && !is_stopped && shard_report::problem.empty();
   }
+  /// Without a replica, the node does not know which version is active.
+  [[nodiscard]] double active_workers() const {
+    if (shards.empty()) return no_series;
+    const auto count =
+        std::ranges::count(turns.workers, status.schema_version, &durable::worker_report::version);
+    return static_cast<double>(count);
+  }
 
   bool has_leaders = false;
+  bool has_workers = false;
+  durable::turns_report turns;
 };
 
 double seconds_of(std::uint64_t ms) {
@@ -69,7 +96,10 @@ constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_waiting_polls", "Watches that wait on this node.", gauge,
      [](const local_app& r) { return number(r.waiting_polls); }},
     {"troupe_app_oldest_message_seconds", "Age of the oldest queued message.", gauge,
-     [](const local_app& r) { return age_of(r.status.oldest_message_ms, r); }},
+     [](const local_app& r) {
+       return std::max(age_of(r.status.oldest_message_ms, r),
+                       seconds_of(total_turns_of(r.turns).waiting_ms));
+     }},
     {"troupe_app_oldest_outgoing_seconds", "Age of the oldest message for another shard.", gauge,
      [](const local_app& r) { return age_of(r.status.oldest_outgoing_ms, r); }},
     {"troupe_app_undeclared_results", "Results of effects that wait for the app's schema.", gauge,
@@ -92,7 +122,39 @@ constexpr metrics::metric_of<local_app> app_table[] = {
      [](const local_app& r) { return number(r.counters.dead_letters_dropped); }},
 };
 
+constexpr metrics::metric_of<local_app> worker_app_table[] = {
+    {"troupe_app_workers", "Running workers of the active version.", gauge,
+     [](const local_app& r) { return r.active_workers(); }},
+    {"troupe_app_waiting_actors", "Actors that have work and wait for a turn.", gauge,
+     [](const local_app& r) { return number(total_turns_of(r.turns).waiting_actors); }},
+    {"troupe_app_retrying_actors", "Actors that wait for the end of a retry's pause.", gauge,
+     [](const local_app& r) { return number(total_turns_of(r.turns).retrying_actors); }},
+    {"troupe_app_running_turns", "Turns and queries that workers have from this node.", gauge,
+     [](const local_app& r) { return number(r.turns.running_turns); }},
+    {"troupe_app_turns_finished_total", "Turns and queries that ended with a result.", counter,
+     [](const local_app& r) { return number(r.turns.finished_turns); }},
+    {"troupe_app_turn_seconds_total", "Sum of the times that finished turns took.", counter,
+     [](const local_app& r) { return seconds_of(r.turns.finished_ms); }},
+    {"troupe_app_turns_lost_total", "Turns and queries whose worker was lost.", counter,
+     [](const local_app& r) { return number(r.turns.lost_turns); }},
+    {"troupe_app_turns_timed_out_total", "Turns and queries that reached their timeout.", counter,
+     [](const local_app& r) { return number(r.turns.timed_out_turns); }},
+};
+
 using named_reports = std::vector<std::pair<std::string, local_app>>;
+
+void add_app_table(std::span<const metrics::metric_of<local_app>> table,
+                   const named_reports& reports, bool needs_workers,
+                   std::vector<metrics::MetricFamily>& all) {
+  for (const auto& row : table) {
+    metrics::MetricFamily family{row.name, row.help, row.type, {}};
+    for (const auto& [app, report] : reports) {
+      const auto value = needs_workers && !report.has_workers ? no_series : row.read(report);
+      if (!std::isnan(value)) metrics::add(family, {{"app", app}}, value);
+    }
+    all.push_back(std::move(family));
+  }
+}
 
 metrics::MetricFamily queue_family(const named_reports& reports, const char* name, const char* help,
                                    std::uint64_t durable::queue_size::*measure) {
@@ -169,14 +231,8 @@ void add_app_metrics(const std::vector<std::shared_ptr<durable::hosted_app>>& ap
     reports.emplace_back(app->definition().name, local_app(*app, app->report(), node));
   }
 
-  for (const auto& row : app_table) {
-    metrics::MetricFamily family{row.name, row.help, row.type, {}};
-    for (const auto& [app, report] : reports) {
-      const auto value = row.read(report);
-      if (!std::isnan(value)) metrics::add(family, {{"app", app}}, value);
-    }
-    all.push_back(std::move(family));
-  }
+  add_app_table(app_table, reports, false, all);
+  add_app_table(worker_app_table, reports, true, all);
   all.push_back(queue_family(reports, "troupe_app_queue_items", "Items in an app's queue.",
                              &durable::queue_size::count));
   all.push_back(queue_family(reports, "troupe_app_queue_bytes", "Bytes in an app's queue.",

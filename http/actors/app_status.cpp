@@ -107,34 +107,48 @@ nlohmann::ordered_json describe_app(const durable::hosted_app& app,
   return out;
 }
 
+nlohmann::ordered_json describe_actor_address(const durable::actor_address& actor) {
+  return {{"type", actor.type}, {"key", actor.key}};
+}
+
+/// The members that a worker app and its shards have in common.
+nlohmann::ordered_json describe_turns(const durable::shard_turns& turns) {
+  return {{"waiting_actors", turns.waiting_actors},
+          {"waiting_ms", turns.waiting_ms},
+          {"running_turns", turns.running_turns},
+          {"retrying_actors", turns.retrying_actors},
+          {"retried_ms", turns.retried_ms},
+          {"retried_actor", turns.retried_ms == 0 ? nlohmann::ordered_json()
+                                                  : describe_actor_address(turns.retried)}};
+}
+
 /// A shard whose leader has not responded has nulls.
 void add_workers(nlohmann::ordered_json& app, const durable::turns_report& report) {
-  const auto describe = [](const durable::shard_turns& one) {
-    return nlohmann::ordered_json{{"waiting_actors", one.waiting_actors},
-                                  {"waiting_ms", one.waiting_ms},
-                                  {"running_turns", one.running_turns},
-                                  {"retrying_actors", one.retrying_actors}};
-  };
   app["workers"] = nlohmann::ordered_json::array();
   for (const auto& one : report.workers) {
-    app["workers"].push_back(
-        {{"name", one.name}, {"version", one.version}, {"running_turns", one.running_turns}});
+    app["workers"].push_back({{"name", one.name},
+                              {"version", one.version},
+                              {"node", one.node},
+                              {"running_turns", one.running_turns}});
   }
-  auto unknown = describe({});
+  app["turns"] = nlohmann::ordered_json::array();
+  for (const auto& one : report.running) {
+    app["turns"].push_back({{"actor", describe_actor_address(one.actor)},
+                            {"handler", one.name},
+                            {"worker", one.worker},
+                            {"attempt", one.attempt},
+                            {"age_ms", one.age_ms}});
+  }
+  app.update(describe_turns(total_turns_of(report)));
+  auto unknown = describe_turns({});
   for (auto& value : unknown) value = nullptr;
   unknown["worker_count"] = nullptr;
   for (auto& shard : app["shards"]) shard.update(unknown);
-  durable::shard_turns total;
   for (const auto& one : report.shards) {
     if (one.shard >= app["shards"].size()) continue;
-    app["shards"][one.shard].update(describe(one));
+    app["shards"][one.shard].update(describe_turns(one));
     app["shards"][one.shard]["worker_count"] = one.workers;
-    total.waiting_actors += one.waiting_actors;
-    total.waiting_ms = std::max(total.waiting_ms, one.waiting_ms);
-    total.running_turns += one.running_turns;
-    total.retrying_actors += one.retrying_actors;
   }
-  app.update(describe(total));
 }
 
 struct app_listing {
@@ -161,6 +175,19 @@ struct app_listing {
 durable::shard_report local_total_of(const durable::app_report& report) {
   auto total = durable::total_of(report.shards);
   if (!report.problem.empty()) total.problem = report.problem;
+  return total;
+}
+
+durable::shard_turns total_turns_of(const durable::turns_report& report) {
+  durable::shard_turns total{.running_turns = report.running_turns};
+  for (const auto& one : report.shards) {
+    total.waiting_actors += one.waiting_actors;
+    total.waiting_ms = std::max(total.waiting_ms, one.waiting_ms);
+    total.retrying_actors += one.retrying_actors;
+    if (one.retried_ms <= total.retried_ms) continue;
+    total.retried_ms = one.retried_ms;
+    total.retried = one.retried;
+  }
   return total;
 }
 

@@ -4,12 +4,15 @@
 
 #include <vector>
 
+#include "durable/workers/takes.hpp"
 #include "http/actors/app_request.hpp"
 
 namespace troupe::http {
 
 /// This node's view: the total of its own shards, with the app's problem in front of theirs.
 durable::shard_report local_total_of(const durable::app_report& report);
+/// The sums and the longest times of its shards, without `workers`.
+durable::shard_turns total_turns_of(const durable::turns_report& report);
 
 void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps);
 

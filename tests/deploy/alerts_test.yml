@@ -144,6 +144,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, app: shop, effect: pay}
             exp_annotations: {summary: "most attempts of pay fail: see troupectl app effects shop"}
+  - name: turns that keep failing alert, but not those of one killed worker
+    interval: 1m
+    input_series:
+      - {series: 'troupe_app_turns_lost_total{app="shop",instance="a"}', values: "0x30"}
+      - {series: 'troupe_app_turns_timed_out_total{app="shop",instance="a"}', values: "0+1x30"}
+      - {series: 'troupe_app_turns_lost_total{app="bank",instance="a"}', values: "0x16 500x13"}
+      - {series: 'troupe_app_turns_timed_out_total{app="bank",instance="a"}', values: "0x30"}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: TroupeTurnsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, app: shop}
+            exp_annotations: {summary: "workers of shop keep crashing or timing out: see troupectl app workers shop"}
   - name: only a new loss of dead letters alerts, also while shards move
     interval: 1m
     input_series:

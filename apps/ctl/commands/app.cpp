@@ -28,7 +28,13 @@ struct app_arguments {
 std::string state_of_app(const json& app) {
   if (app.value("restore_unfinished", false)) return "restore unfinished";
   if (app.at("stopped").get<bool>()) return "stopped";
-  return app.at("problem").is_null() ? "running" : cell(app.at("problem"));
+  if (!app.at("problem").is_null()) return cell(app.at("problem"));
+  if (!app.contains("workers")) return "running";
+  const auto& workers = app.at("workers");
+  const auto active = std::count_if(workers.begin(), workers.end(), [&app](const json& worker) {
+    return worker.at("version") == app.at("version");
+  });
+  return active == 0 ? "no worker" : "running; workers: " + std::to_string(active);
 }
 
 /// What needs an operator's attention, to follow the state. Older nodes report none of it.
@@ -62,6 +68,64 @@ outcome list_apps(session& s, const app_arguments& /*given*/) {
   }
   lines.print(std::cout);
   return {};
+}
+
+std::string seconds_cell(const json& ms) {
+  const auto tenths = ms.get<std::uint64_t>() / 100;
+  return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " s";
+}
+
+void print_turn_counts(const json& app) {
+  std::cout << "state: " << printable(state_of_app(app))
+            << "\nactive version: " << app.at("version")
+            << "\ninbox items: " << app.at("inbox_items")
+            << "\nwaiting actors: " << app.at("waiting_actors")
+            << "\nlongest wait: " << seconds_cell(app.at("waiting_ms"))
+            << "\nretrying actors: " << app.at("retrying_actors")
+            << "\nrunning turns: " << app.at("running_turns") << '\n';
+  if (app.at("retried_actor").is_null()) return;
+  std::cout << "retried longest: " << printable(actor_cell(app.at("retried_actor"))) << ", for "
+            << seconds_cell(app.at("retried_ms")) << '\n';
+}
+
+void print_workers(const json& app) {
+  if (app.at("workers").empty()) return;
+  table lines({"WORKER", "VERSION", "NODE", "TURNS"});
+  for (const auto& worker : app.at("workers")) {
+    lines.add({cell(worker.at("name")), cell(worker.at("version")), cell(worker.at("node")),
+               cell(worker.at("running_turns"))});
+  }
+  std::cout << '\n';
+  lines.print(std::cout);
+}
+
+void print_turns(const json& app) {
+  const auto& turns = app.at("turns");
+  if (turns.empty()) return;
+  table lines({"ACTOR", "HANDLER", "AGE", "ATTEMPT", "WORKER"});
+  for (const auto& turn : turns) {
+    lines.add({actor_cell(turn.at("actor")), cell(turn.at("handler")),
+               seconds_cell(turn.at("age_ms")), cell(turn.at("attempt")), cell(turn.at("worker"))});
+  }
+  std::cout << '\n';
+  lines.print(std::cout);
+  if (app.at("running_turns") > turns.size()) std::cout << "only the oldest turns are listed\n";
+}
+
+outcome show_workers(session& s, const app_arguments& given) {
+  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  if (!all) return raft::unexpected<failure>(all.error());
+  for (const auto& app : all->at("apps")) {
+    if (app.at("name") != given.app || !app.contains("workers")) continue;
+    if (s.output == output_format::json) return report(s, app, {});
+    print_turn_counts(app);
+    print_workers(app);
+    print_turns(app);
+    return {};
+  }
+  return raft::unexpected<failure>(
+      {exit_refused,
+       "no worker has registered an app '" + printable(given.app) + "'; see troupectl app list"});
 }
 
 outcome print_openapi(session& s, const app_arguments& given) {
@@ -208,6 +272,7 @@ void add_app_commands(CLI::App& app, command& selected) {
   };
 
   add_command(*parent, "list", "list apps with their queues", selected, list_apps);
+  add("workers", "show an app's workers, backlog and running turns", show_workers);
   add("openapi", "print an app's OpenAPI document", print_openapi);
   const auto [effects, pending] = add("effects", "list pending effects", list_effects);
   effects->add_option("--from", pending->id, "start at this ID");

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "actors/system_clock.hpp"
+#include "apps/ctl/actor_values.hpp"
 #include "cluster/health/cluster_picture.hpp"
 #include "codec/bounded_json.hpp"
 
@@ -222,7 +223,13 @@ health::shard_report shard_in(const json& shard) {
       .dead_letters_dropped = number_in(shard, "dead_letters_dropped"),
       .undeclared_results = number_in(shard, "undeclared_results"),
       .last_gap_ms = number_in(shard, "last_gap_ms"),
-      .last_gap_from = static_cast<std::uint32_t>(number_in(shard, "last_gap_from"))};
+      .last_gap_from = static_cast<std::uint32_t>(number_in(shard, "last_gap_from")),
+      .version = static_cast<std::uint32_t>(number_in(shard, "version")),
+      .workers = number_in(shard, "worker_count"),
+      .waiting_actors = number_in(shard, "waiting_actors"),
+      .waiting_ms = number_in(shard, "waiting_ms"),
+      .retried_ms = number_in(shard, "retried_ms")};
+  if (out.retried_ms != 0) out.retried_actor = actor_cell(shard.at("retried_actor"));
   const auto paused = shard.value("paused", json::object());
   for (auto at = paused.begin(); at != paused.end(); ++at) {
     out.pauses[at.key()] = {number_in(*at, "count"), number_in(*at, "since_ms")};

@@ -53,6 +53,7 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   report.rejections = {{two, "h:2", true, "clone", "why"}};
   report.apps["shop"].overdue = {{"pay", two, 1, 2}};
   report.apps["shop"].shards["shop:0"].pauses["operator"] = {1, 2, "t/k"};
+  report.apps["shop"].shards["shop:0"].retried_actor = "t/\xff";
   const auto bytes = encode_report(report);
   CHECK(encode_report(decode_report(bytes).value()) == bytes);
   for (std::size_t size = 0; size < bytes.size(); ++size) {

@@ -373,6 +373,34 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
              Contains("attempts of pay are overdue on node 2"));
 }
 
+TEST_CASE("a worker app is reported only if its work waits for no worker, or for long") {
+  const auto with = [](shard_report first, shard_report second = {}) {
+    auto seen = placed();
+    first.cluster_time_ms = second.cluster_time_ms = now_ms;
+    seen.nodes[0].apps["shop"].shards = {{"shop:0", first}, {"shop:1", second}};
+    return seen;
+  };
+  CHECK(lines_of(with({.version = 2})).empty());
+  CHECK(lines_of(with({.workers = 1, .waiting_actors = 9, .waiting_ms = 60'000})).empty());
+  CHECK(lines_of(with({.workers = 1, .retried_ms = 1'800'000})).empty());
+  CHECK_THAT(only_finding(with({.version = 2, .waiting_actors = 3, .waiting_ms = 1'000},
+                               {.version = 2, .waiting_actors = 1, .waiting_ms = 7'000})),
+             Contains("no_worker: app shop") && Contains("actors: 4; the first for 7 s") &&
+                 Contains("start a worker of version 2"));
+  CHECK_THAT(only_finding(
+                 with({.workers = 1, .waiting_ms = 61'000}, {.workers = 1, .waiting_ms = 90'000})),
+             Contains("backlog") && Contains("90 s") && Contains("troupectl app workers shop"));
+  CHECK_THAT(only_finding(with({.workers = 1, .retried_ms = 1'801'000, .retried_actor = "t/k"})),
+             Contains("backlog") && Contains("t/k has asked for retries for 1801 s"));
+
+  // Full inboxes hold back other shards' messages, and pause their senders.
+  shard_report sender{.oldest_outgoing_ms = 5, .pauses = {{"own_sends", {1, 5}}}};
+  const shard_report receiver{.waiting_actors = 1, .waiting_ms = 90'000};
+  CHECK_THAT(only_finding(with(sender, receiver)), Contains("no_worker"));
+  sender.pauses["operator"] = {1, 5};
+  CHECK_THAT(lines_of(with(sender, receiver)), Contains("an operator has paused"));
+}
+
 TEST_CASE("a shard's leader is believed over a follower that is behind") {
   auto seen = placed();
   seen.nodes[1].apps["shop"].shards["shop:0"] = {.is_leading = true};
