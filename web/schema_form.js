@@ -30,7 +30,7 @@ function typeName(schema) {
   if (schema.additionalProperties) return `map<${typeName(schema.additionalProperties)}>`;
   if (schema.properties) return Object.keys(schema.properties).join(" | ");
   if (schema.enum) return "enum";
-  return structName(schema) ?? (schema.format === "byte" ? "Base64" : schema.type);
+  return structName(schema) ?? (schema.format === "byte" ? "Base64" : (schema.type ?? "JSON"));
 }
 
 /**
@@ -141,15 +141,16 @@ function variantEditor(schema, structs, path) {
 }
 
 /**
- * A field that may be null, or whose default the document does not give, has a choice first.
+ * A field that may be null, or has a default that the document does not give, has a choice first.
  * @param {any} schema
  * @param {Structs} structs
  * @param {string} path
+ * @param {boolean} isRequired
  * @returns {Editor}
  */
-function fieldEditor(schema, structs, path) {
-  const hasDefault = "default" in schema;
-  if (hasDefault && !schema.nullable) return valueEditor(schema, structs, path);
+function fieldEditor(schema, structs, path, isRequired) {
+  const mayOmit = !isRequired && !("default" in schema);
+  if (!mayOmit && !schema.nullable) return valueEditor(schema, structs, path);
   /** @type {Editor | undefined} created on demand, because a struct may contain itself */
   let editor;
   const region = h("div");
@@ -162,10 +163,11 @@ function fieldEditor(schema, structs, path) {
   const choice = h(
     "select",
     { "aria-label": t("form.choice", { field: path }), "data-field": path, onchange: choose },
-    !hasDefault && h("option", { value: "default" }, t("form.default")),
+    mayOmit && h("option", { value: "default" }, t("form.default")),
     h("option", { value: "value" }, t("form.value")),
     schema.nullable && h("option", { value: "null" }, "null"),
   );
+  if (isRequired) choice.value = "null";
   choose();
   const read = () => {
     if (choice.value === "default") return undefined;
@@ -181,13 +183,12 @@ function fieldEditor(schema, structs, path) {
  * @returns {Editor}
  */
 export function structEditor(schema, structs, path = "") {
-  const fields = Object.entries(structs[structName(schema) ?? ""].properties).map(
-    ([name, inner]) => ({
-      name,
-      hint: [typeName(inner), inner.description].filter(Boolean).join(" · "),
-      ...fieldEditor(inner, structs, path ? `${path}.${name}` : name),
-    }),
-  );
+  const { properties, required = [] } = structs[structName(schema) ?? ""];
+  const fields = Object.entries(properties).map(([name, inner]) => ({
+    name,
+    hint: [typeName(inner), inner.description].filter(Boolean).join(" · "),
+    ...fieldEditor(inner, structs, path ? `${path}.${name}` : name, required.includes(name)),
+  }));
   const rows = fields.map(({ name, hint, element }) => [
     h("div", {}, h("span", { class: "mono" }, name), h("div", { class: "dim" }, hint)),
     h("div", {}, element),

@@ -100,6 +100,23 @@ const permissionDialog = (isForActors) =>
       }),
   });
 
+const workerPermissionDialog = () =>
+  ask({
+    title: t("permission.newWorkers"),
+    action: t("create"),
+    body: [
+      h("p", {}, field(t("role"), "role", { required: true })),
+      h("p", {}, field(t("app"), "app", { required: true, pattern: "[^:]+" })),
+      h("p", { class: "dim" }, t("permission.hintWorkers")),
+    ],
+    act: (form) =>
+      accounts.permit({
+        role: String(form.get("role")),
+        resource: `@worker:${form.get("app")}`,
+        action: "w",
+      }),
+  });
+
 /**
  * @param {string} user
  * @param {string[]} roles
@@ -190,6 +207,7 @@ export function accountsPage(_, { refresh }) {
         modules.hasNacos &&
           button(t("permission.new"), () => permissionDialog(false).then(refresh)),
         button(t("permission.newActors"), () => permissionDialog(true).then(refresh)),
+        button(t("permission.newWorkers"), () => workerPermissionDialog().then(refresh)),
       ),
     ],
     load: async () => {

@@ -6,6 +6,7 @@ import { t } from "../language.js";
 import { button, card, date, h, long, notice, number, table } from "../page.js";
 import { session } from "../session.js";
 import { bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
+import { workerCards, workersSection } from "./app_workers.js";
 import { actorLink, pausedCount, shortJson, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
 import { workflowsTable } from "./runs.js";
@@ -52,7 +53,7 @@ const statusOf = (app, hasWorkflows, refresh) => [
     card(t("apps"), number(app.actors)),
     card(t("timers"), number(app.timers)),
     card(t("messages"), number(app.messages)),
-    card(t("effects"), number(app.effects)),
+    app.workers ? workerCards(app) : card(t("effects"), number(app.effects)),
     card(t("deadLetters"), number(app.dead_letters), app.dead_letters > 0),
     card(t("paused"), number(pausedCount(app)), pausedCount(app) > 0),
     hasWorkflows && [runsCard(app, "running"), runsCard(app, "stuck")],
@@ -129,8 +130,18 @@ export function appPage([name = ""], context) {
     if (types.value) location.hash = linkTo(pageOf(types.value), [name, types.value, typedKey()]);
   };
 
-  /** @param {string[]} all */
-  const showTypes = (all) => {
+  /**
+   * An SDK runs each step of a workflow in an actor that stores nothing and accepts no calls.
+   * @param {string} type
+   */
+  const isStep = (type) =>
+    type.endsWith("_step") &&
+    isWorkflow(type.slice(0, -"_step".length)) &&
+    described?.types.get(type)?.handlers.length === 0;
+
+  /** @param {string[]} declared */
+  const showTypes = (declared) => {
+    const all = declared.filter((type) => !isStep(type));
     if ([...types.options].map((option) => option.value).join() === all.join()) return;
     types.replaceChildren(...all.map((type) => h("option", { value: type }, type)));
     const wanted = query.get("type") ?? "";
@@ -154,10 +165,12 @@ export function appPage([name = ""], context) {
     }
     const app = (await apps.list()).find((each) => each.name === name);
     if (!app) return { isUnknown: true };
-    showTypes(app.types);
     // An app with a problem may not respond to queries.
+    if (!app.problem && described?.types.size !== app.types.length) {
+      described = await apps.describe(name);
+    }
+    showTypes(app.types);
     if (app.problem) return { app, workflows: [] };
-    if (described?.types.size !== app.types.length) described = await apps.describe(name);
     const [found, letters, effects, paused] = await Promise.all([
       findKeys(),
       apps.deadLetters(name, query.get("letters") || "0", PAGE_SIZE),
@@ -220,7 +233,8 @@ export function appPage([name = ""], context) {
     show: (data) => {
       if (data.isUnknown) return notice(t("app.unknown"), true);
       const status = data.app && statusOf(data.app, data.workflows.length > 0, refresh);
-      return [status, !data.app?.problem && lists(data)];
+      const workers = data.app?.workers && workersSection(data.app, pageOf);
+      return [status, !data.app?.problem && lists(data), workers];
     },
   };
 }

@@ -49,11 +49,21 @@ export const workName = (item) => [
 export const pausedCount = (app) =>
   Object.values(app.paused ?? {}).reduce((sum, { count }) => sum + count, 0);
 
+/**
+ * The number of workers that have the active version; undefined unless it is a worker app.
+ * @param {any} app
+ * @returns {number | undefined}
+ */
+export const workerCount = (app) =>
+  app.workers?.filter((/** @type {any} */ worker) => worker.version === app.version).length;
+
 /** @param {any} app */
 function stateTag(app) {
   if (app.restore_unfinished) return tag("bad", t("app.restoring"));
   if (app.problem) return h("span", { lang: "en" }, long(app.problem));
-  return app.stopped ? tag("warn", t("app.stopped")) : tag("good", t("app.running"));
+  if (app.stopped) return tag("warn", t("app.stopped"));
+  if (workerCount(app) !== 0) return tag("good", t("app.running"));
+  return tag(app.waiting_actors > 0 ? "warn" : "plain", t("app.noWorker"));
 }
 
 /** @param {string} name */
@@ -64,7 +74,7 @@ const noApps = () =>
     "div",
     { class: "step" },
     h("p", {}, t("apps.none")),
-    command("troupe::server().add(shop()).run(argc, argv);"),
+    command("python examples/python/theatre.py"),
     h("p", { class: "dim" }, t("apps.learn")),
   );
 
@@ -78,6 +88,7 @@ const appsTable = (all) =>
       ...[t("version"), t("apps"), t("timers"), t("messages"), t("effects"), t("deadLetters")].map(
         (head) => `#${head}`,
       ),
+      `#${t("workers")}`,
     ],
     all.map((app) => ({
       cells: [
@@ -85,6 +96,7 @@ const appsTable = (all) =>
         stateTag(app),
         ...[app.version, app.actors, app.timers, app.messages, app.effects].map(number),
         app.dead_letters > 0 ? tag("bad", number(app.dead_letters)) : "0",
+        workerCount(app) ?? "–",
       ],
     })),
     noApps(),

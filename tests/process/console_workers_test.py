@@ -1,0 +1,81 @@
+"""The console's pages for an app whose handlers run in workers."""
+
+from actor_operations_test import wait_for_level_3
+from console_actors_test import MARKUP, ActorsCase
+from console_case import PHONE, label
+from minimal_worker import described
+from scripted_worker import ScriptedWorker
+
+
+class ConsoleWorkersTest(ActorsCase):
+    server = None
+
+    def register(self, app, name, body):
+        wait_for_level_3(self.cluster)
+        return ScriptedWorker(self.node, app, name, body)
+
+    def test_an_app_shows_its_backlog_workers_and_turns(self):
+        browser = self.browser
+        name = MARKUP + "w" * 90
+        worker = self.register("tally", name, described())
+        self.go("actor/tally/Counter/a")
+        self.choose("#message", "add")
+        browser.type("[name=by]", "2")
+        self.send()
+        browser.wait_text("main", label("actor.purge"))
+
+        self.go("apps")
+        browser.wait_text("td .tag.warn", label("app.noWorker"))
+        self.go("app/tally")
+        browser.wait_text("main", "no_worker")
+        browser.wait_text(".card.bad", label("workers"))
+        self.screenshot("app-no-worker")
+
+        with worker:
+            browser.wait_text(f"table[aria-label='{label('workers')}']", name)
+            turns = f"table[aria-label='{label('turns')}']"
+            browser.wait_text(turns, name)
+            self.assertRegex(browser.text(turns), r"Counter/a\s+add")
+            self.assertIsNone(browser.run("return document.querySelector('main img')"))
+            self.screenshot("app-workers")
+            browser.resize(*PHONE)
+            self.assertEqual(self.overflow_px(), 0)
+            worker.finish("a", value=2, state={"count": 2})
+            browser.wait_text("main", label("turns.none"))
+        self.go("actor/tally/Counter/a")
+        browser.wait_text("#state", '"count": 2')
+
+    def test_the_form_has_required_fields_also_of_a_struct_that_contains_itself(self):
+        link = {"type": {"optional": {"struct": "Link"}}, "required": True}
+        params = {"first": {"type": {"struct": "Link"}, "required": True},
+                  "notes": {"type": {"map": "json"}, "required": True}}
+        body = {"structs": {"Link": {"next": link}},
+                "actors": {"Chain": {"handlers": {"put": {"kind": "api", "params": params}}}}}
+        with self.register("chains", "w", body) as worker:
+            self.go("actor/chains/Chain/a")
+            self.browser.wait_text(".call", "map<JSON>")
+            self.send()
+            self.assertEqual(worker.item("a")["params"],
+                             {"first": {"next": None}, "notes": {"key": 0}})
+            worker.finish("a", reject="too short")
+            self.browser.wait_text(".result .notice", "too short")
+
+    def test_only_the_step_types_of_workflows_are_hidden(self):
+        fields = {"phase": {"type": "string"}, "version": {"type": "uint32"}}
+        step = {"handlers": {"run": {"kind": "internal"}}}
+        self.register("trips", "w", {"actors": {
+            "trip": {"is_workflow": True, "fields": fields, "indexes": ["phase"]},
+            "trip_step": step, "dance_step": step}})
+        self.go("app/trips")
+        self.browser.wait_text("main", label("workflows"))
+        self.assertEqual(self.browser.text("select[name=type]").split(), ["dance_step", "trip"])
+
+    def test_a_worker_permission_is_granted(self):
+        self.add_clerk({})
+        self.go("users")
+        self.click_in_page("main button", label("permission.newWorkers"))
+        self.browser.type("dialog [name=role]", "clerk")
+        self.browser.type("dialog [name=app]", "shop")
+        self.screenshot("worker-permission")
+        self.confirm()
+        self.browser.wait_text("main", "@worker:shop")
