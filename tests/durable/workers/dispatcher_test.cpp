@@ -159,6 +159,59 @@ TEST_CASE("a query runs beside a turn, and fails retriably without a worker") {
   CHECK(n.queries.at(2).error().code == error_code::unreachable);
 }
 
+TEST_CASE("a report lists the oldest turns first, and counts how each has ended") {
+  leading_node n;
+  n.call("a");
+  n.wait(700);
+  CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 700);
+  const auto first = n.take().at(0);
+  n.wait(300);
+  for (std::size_t i = 0; i < reported_turns_max; ++i) n.call(std::to_string(i));
+  n.send({.capacity = 1000, .node = 3});
+  auto report = decode_take<turns_report>(encode_take(n.turns.report(n.now_ms))).value();
+  CHECK(report.workers.at(0).node == 3);
+  CHECK(report.running_turns == reported_turns_max + 1);
+  CHECK(report.running.size() == reported_turns_max);
+  CHECK((report.running[0].actor.key == "a" && report.running[0].age_ms == 300));
+  add_report(report, {.running_turns = 1, .running = {{.worker = "other", .age_ms = 200}}});
+  CHECK(report.running.size() == reported_turns_max);
+  CHECK(report.running[1].worker == "other");
+
+  n.finish(first);
+  n.wait(1000);
+  report = n.turns.report(n.now_ms);
+  CHECK((report.finished_turns == 1 && report.finished_ms == 300));
+  CHECK((report.lost_turns == reported_turns_max && report.running.empty()));
+}
+
+TEST_CASE("a report shows how long the items of a busy actor wait, but not for a whole long turn") {
+  leading_node n;
+  n.call("a");
+  n.s.advance(90'000);
+  n.call("a");
+  const auto turn = n.send({.capacity = 1, .timeouts = {{"Log", 3'600'000}}}).turns.at(0);
+  CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 90'000);
+  CHECK(n.turns.report(n.now_ms + handler_timeout_ms_default).shards.at(0).waiting_ms == 0);
+  n.wait(1000);
+  CHECK(n.take().at(0).basis.first == turn.basis.first);
+  CHECK(n.turns.report(n.now_ms).shards.at(0).waiting_ms == 0);
+}
+
+TEST_CASE("a report names the item that has been retried longest, until it succeeds") {
+  leading_node n;
+  const auto shard = [&n] { return n.turns.report(n.now_ms).shards.at(0); };
+  n.call("a");
+  n.call("a");
+  for (int i = 0; i < 3; ++i) {
+    n.finish(n.take().at(0), {.how = result_kind::retry, .retry_ms = 5'000});
+    n.wait(5'000);
+  }
+  const auto last = n.take().at(0);
+  CHECK((shard().retried.key == "a" && shard().retried_ms == 15'000));
+  n.finish(last);
+  CHECK(shard().retried_ms == 0);
+}
+
 TEST_CASE("a schedule finds the actors that did not fit by scanning the shard") {
   turn_schedule schedule;
   REQUIRE(schedule.begin_scan());
