@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2046
-# clients.sh: tests the public Nacos clients. Sourced by test, after test.sh.
+# clients.sh: tests the public Nacos clients, and generated clients. Sourced by test, after test.sh.
 
 # The Go client needs 1.21; Debian 12 has 1.19.
 has_go() { go version 2>/dev/null | grep -qE 'go(1\.(2[1-9]|[3-9][0-9])|[2-9])'; }
@@ -44,7 +44,7 @@ test_clients() {
   command -v mvn >/dev/null || install_packages packages-clients.txt maven
   has_go || backported_go || install_packages packages-clients.txt golang-go
   unpack_nginx || say "nginx is not available"
-  try_build release trouped troupectl shop || return
+  try_build release trouped troupectl shop echo_app || return
   rm -f "$counts"
   python3 tests/clients/run_clients.py --counts "$counts" "$@"
   if [ -s "$counts" ]; then

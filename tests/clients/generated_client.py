@@ -3,28 +3,19 @@
 import json
 import pathlib
 import subprocess
-import sys
 
 import installed
 from cluster import Cluster
 from programs import program
 
-NAME = "openapi"
+NAME = "openapi python"
 CLAIM = "a client generated from the OpenAPI document calls the shop"
 SOURCE = installed.SOURCE / "openapi"
 
 
 def install():
     """A Python that has the generator."""
-    where, needed = installed.WHERE / NAME, SOURCE / "requirements.txt"
-
-    def create():
-        installed.run([sys.executable, "-m", "venv", where])
-        installed.run([where / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
-                       "--no-compile", "--no-deps", "-r", needed])
-
-    installed.once(where, needed.read_text(encoding="utf-8"), create)
-    return where / "bin" / "python"
+    return installed.environment("openapi", SOURCE / "requirements.txt")
 
 
 def run(folder, *command):

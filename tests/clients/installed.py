@@ -136,6 +136,19 @@ def npm():
         raise Unavailable(str(failure)) from None
 
 
+def environment(name, requirements):
+    """A Python that has exactly these requirements."""
+    where = WHERE / name
+
+    def create():
+        run([sys.executable, "-m", "venv", where])
+        run([where / "bin" / "pip", "install", "--quiet", "--disable-pip-version-check",
+             "--no-compile", "--no-deps", "-r", requirements])
+
+    once(where, requirements.read_text(encoding="utf-8"), create)
+    return where / "bin" / "python"
+
+
 def interpreter(version):
     """A Python that has the client and no other installed packages."""
     shared, own = WHERE / "python", WHERE / f"python-{version}"

@@ -24,6 +24,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "process"))
 
 import generated_client  # noqa: E402
+import generated_clients  # noqa: E402
+import generated_requests  # noqa: E402
 import installed  # noqa: E402
 import maintainer_client  # noqa: E402
 import manual  # noqa: E402
@@ -73,6 +75,7 @@ CLIENTS = (
     Client("dubbo", installed.dubbo, DubboWalk),
     Client("npm 2.6.3", installed.npm, NpmWalk),
 )
+ALONE = (generated_client, *generated_clients.LANGUAGES, generated_requests, maintainer_client)
 
 
 class Report:
@@ -245,10 +248,13 @@ def run(clients, report):
         print(f"logs are in {LOGS}")
 
 
-def check_alone(module, report):
-    """Runs a client that starts its own node and has one check."""
-    for _, command in install([Client(module.NAME, module.install, None)], report):
-        report.check(module.NAME, module.CLAIM, lambda c=command: module.check(c))
+def check_alone(modules, report):
+    """Runs clients that start their own node and have one check."""
+    by_name = {module.NAME: module for module in modules}
+    clients = [Client(module.NAME, module.install, None) for module in modules]
+    for client, command in clients and install(clients, report):
+        module = by_name[client.name]
+        report.check(module.NAME, module.CLAIM, lambda m=module, c=command: m.check(c))
 
 
 def check_behind_nginx(report):
@@ -265,9 +271,8 @@ def main():
     report = Report()
     run([client for client in CLIENTS
          if not given.names or client.name.startswith(tuple(given.names))], report)
-    for module in (generated_client, maintainer_client):
-        if not given.names or module.NAME.startswith(tuple(given.names)):
-            check_alone(module, report)
+    check_alone([module for module in ALONE
+                 if not given.names or module.NAME.startswith(tuple(given.names))], report)
     if not given.names or "nginx".startswith(tuple(given.names)):
         check_behind_nginx(report)
     if given.counts:
