@@ -203,17 +203,22 @@ async def beside_slow_handlers(cluster: WorkerCluster, counters: Counters, handl
                                seconds: float) -> Results:
     """Each caller repeats its call during the load. The first calls have different lengths, so
     that handlers start and end at an even rate."""
-    def load() -> Results:
-        cluster.wait_until(lambda: cluster.running_turns() >= 0.95 * SLOW_HANDLERS,
-                           "the slow handlers run at once")
-        return counters.load(SLOW_CLIENTS, seconds)
+    async def load() -> Results:
+        await first_calls[-1]  # It was sent last, so all handlers have started.
+        await asyncio.to_thread(cluster.wait_until,
+                                lambda: cluster.running_turns() >= 0.95 * SLOW_HANDLERS,
+                                "the slow handlers run at once")
+        return await asyncio.to_thread(counters.load, SLOW_CLIENTS, seconds)
 
     async def keep_waiting(key: int) -> None:
-        await call_sleeper(cluster, key, handler, 500 + SLOW_MS * key // SLOW_HANDLERS, attempt=1)
+        await first_calls[key]
         while not loading.done():
             await call_sleeper(cluster, key, handler, SLOW_MS, attempt=1)
 
-    loading = asyncio.create_task(asyncio.to_thread(load))
+    first_calls = [asyncio.create_task(call_sleeper(
+        cluster, key, handler, 500 + SLOW_MS - SLOW_MS * key // SLOW_HANDLERS, attempt=1))
+        for key in range(SLOW_HANDLERS)]
+    loading = asyncio.create_task(load())
     await asyncio.gather(*map(keep_waiting, range(SLOW_HANDLERS)))
     return await loading
 
