@@ -133,6 +133,7 @@ class BankTest(unittest.TestCase):
         self.cluster.wait_converged(lambda shown: len(shown["nodes"]) == 4)
         self.cluster.enable_placement()
         self.version = 1
+        self.started = self.enterContext(contextlib.ExitStack())  # Workers outlive the customers.
         self.worker_numbers = itertools.count(1)
         self.workers = [self.start_worker(), self.start_worker()]
         self.wait_for_workers()
@@ -157,8 +158,8 @@ class BankTest(unittest.TestCase):
                 ["setpriv", "--pdeathsig", "KILL", sys.executable, HERE / "bank_app.py",
                  str(self.version)], env=variables, stdout=log, stderr=log)
         worker.log = self.logs / f"{name}.log"
-        self.addCleanup(worker.wait)
-        self.addCleanup(worker.kill)
+        self.started.callback(worker.wait)
+        self.started.callback(worker.kill)
         return worker
 
     def wait_for_workers(self):
@@ -246,10 +247,12 @@ class BankTest(unittest.TestCase):
         end = time.monotonic() + seconds
         of_nodes = [self.kill_a_node, self.pause_a_node, self.kill_all_nodes]
         of_workers = itertools.cycle([self.pause_a_worker, self.kill_a_worker])
-        while time.monotonic() < end:
+        while True:
             self.random.shuffle(of_nodes)
             for faults in zip(of_nodes, of_workers):
                 self.inject(*faults)
+            if time.monotonic() > end:
+                return
 
     def replicas_are_equal(self, group):
         shown = [self.cluster.node(voter).get_json(f"/admin/v1/groups/{group['name']}/content")
