@@ -110,16 +110,16 @@ void fields(auto& f, is<event> auto& m) {
     as::list{durable::shard_limits{}.entry_handlers_max, "change", as::tuple{4}});
 }
 
-std::string encode(const transaction& command) {
-  return transaction_type.encode(command);
+std::string encode(const transaction& sent) {
+  return transaction_type.encode(sent);
 }
 
 std::string encode(const transaction_result& result) {
   return result_type.encode(result);
 }
 
-std::string encode(const range& query) {
-  return range_type.encode(query);
+std::string encode(const range& wanted) {
+  return range_type.encode(wanted);
 }
 
 std::string encode(const page& result) {
@@ -150,12 +150,12 @@ outcome<event> decode_event(std::string_view bytes) {
   return decode_as(event_type, bytes);
 }
 
-bool is_range(std::string_view query) {
-  return starts_as(query, payload_kind::query, range_number);
+bool is_range(std::string_view bytes) {
+  return starts_as(bytes, payload_kind::query, range_number);
 }
 
-bool is_erase(std::string_view command) {
-  return starts_as(command, payload_kind::command, erase_number);
+bool is_erase(std::string_view bytes) {
+  return starts_as(bytes, payload_kind::command, erase_number);
 }
 
 error explained(error failure) {

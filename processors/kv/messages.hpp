@@ -116,9 +116,9 @@ struct event {
 /// The name of the call (durable/protocol.hpp) whose message is a transaction.
 inline constexpr std::string_view transaction_call = "transaction";
 
-std::string encode(const transaction& command);
+std::string encode(const transaction& sent);
 std::string encode(const transaction_result& result);
-std::string encode(const range& query);
+std::string encode(const range& wanted);
 std::string encode(const page& result);
 std::string encode(const event& recorded);
 
@@ -130,8 +130,8 @@ outcome<page> decode_page(std::string_view bytes);
 outcome<event> decode_event(std::string_view bytes);
 
 // Whether the bytes start like such a message. They do not validate the rest.
-bool is_range(std::string_view query);
-bool is_erase(std::string_view command);
+bool is_range(std::string_view bytes);
+bool is_erase(std::string_view bytes);
 
 /// A node that has only the plain operations rejects the others as malformed. This says why.
 error explained(error failure);
