@@ -196,7 +196,7 @@ error check_compatible(const schema& stored, const schema& own) {
     if (kept.difference()) {
       return failure(*kept.difference(),
                      "undo this change: a new version may only add to the schema, or retire a "
-                     "field with TROUPE_RETIRED_FIELDS");
+                     "field (in C++, with TROUPE_RETIRED_FIELDS)");
     }
   }
   if (own.version <= stored.version) {

@@ -73,13 +73,25 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
       [](const error& why) { return answer_of(why); });
 }
 
-void send_actor_query(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
+/// A call to a worker may wait through a deployment, and its result then has the new version's
+/// type.
+completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app,
+                                    const actor_path& path, const called_handler& called,
+                                    durable::int64_form wide) {
+  return [call, app, actor = path.actor, name = path.name, called, wide](result r) {
+    const auto active = app->active_schema(app->shard_of(actor));
+    const auto newest = durable::find_public_handler(*active, actor.type, name);
+    respond_to_call(call, newest ? called_handler{active, *newest} : called, wide)(std::move(r));
+  };
+}
+
+void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                       const called_handler& called, std::string message) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  app.query(app.shard_of(path.actor),
-            durable::actor_query{path.actor, path.name, std::move(message), call->user()},
-            given->options, respond_to_call(call, called, given->wide));
+  app->query(app->shard_of(path.actor),
+             durable::actor_query{path.actor, path.name, std::move(message), call->user()},
+             given->options, respond_to_call(call, called, given->wide));
 }
 
 /// RFC 7240: a list of case-insensitive tokens, which may have values and parameters.
@@ -96,7 +108,7 @@ bool prefers_async(const request& r) {
   });
 }
 
-void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, const actor_path& path,
+void send_actor_command(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
                         const called_handler& called, std::string message) {
   const auto query = read_query(call->request(), propose_options{}.timeout);
   if (!query) return call->respond(query.error());
@@ -108,7 +120,8 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
     if (problem.code != error_code::ok) return call->respond(answer_of(problem));
     command.idempotency_key = *key;
   }
-  command.is_async = app.definition().has_workers && prefers_async(call->request());
+  const bool has_workers = app->definition().has_workers;
+  command.is_async = has_workers && prefers_async(call->request());
   propose_options options;
   options.timeout = query->timeout;
   options = with_trace(call, options);
@@ -116,8 +129,9 @@ void send_actor_command(const exchange_ptr& call, durable::hosted_app& app, cons
   command.trace = durable::first_trace_link(
       options.trace == nullptr ? traceparent_of(call->request())
                                : codec::encode_traceparent(options.trace->context()));
-  app.propose(app.shard_of(path.actor), std::move(command), options,
-              respond_to_call(call, called, *wide));
+  app->propose(app->shard_of(path.actor), std::move(command), options,
+               has_workers ? respond_by_newest_schema(call, app, path, called, *wide)
+                           : respond_to_call(call, called, *wide));
 }
 
 durable::encoded_outcome message_in(const request& r, const called_handler& called) {
@@ -142,7 +156,7 @@ void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_p
                      durable::encoded_outcome message) {
   if (!message) return reject_call(call, app, path, may_be_behind, message.error());
   const auto send = called.described->is_query ? send_actor_query : send_actor_command;
-  send(call, *app, path, called, *std::move(message));
+  send(call, app, path, called, *std::move(message));
 }
 
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,

@@ -31,12 +31,13 @@ std::vector<resource> served_app(const request& r, const form_ptr& /*form*/) {
 void enroll_worker(const exchange_ptr& call, const host_ptr& host,
                    const durable::registration_ptr& app) {
   if (!host) {
-    return call->respond(answer_of({error_code::no_leader, "the app is not running here yet", {}}));
+    return call->respond(
+        answer_of({troupe::error_code::no_leader, "the app is not running here yet", {}}));
   }
   host->enroll(app, [call, app](const error& why) {
-    if (why.code == error_code::ok)
+    if (why.code == troupe::error_code::ok)
       return call->respond(json_answer({{"registration", app->name()}}));
-    const bool is_old = why.code == error_code::term_mismatch;
+    const bool is_old = why.code == troupe::error_code::term_mismatch;
     call->respond(is_old ? answer_of(409, "superseded", why.message) : answer_of(why));
   });
 }
@@ -70,6 +71,17 @@ struct worker_call {
     }
     call->respond(json_text_response(std::move(written.json)));
   }
+
+  /// Returns the turns, which would otherwise count as lost.
+  void reject(const durable::exchange_reply& reply) const {
+    durable::worker_exchange back{worker, app};
+    for (const auto& one : reply.turns) {
+      back.finished.push_back({one.node, one.is_query(), {one.basis, one.lease}});
+    }
+    host->exchange(std::move(back), [](const auto& /*reply*/) {});
+    call->respond(answer_of(
+        {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
+  }
 };
 
 bool is_small(const durable::exchange_reply& reply) {
@@ -88,9 +100,11 @@ void begin_exchange(const exchange_ptr& call, const host_ptr& host,
   const bool may_wait = request.capacity != 0;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
-    const bool is_inline = is_small(*reply);
-    auto work = [current, sent = *std::move(reply)] { current->respond(sent); };
-    is_inline ? current->call->post(std::move(work)) : post_aside(current->call, std::move(work));
+    const auto sent = std::make_shared<const durable::exchange_reply>(*std::move(reply));
+    const auto work = [current, sent] { current->respond(*sent); };
+    auto* const aside = dynamic_cast<answers_aside*>(current->call.get());
+    if (aside == nullptr || is_small(*sent)) return current->call->post(work);
+    if (!aside->try_post_aside(work)) current->reject(*sent);
   });
   if (may_wait) call->on_disconnect(std::move(abandon));
 }

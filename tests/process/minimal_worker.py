@@ -21,12 +21,13 @@ def described(version=1):
         "pass_on": {"kind": "api", "params": {"to": {"type": "string"}, "by": INT}},
         "sleep": {"kind": "api", "params": {"ms": INT, "attempts": INT}, "result": "int64"},
         "retry": {"kind": "api", "result": "int64"},
+        "describe": {"kind": "api", "result": {"struct": "Summary"}},
         "crash": {"kind": "api"},
         "mistype": {"kind": "api", "result": "int64"},
         "show": {"kind": "query", "result": "int64"},
     }
     counter = {"fields": fields, "event": "int64", "handlers": handlers}
-    return {"version": version, "shards": 4,
+    return {"version": version, "shards": 4, "structs": {"Summary": fields},
             "actors": {"Counter": counter, "Hasty": {**counter, "timeout_ms": 300}}}
 
 
@@ -47,6 +48,8 @@ def handle(state, item):
         return {"value": item["attempt"]}
     if name == "retry":
         return {"retry_ms": 50} if item["attempt"] < 3 else {"value": item["attempt"]}
+    if name == "describe":
+        return {"value": dict(state)}
     if name == "crash":
         os._exit(3)
     return {"value": "many" if name == "mistype" else state["count"]}

@@ -151,6 +151,13 @@ class WorkersTest(unittest.TestCase):
         wait_until(lambda: self.listed()["version"] == 2, "all shards")
         self.assertEqual(self.register().json()["code"], "superseded")
 
+    def test_a_call_that_waits_through_a_deployment_gets_the_new_fields(self):
+        self.assertEqual(self.register().status, 200)
+        waiting = self.pool.submit(self.value, "a/describe")
+        wait_until(lambda: self.listed()["inbox_items"] == 1, "the call")
+        self.start_worker(2)
+        self.assertEqual(waiting.result(), {"count": 0, "label": ""})
+
     def test_bad_input_changes_nothing(self):
         self.assertEqual(self.register("{").status, 400)
         self.assertEqual(self.request("GET", f"/actors/v1/{self.app}/openapi.json").status, 404)
