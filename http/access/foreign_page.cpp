@@ -106,7 +106,8 @@ bool is_sent_by_foreign_page(const request& r) {
 response refuse_page(const request& r) {
   return forbidden_page_request(
       r, "a page from " + std::string(r.header("Origin").value_or("another origin")) +
-             " may not send this request; a proxy must forward the Host header");
+             " may not send this request; a front end must be in --http-origins, and a proxy must "
+             "forward the Host header");
 }
 
 response refuse_host(const request& r) {
