@@ -26,6 +26,7 @@ NOT_TIMED = {
         "needs an actor with waiting work",
     r"troupectl workflow ": "timed as troupectl actor list and actor call",
     r"troupectl node can-stop": "timed as its route",
+    r"troupectl app workers": "timed as troupectl app list",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
