@@ -61,7 +61,7 @@ export function errorOf(status: number, body: string, token: string): TroupeErro
   const codes: Record<number, string> = {
     401: "forbidden", 403: "forbidden", 404: "not_found", 413: "too_large", 429: "overloaded",
   };
-  const code = codes[status] ?? (status >= 500 ? "outcome_unknown" : "invalid_argument");
+  const code = codes[status] ?? (status >= 500 ? "outcome_unknown" : "internal");
   return new TroupeError(code, `HTTP ${status}: ${body.slice(0, 200)}`);
 }
 

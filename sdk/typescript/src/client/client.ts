@@ -47,7 +47,7 @@ export class Client {
     const query: Record<string, string> = prefix ? { prefix } : {};
     for (const [field, value] of Object.entries<unknown>(where ?? {})) {
       if (value === undefined || value === null) throw new TypeError(`where.${field} has no value`);
-      query[field] = value instanceof Date ? String(value.getTime()) : `${value as string}`;
+      query[`where.${field}`] = `${value instanceof Date ? value.getTime() : (value as string)}`;
     }
     const path = `${this.#base}/${type.name}`;
     for (;;) {

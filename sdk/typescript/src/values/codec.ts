@@ -73,6 +73,11 @@ export class Codec {
     }
   }
 
+  /** Whether `text` is the same value as `stored`, whose version may have had other fields. */
+  matches(stored: string, text: string): boolean {
+    return stored === text || this.write(this.read(parseJson(stored))) === text;
+  }
+
   #validate(value: unknown): unknown {
     try {
       return hasProtoKey(value) ? keepingProtoKey(value, this.#parse) : this.#parse(value);

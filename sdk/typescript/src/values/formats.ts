@@ -2,7 +2,7 @@
 
 import * as z from "zod";
 import { messageOf } from "../errors.js";
-import { deeper, inside, isPlainObject, writeArray, writeMembers } from "./json.js";
+import { deeper, inside, isPlainObject, parseJson, writeArray, writeMembers } from "./json.js";
 import * as scalars from "./scalars.js";
 import type { Format, WireType } from "./scalars.js";
 
@@ -138,8 +138,10 @@ function structOf(name: string, members: readonly Member[]): Format {
     read: (json) => {
       if (!isPlainObject(json)) return json;
       const value: Record<string, unknown> = {};
-      for (const { name, format } of members) {
-        const member = readMember(name, format, json[name]);
+      for (const { name, format, default: text } of members) {
+        // Zod's own default would share its nested objects with every other value.
+        const given = json[name] === undefined && text ? parseJson(text) : json[name];
+        const member = readMember(name, format, given);
         if (member !== undefined) value[name] = member;
       }
       return value;

@@ -58,6 +58,11 @@ async function attempt(c: ItemContext, effect: Effect, label: string): Promise<O
     const delayMs = retryDelayMinMs * 2 ** Math.min(c.attempt - 1, 40);
     throw new Retry(Math.min(delayMs, retryDelayMaxMs, 24 * HOUR_MS));
   }
+  return outcomeWith(value, encode);
+}
+
+/** The end of a step that has given a result. */
+export function outcomeWith(value: unknown, encode: (value: unknown) => string): Outcome {
   try {
     const text = encode(value);
     if (Buffer.byteLength(text) <= RESULT_BYTES_MAX) return { state: "completed", text };

@@ -5,7 +5,7 @@ import { Reject } from "../errors.js";
 import { shorten, writeJson } from "../values/json.js";
 import type { ItemContext, Response } from "../worker/context.js";
 import type { Handler, Implementation } from "../worker/turn.js";
-import { implementEffects } from "./effects.js";
+import { implementEffects, outcomeWith } from "./effects.js";
 import type { Outcome, Parent, StepRecord } from "./journal.js";
 import type { WorkflowCode } from "./replay.js";
 import { statusOf, stepsOf } from "./reports.js";
@@ -25,7 +25,7 @@ function outcomeOf({ kind }: StepRecord, response: Response<unknown>): Outcome |
     return { state: isUncertain ? "uncertain" : "failed", text: shorten(response.error.message) };
   }
   if (kind === "effect") return response.value as Outcome;
-  return kind === "call" ? { state: "completed", text: writeJson(response.value) } : undefined;
+  return kind === "call" ? outcomeWith(response.value, writeJson) : undefined;
 }
 
 export function implementWorkflow(code: WorkflowCode): Implementation[] {

@@ -255,7 +255,8 @@ export class Replay {
     throw new Error("the function of a w.run cannot start or await steps; move them out of it");
   }
 
-  #start(wanted: StepRequest, decode: (text: string) => unknown): ReplayedStep {
+  /** `params` has encoded the arguments of a message or child. */
+  #start(wanted: StepRequest, decode: (text: string) => unknown, params?: Codec): ReplayedStep {
     this.#checkCaller();
     const number = this.steps.length + 1;
     const known = this.#history.steps[number - 1];
@@ -264,10 +265,11 @@ export class Replay {
     if (this.#ending) return step;
     const isSame = record.kind === wanted.kind && record.name === wanted.name &&
       targetOf(record) === targetOf(wanted);
+    const [recorded = "", args = ""] = [record.args, wanted.args];
     if (number > STEPS_MAX) {
       this.#stick(describe(new RangeError(
         `${step.label} exceeds the limit of ${STEPS_MAX} steps; continue with w.restart`)));
-    } else if (!isSame || record.args !== wanted.args) {
+    } else if (!isSame || !(params?.matches(recorded, args) ?? recorded === args)) {
       const change = isSame ? "now has other arguments" : `is now ${describeRequest(wanted)}`;
       this.#stick(describe(new Error(divergence(`${step.label} ${change}`))));
     } else {
@@ -337,7 +339,7 @@ export class Replay {
     const { params: codec, result } = type.message(name, "api", "internal");
     checkReceiver(this.#code.types, type, key);
     const [to, args] = [{ type: type.name, key }, codec.encode(params ?? {})];
-    return this.#start({ kind, name, to, args }, (text) => result.decodeText(text));
+    return this.#start({ kind, name, to, args }, (text) => result.decodeText(text), codec);
   }
 
   #effect(
@@ -393,10 +395,11 @@ export class Replay {
       child: (child: Workflow, key: string, input: unknown) => {
         checkReceiver(this.#code.types, child, key);
         const to = { type: child.name, key };
-        const args = child.message("start", "api").params.encode(input ?? {});
+        const { params } = child.message("start", "api");
+        const args = params.encode(input ?? {});
         const { result } = child.parts;
         return this.#start({ kind: "child", name: child.name, to, args },
-          (text) => (result ? resultCodec(result).decodeText(text) : null));
+          (text) => (result ? resultCodec(result).decodeText(text) : null), params);
       },
       race: (steps: readonly unknown[]) => {
         if (steps.length > 0 && steps.every((step) => step instanceof ReplayedStep)) {

@@ -74,10 +74,8 @@ export class Run {
   }
 
   hasFirstInput(input: string): boolean {
-    // A newer version may have added fields.
-    const codec = this.#code.type.message("start", "api").params;
     const first = this.#journal.firstInput ?? this.#journal.input;
-    return first === input || codec.write(codec.decodeText(first)) === input;
+    return this.#code.type.message("start", "api").params.matches(first, input);
   }
 
   async signal(name: string, text: string): Promise<void> {

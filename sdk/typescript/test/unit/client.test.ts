@@ -37,6 +37,16 @@ test("a call that may have run never ends as not applied", async (t) => {
   await assert.rejects(counter.call("add"), { code: "refused", stack: /client\.test\.ts/ });
 });
 
+test("a proxy's error does not say what became of an earlier attempt", async (t) => {
+  const node = await FakeNode.start(t);
+  const counter = new Client("a", { endpoints: node.endpoint }).ref(Counter, "a");
+  for (const status of [400, 404, 408]) {
+    const statuses = [status, 502];
+    node.intercept = (request) => (request.respond("from a proxy", statuses.pop()), true);
+    await assert.rejects(counter.call("add"), { code: "outcome_unknown" });
+  }
+});
+
 test("a rejected token is renewed once", async (t) => {
   const node = await FakeNode.start(t);
   const seen: unknown[] = [];
@@ -73,7 +83,7 @@ test("a list follows its pages", async (t) => {
   node.intercept = (request) => {
     const { searchParams } = request.url;
     const from = searchParams.get("from");
-    request.respond({ keys: [from ?? searchParams.get("label")], next: from ? null : "n&x" });
+    request.respond({ keys: [from ?? searchParams.get("where.label")], next: from ? null : "n&x" });
     return true;
   };
   const keys = [];

@@ -69,6 +69,12 @@ test("the key __proto__ is kept and checked like any other", () => {
   assert.throws(() => counts.decodeText('[{"__proto__":-1}]'), /v\.0\.__proto__/);
 });
 
+test("a field that an older version did not store gets its own copy of the default", () => {
+  const input = codec(z.object({ a: z.object({ all: z.array(z.int()) }).default({ all: [] }) }));
+  (input.decodeText("{}") as { a: { all: number[] } }).a.all.push(1);
+  assert.deepEqual(input.decodeText("{}"), { a: { all: [] } });
+});
+
 test("a message is cut at a whole character", () => {
   assert.equal(shorten("€".repeat(2000)), "€".repeat(1365));
 });

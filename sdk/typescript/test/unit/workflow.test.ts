@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  App, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status, type WorkflowContext,
+  actor, App, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status,
+  type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
 import { item, Turns, type Result } from "./turns.js";
@@ -345,4 +346,41 @@ test("a result for the journal before a restart is ignored", async () => {
     return n === 0 ? w.restart({ n: 1 }) : step;
   });
   assert.equal((await runs.status()).result, 1);
+});
+
+/** An app whose run sends `params` to an actor and a child. Their schemas also have `added`. */
+function calling(added: z.ZodRawShape, params: object): App {
+  const input = z.object({ n: z.int(), ...added });
+  const Stock = actor("Stock", { api: { take: { params: input, result: z.unknown() } } });
+  const Child = workflow("Child", { input });
+  return new App("a").actor(Stock, { take: () => 1 }).workflow(Child, async () => {})
+    .workflow(Flow, async (w) => {
+      w.send(Stock, "k", "take", { n: 1, ...params });
+      await w.call(Stock, "k", "take", { n: 1, ...params });
+      await w.child(Child, "k", { n: 1, ...params });
+      return w.signal("go");
+    });
+}
+
+test("a new field changes the arguments of a step only if it is not at its default", async () => {
+  const added = { note: z.string().default(""), tag: z.int().optional() };
+  const cases = [[{}, "completed"], [{ note: "x" }, "stuck"], [{ n: 2 }, "stuck"]] as const;
+  for (const [params, phase] of cases) {
+    const runs = Object.assign(new Runs(boom), { app: calling({}, {}) });
+    await runs.call("start");
+    await runs.drain();
+    runs.app = calling(added, params);
+    await runs.call("go");
+    assert.equal((await runs.status()).phase, phase);
+  }
+});
+
+test("a call whose result cannot be stored is uncertain", async () => {
+  const runs = Object.assign(new Runs(boom), { app: calling({}, {}) });
+  await runs.call("start");
+  await runs.deliver(runs.messages[1]!);
+  runs.messages[1]!.item.value = 2n ** 64n;
+  const { phase, error } = await runs.status();
+  assert.equal(phase, "stuck");
+  assert.match(error, /step 2 .* unknown outcome: its result cannot be stored/);
 });
