@@ -1,6 +1,6 @@
 # Real nodes in virtual time, from seeds: docs/internals/cluster-simulation.md.
 troupe_unit(world machine memory_states network relay_app world)
-troupe_unit(operator COLD advice cluster incidents ledger main)
+troupe_unit(operator COLD advice cluster incidents ledger main workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_executable(troupe_simulate_cluster ${sources})
 troupe_compile_together(troupe_simulate_cluster ${sources})
@@ -19,7 +19,7 @@ add_test(NAME "cluster: 200 seeds lose no write and recover by following the adv
 add_test(NAME "cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
 foreach(incident broken_link forgotten_pause idle_directory lost_machine never_started
-                 removed_processor stops_during_a_fault)
+                 racing_workers removed_processor removed_worker_app stops_during_a_fault)
   add_test(NAME "cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

@@ -129,7 +129,12 @@ void follow(cluster& c, std::vector<health::finding> findings) {
 std::string actual_fault(cluster& c) {
   if (c.w.running() != c.members || !c.destroyed.empty()) return "a member does not run";
   if (c.members.size() < 3) return "there are only two nodes";
+  registrations registered;
+  for (const auto& [name, app] : c.worker_apps) registered.insert(app.registration);
   for (const auto id : c.members) {
+    if (c.w.worker_apps_on(id) != registered) {
+      return "node " + to_string(id) + " lacks a worker app, or keeps one that was removed";
+    }
     for (const auto other : c.members) {
       if (c.w.is_cut(id, other)) return "a link is broken";
     }

@@ -129,6 +129,11 @@ names cluster::groups() const {
       all.insert(codec::shard_group_name(name, shard, app.shards));
     }
   }
+  for (const auto& [name, app] : worker_apps) {
+    for (std::uint32_t shard = 0; shard < app.shard_count; ++shard) {
+      all.insert(codec::shard_group_name(name, shard, app.shard_count));
+    }
+  }
   return all;
 }
 

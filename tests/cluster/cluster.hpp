@@ -56,7 +56,7 @@ class cluster {
   std::shared_ptr<const placement::directory> directory_on(node_id id);
   std::vector<std::string> not_ready(node_id id);
 
-  /// Those of the wanted program, and the directory.
+  /// Those of the wanted program and of the worker apps, and the directory.
   [[nodiscard]] names groups() const;
   /// The groups that none of `via` could use within `limit`.
   names unavailable(names groups, const node_set& via, duration limit);
@@ -67,6 +67,8 @@ class cluster {
   node_set joiners;    ///< they start with --join
   program wanted;
   std::map<node_id, program> installed;
+  /// Clients write to these too. Their shards count commands.
+  std::map<std::string, placement::app_record> worker_apps;
 
  private:
   void write(node_id via, const std::string& group, std::function<void(bool)> done);

@@ -5,6 +5,7 @@
 
 #include "codec/group_name.hpp"
 #include "tests/cluster/advice.hpp"
+#include "tests/cluster/workers.hpp"
 
 namespace troupe::simulated {
 namespace {
@@ -191,6 +192,48 @@ void removed_processor(cluster& c) {
   c.wanted = before;
 }
 
+// ---- worker apps --------------------------------------------------------------------------------
+
+/// Crashes one node or cuts it off, and returns the others.
+node_set lose_contact(cluster& c) {
+  auto others = c.members;
+  const auto absent = c.w.one_of(others);
+  others.erase(absent);
+  if (c.w.below(2) == 0) {
+    c.w.crash(absent);
+  } else {
+    for (const auto other : others) c.w.cut(absent, other);
+  }
+  return others;
+}
+
+/// Workers start on all nodes at once, and a node crashes meanwhile.
+void racing_workers(cluster& c) {
+  const auto victim = c.w.one_of(c.members);
+  c.w.after(c.w.up_to(timeout / 4), [&c, victim] { c.w.crash(victim); });
+  c.w.after(timeout + c.w.up_to(4 * timeout), [&c, victim] { c.start(victim); });
+  register_workers(c, "tasks", c.members);
+  c.w.pass(5 * timeout);
+}
+
+/// A node misses the removal of a worker app, and perhaps a new app with the same name.
+void removed_worker_app(cluster& c) {
+  register_workers(c, "jobs", c.members);
+  c.w.pass(c.w.up_to(6 * timeout));
+  const auto others = lose_contact(c);
+  remove_worker_app(c, "jobs", others);
+  if (c.w.below(2) == 0) return;
+  // The shards of a new app may need every node, so the absent one returns meanwhile.
+  c.w.after(c.w.up_to(10 * timeout), [&c] {
+    c.w.repair({});
+    for (const auto id : c.members) {
+      if (!c.w.running().contains(id)) c.start(id);
+    }
+  });
+  register_workers(c, "jobs", others);
+  c.w.pass(10 * timeout);
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -204,6 +247,8 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"build_without_app", build_without_app},
     {"never_started", never_started, true},
     {"removed_processor", removed_processor, true},
+    {"racing_workers", racing_workers},
+    {"removed_worker_app", removed_worker_app},
 });
 
 }  // namespace

@@ -1,18 +1,20 @@
 #include "tests/cluster/ledger.hpp"
 
+#include <sstream>
 #include <utility>
 
 namespace troupe::simulated {
 
 class ledger::counter final : public processor {
  public:
-  counter(ledger& all, std::string name) : all_(all), name_(std::move(name)) {}
+  counter(ledger& all, std::string name, raft::group_id id)
+      : all_(all), name_(std::move(name)), id_(id) {}
 
   [[nodiscard]] std::string group() const override { return name_; }
 
   reply apply(const command& entry, state_batch& batch) override {
     const std::string text(entry.data.view());
-    if (all_.groups_[name_].applied.try_emplace(entry.index, text).first->second != text) {
+    if (all_.replicas_[id_].applied.try_emplace(entry.index, text).first->second != text) {
       all_.fail_("split: replicas of " + name_ + " differ at index " + to_string(entry.index));
     }
     batch.put(text, batch.get(text).value_or("") + "+");
@@ -31,7 +33,7 @@ class ledger::counter final : public processor {
 
   void member_changed(const member_state& now) override {
     if (!now.is_leader) return;
-    if (all_.groups_[name_].leaders.try_emplace(now.term, now.node).first->second != now.node) {
+    if (all_.replicas_[id_].leaders.try_emplace(now.term, now.node).first->second != now.node) {
       all_.fail_("split: " + name_ + " has two leaders in term " + to_string(now.term));
     }
   }
@@ -39,12 +41,25 @@ class ledger::counter final : public processor {
  private:
   ledger& all_;
   std::string name_;
+  raft::group_id id_;
 };
 
 std::shared_ptr<processor> ledger::make_processor(const std::string& group, raft::group_id id) {
-  const auto before = std::exchange(groups_[group].id, id);
-  if (!before.is_none() && before != id) fail_("split: " + group + " was created twice");
-  return std::make_shared<counter>(*this, group);
+  if (!replicas_[id].is_retired) {
+    const auto before = std::exchange(groups_[group].id, id);
+    if (!before.is_none() && before != id) fail_("split: " + group + " was created twice");
+  }
+  return std::make_shared<counter>(*this, group, id);
+}
+
+void ledger::forget(const std::string& group) {
+  replicas_.erase(groups_[group].id);
+  groups_.erase(group);
+}
+
+void ledger::retire(const std::string& group, raft::group_id id) {
+  replicas_[id].is_retired = true;
+  groups_.erase(group);
 }
 
 std::string ledger::begin_write(const std::string& group) {
@@ -59,6 +74,11 @@ void ledger::end_write(const std::string& group, const std::string& command,
 }
 
 void ledger::compare(const std::string& group, std::string_view counts) {
+  std::istringstream applied{std::string(counts)};
+  for (std::string count; applied >> count;) {
+    if (groups_[group].writes.contains(count.substr(0, count.find('+')))) continue;
+    fail_(count.append(" is in ").append(group).append(", but was sent before its removal"));
+  }
   for (const auto& [text, code] : groups_[group].writes) {
     const auto write = std::string(text).append(" to ").append(group);
     const bool is_applied = counts.find(text + "+") != std::string_view::npos;

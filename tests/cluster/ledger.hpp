@@ -26,19 +26,25 @@ class ledger {
   /// `counts` is the response to a linearizable query, after the last write has ended.
   void compare(const std::string& group, std::string_view counts);
   /// An operator has deleted the group.
-  void forget(const std::string& group) { groups_.erase(group); }
+  void forget(const std::string& group);
+  /// The same for a shard of a worker app, which a node may still run until it learns of that.
+  void retire(const std::string& group, raft::group_id id);
 
  private:
   class counter;
-  struct history {
-    raft::group_id id;
+  struct replica_history {
     std::map<raft::log_index, std::string> applied;
     std::map<raft::term, raft::node_id> leaders;
+    bool is_retired = false;
+  };
+  struct history {
+    raft::group_id id;
     std::map<std::string, error_code> writes;
   };
 
   std::function<void(const std::string&)> fail_;
   std::map<std::string, history> groups_;
+  std::map<raft::group_id, replica_history> replicas_;
   std::uint64_t writes_ = 0;
 };
 

@@ -9,6 +9,7 @@
 
 #include "tests/cluster/advice.hpp"
 #include "tests/cluster/incidents.hpp"
+#include "tests/cluster/workers.hpp"
 
 namespace troupe::simulated {
 namespace {
@@ -67,6 +68,7 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
   const auto& second = draw();
   const bool has_second = wanted.only == nullptr && c.w.below(4) == 0;
   c.found(first.needs_placement || (has_second && second.needs_placement) || c.w.below(4) != 0);
+  if (c.w.below(4) == 0) register_workers(c, "jobs", c.members);
   // The first incident may strike while the shards are still moving to their places.
   c.w.pass(c.w.up_to(4 * timeout));
   for (const auto* each : {&first, has_second ? &second : nullptr}) {

@@ -13,6 +13,7 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/tables/app_table.hpp"
 #include "node/node_internals.hpp"
+#include "persistence/replica_record.hpp"
 #include "tests/cluster/machine.hpp"
 #include "tests/cluster/network.hpp"
 #include "tests/cluster/relay_app.hpp"
@@ -144,19 +145,27 @@ class world::host final : public node_simulator {
         check(relay_app{name, app.shards}.add_to(*node_, app.version));
         continue;
       }
-      auto make_replica = [&make, &inside, app_name = name, count = app.shards](std::uint32_t shard,
-                                                                                raft::group_id id) {
-        const auto group = codec::shard_group_name(app_name, shard, count);
-        return groups::group_spec{group, id, groups::host_maker(make(group, id), inside.queries)};
-      };
-      check(inside.add_app({name, app.shards, {1, app.version}, make_replica, nullptr}));
+      check(inside.add_app(counting_app(inside, name, app.shards, app.version)));
     }
+    inside.host_worker_apps([this, &inside](const placement::app_record& app) {
+      return counting_app(inside, app.name, app.shard_count, app.active_version);
+    });
     node_->finish_adding();
-    surveyor_->start([runs](const actors::gather<health::node_report>& report) {
+    surveyor_->start([apps = inside.apps](const actors::gather<health::node_report>& report) {
       report.update([&](health::node_report& own) {
-        for (const auto& [name, app] : runs.apps) own.apps[name] = {};
+        for (const auto& app : apps->all()) own.apps[app->name] = {};
       });
     });
+  }
+
+  [[nodiscard]] groups::app_spec counting_app(node::internals& inside, const std::string& name,
+                                              std::uint32_t shards, std::uint32_t version) const {
+    auto make_replica = [&make = world_.make_processor_, &inside, name, shards](std::uint32_t shard,
+                                                                                raft::group_id id) {
+      const auto group = codec::shard_group_name(name, shard, shards);
+      return groups::group_spec{group, id, groups::host_maker(make(group, id), inside.queries)};
+    };
+    return {name, shards, {1, version}, make_replica, nullptr};
   }
 
   /// Never the present: on a real machine, time passes between two timers.
@@ -288,6 +297,18 @@ void world::on(node_id id, const std::function<void(const node_access&)>& work) 
     groups::collect_reports(inside, *inside.others, std::move(done));
   };
   enter(id, [&] { work({self, *inside.cluster, hosts_.at(id)->surveyor(), collect}); });
+}
+
+registrations world::worker_apps_on(node_id id) const {
+  const auto& inside = hosts_.at(id)->running()->inside();
+  registrations found;
+  for (const auto& app : inside.apps->all()) {
+    if (app->registration != 0) found.insert(app->registration);
+  }
+  for (const auto& [group, record] : inside.log->replicas()) {
+    if (record->registration != 0 && record->is_live()) found.insert(record->registration);
+  }
+  return found;
 }
 
 void world::cut(node_id a, node_id b) {

@@ -23,6 +23,7 @@ namespace troupe::simulated {
 
 using raft::node_id;
 using node_set = std::set<node_id>;
+using registrations = std::set<std::uint64_t>;  ///< of worker apps
 using duration = std::chrono::nanoseconds;
 
 /// The election timeout. It is short, so that loops with fixed intervals cost little.
@@ -97,6 +98,8 @@ class world {
   void on(node_id id, const std::function<void(const node_access&)>& work);
   /// The same for code that needs no access.
   void enter(node_id id, const std::function<void()>& work);
+  /// Those that the running node has added, or stores a replica of.
+  [[nodiscard]] registrations worker_apps_on(node_id id) const;
 
   void cut(node_id a, node_id b);
   /// Repairs the node's links, or all links if it is none.
