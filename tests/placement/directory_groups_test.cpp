@@ -34,6 +34,25 @@ TEST_CASE("a new app's shards get names, and initial voters with their storage I
   CHECK(f.submit(create_group{"kv", {group_id{10}, ids({1})}}) == rejection_code::id_in_use);
 }
 
+TEST_CASE("worker apps have a limit on their shards, which a removal frees") {
+  fixture f("aaa");
+  for (const std::uint64_t node : {1, 2, 3}) {
+    auto asked = registration(node);
+    asked.description.supported[worker_host_name] = {1, 1};
+    f.given(asked);
+  }
+  const auto worker_app = [](std::uint64_t number, std::size_t shards) {
+    auto app = shop_with(number * 1'000, shards);
+    app.name = "app" + std::to_string(number);
+    app.has_workers = true;
+    return app;
+  };
+  for (std::uint64_t number = 1; number <= 16; ++number) f.given(worker_app(number, 256));
+  CHECK(f.submit(worker_app(17, 1)) == rejection_code::too_many_worker_shards);
+  f.given(remove_app{"app1"});
+  f.given(worker_app(17, 256));
+}
+
 TEST_CASE("an app with one invalid shard is rejected as a whole") {
   fixture f("aaa");
   for (const std::size_t count : {0, 3, 512}) {
