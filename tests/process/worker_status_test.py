@@ -75,7 +75,7 @@ class WorkerStatusTest(unittest.TestCase):
 
         self.send("a")
         wait_until(self.findings, "the finding")
-        ctl_json(self.cluster.endpoints(), "app", "remove", "waiting")
+        ctl_json(self.cluster.endpoints(), "app", "remove", "waiting", "--yes")
         wait_until(lambda: not any('"waiting"' in name for node in self.cluster.nodes
                                    for name in app_series(node)), "no series of the app")
         self.assertEqual(self.findings(), [])
