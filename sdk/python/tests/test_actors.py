@@ -1,10 +1,11 @@
 """Schemas, values and turns, without a server."""
 
 import dataclasses
+import decimal
 import math
 import sys
 import uuid
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
 from typing import Annotated, Any, Literal
 
 import pydantic
@@ -56,6 +57,7 @@ def test_a_hint_gives_the_type_and_both_conversions(hint, wire_type, value, enco
     (int, 2**63, "64 bits"), (int, True, "expected an int"), (str, "\ud800", "surrogate"),
     (datetime, datetime(2000, 1, 1), "time zone"), (Any, {"a": math.nan}, "'a': expected a JSON"),
     (list[str], "abc", "expected a list"), (Annotated[int, pydantic.Field(gt=0)], 0, "greater"),
+    (date, DAY, "expected a date"), (decimal.Decimal, decimal.Decimal("NaN"), "finite"),
     (Tree, Tree("a", [Tree(1)]), "children.0.name: expected a str"),
     (Person, Person.model_construct(age=-1), "age: Input should be greater"),
 ])
@@ -103,7 +105,21 @@ class WrongDefault:
     value: str = None
 
 
+class NoZero:
+    id: uuid.UUID
+
+
+@dataclasses.dataclass
+class Seats:
+    count: Annotated[int, pydantic.Field(gt=0)]
+
+
+class NoNestedZero:
+    seats: Seats
+
+
 @pytest.mark.parametrize("cls, text", [
+    (NoZero, "add a default.*id: "), (NoNestedZero, "add a default.*seats.count: "),
     (Unstorable, "value: Troupe cannot store dict"), (NoHint, "amount: add a type hint"),
     (NoContext, "must start with"), (RandomDefault, "must be constant"),
     (NoFieldHint, "items: add a type hint"), (WrongDefault, "value: expected a str")])
@@ -171,6 +187,48 @@ def nested(levels):
 def test_a_mistake_fails_only_its_item(body, text):
     error = outcome_of(body)["error"]
     assert text in error and "(test_actors.py:" in error
+
+
+def test_a_change_inside_a_json_value_is_stored_unless_it_is_rejected():
+    app = troupe.App("a")
+
+    @app.actor
+    class Probe:
+        data: dict[str, Any] = {}
+
+        @troupe.api
+        def add(self, c: troupe.Context, number: int) -> None:
+            self.data["all"].append(number)
+            if number < 0:
+                raise troupe.Reject("negative")
+
+    _, added = run_turn(app, "Probe", {"data": {"all": []}},
+                        [{"name": "add", "params": {"number": each}} for each in (-1, 1)])
+    assert added["state"] == {"data": {"all": [1]}}
+
+
+@pytest.mark.parametrize("field, value", [
+    ("pairs", {(1, 2)}), ("at", datetime.max.replace(tzinfo=timezone(timedelta(hours=-1)))),
+    ("count", -1)])
+def test_a_state_that_could_not_be_loaded_is_not_stored(field, value):
+    app = troupe.App("a")
+
+    @app.actor
+    @dataclasses.dataclass
+    class Probe:
+        pairs: set[Any]
+        at: datetime
+        count: int
+
+        def __post_init__(self):
+            assert self.count >= 0
+
+        @troupe.api
+        def put(self, c: troupe.Context) -> None:
+            setattr(self, field, value)
+
+    result, = run_turn(app, "Probe", {"pairs": [], "at": 0, "count": 0}, [{"name": "put"}])
+    assert "could not be loaded" in result["error"]
 
 
 def test_a_query_cannot_act():

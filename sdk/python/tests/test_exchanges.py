@@ -157,6 +157,31 @@ def test_results_survive_errors_and_a_newer_version_stops_the_worker():
     assert [each["previous"] for each in dealer.requests if "actors" in each] == [None, "r"]
 
 
+def test_a_busy_worker_whose_app_was_removed_stays_idle(caplog):
+    dealer = Dealer(("h", "hung", False))
+    serve, previous = dealer.respond, []
+
+    async def respond(request):
+        body = await request.json()
+        if dealer.turns:
+            return await serve(request)
+        if request.method == "PUT":
+            previous.append(body["previous"])
+            return error(404, "unknown_group")
+        if body.get("capacity"):  # This request outlasts the renewal that finds the removal.
+            await dealer.until(lambda: "was removed" in caplog.text)
+        return error(409, "not_registered")
+
+    dealer.respond = respond
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.until(lambda: len(previous) == 2)
+
+    run(scenario())
+    assert previous == ["r", "r"] and dealer.worker.cancelled()
+
+
 def test_a_rejected_registration_raises():
     dealer = Dealer()
     dealer.errors = [error(400, "invalid_argument")]
@@ -204,3 +229,17 @@ def test_an_unknown_outcome_is_not_reported_as_a_later_error():
     with pytest.raises(troupe.Error) as failure:
         call(respond, timeout=timedelta(seconds=1))
     assert (failure.value.code, failure.value.retriable) == ("outcome_unknown", False)
+
+
+@pytest.mark.parametrize("status, code, reported", [
+    (403, "forbidden", "outcome_unknown"), (404, None, "outcome_unknown"),
+    (422, "refused", "refused")])
+def test_only_a_response_to_the_command_itself_ends_an_unknown_outcome(status, code, reported):
+    responses = [error(504, "outcome_unknown"), error(status, code)]
+
+    async def respond(request):
+        return responses.pop(0)
+
+    with pytest.raises(troupe.Error) as failure:
+        call(respond)
+    assert failure.value.code == reported

@@ -1,10 +1,12 @@
 """The rules of workflows, on the in-memory shard."""
 
 import asyncio
+import dataclasses
 import gc
 import logging
 import sys
 from datetime import timedelta
+from typing import Any
 
 import pytest
 
@@ -274,3 +276,103 @@ def test_many_steps_after_a_large_result_start_in_several_handlers():
         return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
 
     assert Run(flow).after()["result"] == 6_000_000
+
+
+def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal():
+    async def flow(w: troupe.Workflow, given: Any) -> Any:
+        made = await w.run("make", lambda: [])
+        made.append(1)
+        given.append(2)
+        await w.sleep(SECOND)
+        return made + given
+
+    assert Run(flow, given=[]).after(1)["result"] == [1, 2]
+
+
+def test_a_step_runs_only_with_its_recorded_arguments():
+    names, paid = ["ann", "bob"], []
+
+    async def flow(w: troupe.Workflow) -> None:
+        for step in [w.run("pay", paid.append, name) for name in names]:
+            await step
+
+    run = Run(flow, drain=False)
+    run.shard.run(*run.shard.inbox.popleft())
+    names.reverse()
+    assert (run.after()["phase"], paid) == ("stuck", ["ann"])
+
+
+def test_a_finally_block_does_not_change_the_arguments_of_a_step():
+    async def flow(w: troupe.Workflow) -> int:
+        names = ["ann"]
+        try:
+            return await w.run("count", len, names)
+        finally:
+            names.clear()
+
+    assert Run(flow).after()["result"] == 1
+
+
+def shop(*added, **changed):
+    """An app whose run passes an Item to each kind of step. Item also has the `added` fields."""
+    app = troupe.App("a")
+    Item = dataclasses.make_dataclass("Item", [("count", int), *added], frozen=True)
+
+    @app.actor
+    class Stock:
+        @troupe.api
+        def take(self, c: troupe.Context, item: Item) -> Item:
+            return item
+
+    @app.workflow
+    async def child(w: troupe.Workflow, item: Item) -> None:
+        pass
+
+    @app.workflow(name="W")
+    async def flow(w: troupe.Workflow, first: Item) -> None:
+        item = dataclasses.replace(first, **changed)
+        w.send(Stock, "k", Stock.take, item)
+        for step in [w.call(Stock, "k", Stock.take, item), w.child(child, "k", item),
+                     w.run("use", lambda *_: None, item, [{"a": item}], {item})]:
+            await step
+
+    return app
+
+
+@pytest.mark.parametrize("changed, phase", [
+    ({}, "completed"), ({"note": "x"}, "stuck"), ({"count": 2}, "stuck")])
+def test_a_new_field_changes_the_arguments_only_if_it_is_not_at_its_default(changed, phase):
+    shard = Shard(shop())
+    shard.call("W", "k", "start", first={"count": 1})
+    shard.app = shop(("note", str, ""), **changed)
+    shard.drain()
+    assert shard.call("W", "k", "status")["value"]["phase"] == phase
+
+
+def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_parameter():
+    async def old(w: troupe.Workflow, left: int) -> None:
+        if left:
+            w.restart(left - 1)
+        await w.sleep(SECOND)
+
+    async def new(w: troupe.Workflow, left: int, seen: list[int] = []) -> list[int]:
+        seen.append(left)
+        await w.sleep(SECOND)
+        return seen
+
+    run = Run(old, left=2)
+    run.deploy(new, 2)
+    assert run.call("start", left=2) == {"value": None}
+    assert "another input" in run.call("start", left=0)["reject"]
+    run.call("resume")
+    assert run.after(1)["result"] == [0]
+
+
+def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
+    shard = Shard(shop())
+    shard.call("W", "k", "start", first={"count": 1})
+    for _ in range(2):
+        shard.run(*shard.inbox.popleft())
+    shard.inbox[-1][1]["value"] = {}
+    shard.drain()
+    assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]

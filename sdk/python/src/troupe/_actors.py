@@ -194,9 +194,7 @@ class ActorType:
 
     def save(self, actor: Any) -> dict[str, Any]:
         state = self.state.encode_attributes(actor)
-        if self._is_model:
-            self._construct(actor.__dict__)  # Checks the constraints.
-        elif self._is_plain and len(actor.__dict__) == len(state):
+        if self._is_plain and len(actor.__dict__) == len(state):
             return state
         for name in getattr(actor, "__dict__", ()):
             if name not in self.state.schema and not name.startswith("_"):
@@ -204,7 +202,23 @@ class ActorType:
                                "type hint, or start its name with _", name)
         return state
 
+    def check(self, state: dict[str, Any]) -> None:
+        """A state that `load` rejects would fail every later handler."""
+        try:
+            values = self.state.decode(state)
+            if not self._is_plain:
+                self._construct(values)
+        except Exception as error:
+            raise Mismatch(f"the state could not be loaded: {error}") from error
+
+    def decode_response(self, requested: Handler, value: Any) -> Any:
+        return requested.result.decode(value)
+
     def schema(self) -> dict[str, Any]:
+        try:
+            self.check(self._known.zeros(self.state))
+        except Mismatch as error:
+            raise misdeclared(self.cls, f"add a default, because for a new actor {error}") from None
         handlers = {name: {"kind": each.kind, "params": each.params.schema,
                            "result": each.result.type} for name, each in self.handlers.items()}
         event = {} if self.event is VOID else {"event": self.event.type}

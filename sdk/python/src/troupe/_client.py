@@ -29,6 +29,8 @@ TIMEOUT = timedelta(seconds=10)
 # The first attempt gets this long before another node is tried. It doubles with each attempt.
 _FIRST_ATTEMPT_SECONDS = 2
 _WATCH_SECONDS = 10
+# The codes that also say what became of earlier attempts.
+_DECISIVE = ("refused", "invalid_argument", "too_large")
 # Waiting for the end of a run that has just started saves a query. But it may have ended already.
 _SHORT_RUN_SECONDS = 0.25
 
@@ -160,6 +162,8 @@ class AsyncClient:
                     seconds + 0.5 + query.get("wait_ms", 0) / 1000, headers)
             except Error as error:
                 if not is_transient(error):
+                    if uncertain and error.code not in _DECISIVE:
+                        raise uncertain from error
                     raise
                 if not error.retriable and not is_query:
                     uncertain = error

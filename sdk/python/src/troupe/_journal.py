@@ -14,7 +14,8 @@ Arrival = list[int]  # The position among everything that has reached the run, a
 
 
 class Entry(TypedDict, total=False):
-    """One step. It is pending until it has `ended`."""
+    """One step. It is pending until it has `ended`. In the request to a step's actor, it is empty
+    if the replay does not need it."""
 
     kind: str
     name: str
@@ -40,7 +41,7 @@ class Signal(TypedDict):
 
 class Journal(TypedDict, total=False):
     id: str  # Differs for every start and restart, so that earlier results are ignored.
-    first: str  # The digest of the first input.
+    first: dict[str, Any]  # The first input. Only after a restart.
     input: dict[str, Any]
     started: int
     began: int  # The start, or the last restart.

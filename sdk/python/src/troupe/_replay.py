@@ -5,6 +5,7 @@ Every arrival has a number, and a wait returns the candidate with the lowest. La
 higher numbers, so every later pass decides the same.
 """
 
+import copy
 import enum
 import inspect
 import math
@@ -18,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 from ._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded, describe,
                       locate, log)
 from ._journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
-from ._values import VOID, Codec, Mismatch, milliseconds, time_ms
+from ._values import VOID, Codec, Mismatch, milliseconds, same, time_ms
 
 if TYPE_CHECKING:
     from ._runs import WorkflowType
@@ -178,14 +179,16 @@ class Pass:
             raise RuntimeError("the function of a step cannot use the workflow's steps")
         return self.outcome is None
 
-    def start(self, entry: Entry, result: Codec, effect: Effect | None = None) -> Step[Any]:
+    def start(self, entry: Entry, result: Codec, upgrade: Callable[[Any], Any] = same,
+              effect: Effect | None = None) -> Step[Any]:
+        """`upgrade` encodes recorded arguments as this version would."""
         step: Step[Any] = Step(self, entry, result)
         if not self._is_open():
             return step
         entries = self.journal["steps"]
         if step._number <= len(entries):
-            known = step._entry = entries[step._number - 1]
-            if any(known.get(part) != entry.get(part) for part in ("kind", "name", "to", "args")):
+            known = step._entry = entries[step._number - 1] or entry
+            if not _is_repeated(known, entry, upgrade):
                 change = ("now has other arguments" if label(known) == label(entry)
                           else f"is now {label(entry)}")
                 place = locate(traceback.walk_stack(inspect.currentframe()))
@@ -203,7 +206,9 @@ class Pass:
                 entry["cancelled"] = True
             entries.append(entry)
         self.steps.append(step)
-        if step._number == self._wanted:
+        if effect and step._number == self._wanted:
+            # The function runs after the workflow's `finally` blocks.
+            effect.args = copy.deepcopy(effect.args)
             self.end(Outcome.FOUND, effect)
         return step
 
@@ -282,6 +287,16 @@ class Pass:
         if self._logged > self.journal.get("logged", 0):
             self.journal["logged"] = self._logged
             log.info("%s %r: %s", self.workflow.name, self.key, message % args if args else message)
+
+
+def _is_repeated(known: Entry, entry: Entry, upgrade: Callable[[Any], Any]) -> bool:
+    if any(known.get(part) != entry.get(part) for part in ("kind", "name", "to")):
+        return False
+    recorded, given = known.get("args"), entry.get("args")
+    try:
+        return bool(recorded == given or upgrade(recorded) == upgrade(given))
+    except Exception:  # They have another type.
+        return False
 
 
 def _divergence(difference: str) -> str:

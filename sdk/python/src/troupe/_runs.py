@@ -79,13 +79,11 @@ class WorkflowType(Generic[P, R]):
     def _input(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         return self._start.message(args, kwargs)
 
-    def _with_defaults(self, given: dict[str, Any]) -> dict[str, Any]:
-        return {name: field["default"] for name, field in self._start.params.schema.items()
-                if "default" in field and "retired" not in field} | given
-
     def _call(self, current: Pass) -> Coroutine[Any, Any, Any]:
         function: Callable[..., Coroutine[Any, Any, Any]] = self._function
-        return function(Workflow(current), **self._start.params.decode(current.journal["input"]))
+        params = self._start.params
+        return function(Workflow(current),
+                        **params.decode(params.with_defaults(current.journal["input"])))
 
     def _signal_name(self, kind: type) -> str:
         if kind not in self._signals:
@@ -105,6 +103,10 @@ class _RunType(ActorType):
                          event=WorkflowEvent, indexes=["phase"])
         self._options["is_workflow"] = True
         self._workflow = workflow
+
+    def decode_response(self, requested: Handler, value: Any) -> Any:
+        """The journal takes it as it is, and awaiting the step reports what does not fit."""
+        return value
 
     def _declare_handlers(self) -> list[Handler]:
         known, workflow = self._known, self._workflow
@@ -139,7 +141,9 @@ class RunActor:
         given = c._item["params"]
         if not self.phase:
             self._begin(c, given, {})
-        elif _journal.read(self.journal)["first"] != digest(given):
+            return
+        journal, upgrade = _journal.read(self.journal), self.workflow._start.params.upgrade
+        if digest(upgrade(journal.get("first", journal["input"]))) != digest(upgrade(given)):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def queue(self, c: Context, name: str, value: Any) -> None:
@@ -199,7 +203,7 @@ class RunActor:
         elif entry["kind"] == "effect":
             result = from_json(outcome.result())
         else:
-            result = {"value": c._item.get("value")}
+            result = {"value": outcome.result()}
         self._record(c, journal, entry, result)
 
     @internal
@@ -212,7 +216,7 @@ class RunActor:
     def troupe_start_child(self, c: Context, tag: str, input: str) -> None:
         if self.phase:
             raise Reject(f"{self._name(c)} already exists; give the child another key")
-        given = self.workflow._with_defaults(from_json(input))
+        given = self.workflow._start.params.with_defaults(from_json(input))
         self._begin(c, given, {"parent": _parent(c, tag)})
 
     @internal
@@ -268,9 +272,8 @@ class RunActor:
         c.publish(WorkflowEvent(phase, error))
 
     def _begin(self, c: Context, given: dict[str, Any], journal: Journal) -> None:
-        journal.update({"id": digest(c.idempotency_key), "first": digest(given), "input": given,
-                        "started": _now(c), "began": _now(c), "arrivals": 0, "steps": [],
-                        "signals": [], "waiting": []})
+        journal.update({"id": digest(c.idempotency_key), "input": given, "started": _now(c),
+                        "began": _now(c), "arrivals": 0, "steps": [], "signals": [], "waiting": []})
         if len(to_json(journal)) > BYTES_MAX:
             raise CodedReject("too_large", _too_large("the input"))
         self.version = c.version
@@ -300,7 +303,8 @@ class RunActor:
         current = Pass(self.workflow, c.key, self.version, journal, _now(c)).run()
         # A restart replaces the journal, so it is the way out of a full one.
         is_restarted = current.outcome is Outcome.RESTARTED
-        kept = journal["signals"] if is_restarted else journal
+        kept = ([journal["signals"], journal.get("first", journal["input"])] if is_restarted
+                else journal)
         is_full = len(to_json([kept, current.value])) > BYTES_MAX
         if is_full and not current.has_diverged:
             current.outcome, current.value = Outcome.STUCK, _too_large("a step or the result")
@@ -319,8 +323,9 @@ class RunActor:
         elif current.outcome is Outcome.RESTARTED and has_started_all:
             if not current.is_cancel_pending:
                 journal.pop("cancel", None)
+            journal.setdefault("first", journal["input"])
             journal.update({"id": digest(journal["id"]), "began": _now(c), "steps": [], "logged": 0,
-                            "input": self.workflow._with_defaults(current.value)})
+                            "input": self.workflow._start.params.with_defaults(current.value)})
             self.version = c.version
         elif current.outcome is not Outcome.WAITING and has_started_all:
             journal["ended"] = _now(c)
@@ -374,13 +379,15 @@ class RunActor:
             replayed: Journal = {"id": journal["id"], "input": journal["input"], "signals": [],
                                  "began": journal["began"], "arrivals": journal["arrivals"],
                                  "steps": journal["steps"][:known]}
+            if number > known:
+                replayed["steps"] += [Entry()] * (number - known - 1) + [entry]
             if "cancel" in journal:
                 replayed["cancel"] = journal["cancel"]
             # With the arguments, because a run that is restored may take another path.
             key = digest(tag, entry["name"], entry.get("args"))
             action = c._send(self.workflow._steps.name, key, "run", {
                 "key": c.key, "version": self.version, "journal": to_json(replayed).decode(),
-                "number": number, "name": entry["name"]})
+                "number": number})
         elif entry["kind"] == "child":
             action = _send(c, entry, "troupe_start_child",
                            {"tag": tag, "input": to_json(entry["args"]).decode()})

@@ -53,14 +53,14 @@ class StepActor:
     workflow: ClassVar[Any]  # A WorkflowType.
 
     @internal
-    def run(self, c: Context, key: str, version: int, journal: str, number: int, name: str) -> str:
+    def run(self, c: Context, key: str, version: int, journal: str, number: int) -> str:
         replay = Pass(self.workflow, key, version, _journal.read(journal), c._turn["now_ms"],
                       wanted=number).run()
-        effect = replay.value
-        if (replay.outcome is not Outcome.FOUND or effect is None
-                or replay.journal["steps"][number - 1]["name"] != name):
-            return _reply(uncertain=True, error=f"the code no longer starts step {number}, {name}")
-        execution = _Execution(c, effect, f"step {name} of {self.workflow.name} {key!r}")
+        name = replay.journal["steps"][number - 1]["name"]
+        if replay.outcome is not Outcome.FOUND:
+            return _reply(uncertain=True, error=replay.value if replay.outcome is Outcome.STUCK
+                          else f"the code no longer starts step {number}, {name}")
+        execution = _Execution(c, replay.value, f"step {name} of {self.workflow.name} {key!r}")
         # The turn awaits a coroutine, so that an `async` function runs on the event loop.
         return execution.start()  # type: ignore[return-value]
 

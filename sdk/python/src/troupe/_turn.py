@@ -140,7 +140,8 @@ class Turn:
         if error := item.get("error"):
             return method, Response(None, Error(error["code"], error["message"]), note)
         requested = self._app._types[item["sender"]["type"]].handlers[item["name"]]
-        return method, Response(requested.result.decode(item.get("value")), None, note)
+        return method, Response(self._type.decode_response(requested, item.get("value")), None,
+                                note)
 
     def _succeed(self, value: Any) -> None:
         context = self._context
@@ -153,6 +154,7 @@ class Turn:
             state = self._type.save(self._actor)
             # Python finds 1, 1.0 and True equal, but JSON does not.
             if self._is_outdated or state != self._state or to_json(state) != to_json(self._state):
+                self._type.check(state)
                 result["state"] = state
             if context._actions:
                 result["actions"] = context._actions

@@ -1,6 +1,6 @@
 """Turns type hints into the protocol's types, and into functions that convert their values.
 
-A hint is compiled once, so that converting a value inspects no annotations. An encoded value
+A hint is compiled once, so that converting a value inspects no annotations. A converted value
 shares nothing mutable with the original.
 """
 
@@ -146,6 +146,12 @@ def _json(value: Any) -> Any:
     raise _expected("a JSON value, or a type hint for it", value)
 
 
+def _copy(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {name: _copy(each) for name, each in value.items()}
+    return [_copy(each) for each in value] if isinstance(value, list) else value
+
+
 def _each(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
     done: list[Any] = []
     try:
@@ -179,12 +185,17 @@ def _validating(validate: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 
 def _as_text(kind: type) -> Codec:
-    check = _instance(kind, f"a {kind.__name__}")
-    return Codec("string", lambda value: str(check(value)),
-                 _validating(pydantic.TypeAdapter(kind).validate_python))
+    decode = _validating(pydantic.TypeAdapter(kind).validate_python)
+
+    def encode(value: Any) -> str:
+        if not isinstance(value, kind) or isinstance(value, datetime):  # A subclass of date.
+            raise _expected(f"a {kind.__name__}", value)
+        return str(decode(value))
+
+    return Codec("string", encode, decode)
 
 
-JSON = Codec("json", _json, same)
+JSON = Codec("json", _json, _copy)
 VOID = Codec("void", _instance(type(None), "None"), lambda _: None)
 _SIMPLE: dict[Any, Codec] = {
     None: VOID,
@@ -344,6 +355,14 @@ class Record:
     def decode(self, values: dict[str, Any]) -> dict[str, Any]:
         return _convert(self._decoders, values)
 
+    def with_defaults(self, encoded: dict[str, Any]) -> dict[str, Any]:
+        return {name: field["default"] for name, field in self.schema.items()
+                if "default" in field and "retired" not in field} | encoded
+
+    def upgrade(self, encoded: dict[str, Any]) -> dict[str, Any]:
+        """As this version encodes it. The version that did may have had other fields."""
+        return self.encode(self.decode(self.with_defaults(encoded)))
+
 
 def _convert(fields: list[tuple[str, Callable[[Any], Any]]],
              values: dict[str, Any]) -> dict[str, Any]:
@@ -388,6 +407,26 @@ class Types:
             f"Troupe cannot store {inspect.formatannotation(hint)}; use bool, int, float, str, "
             "bytes, datetime, timedelta, an enum, a dataclass, a Pydantic model, Any for JSON, "
             "or T | None, list[T], set[T] or dict[str, T] of these")
+
+    def zeros(self, record: Record) -> dict[str, Any]:
+        """The encoded fields as the server supplies them if none was ever set."""
+        return record.with_defaults({name: self._zero(field["type"]) for name, field
+                                     in record.schema.items() if "default" not in field})
+
+    def _zero(self, described: Any) -> Any:
+        match described:
+            case {"struct": name}:
+                return self.zeros(next(record for cls, record in self.structs.items()
+                                       if cls.__name__ == name))
+            case {"enum": names}:
+                return names[0]
+            case {"list": _}:
+                return []
+            case {"map": _}:
+                return {}
+            case {"optional": _} | "json":
+                return None
+        return {"bool": False, "string": "", "bytes": ""}.get(described, 0)
 
     def _named(self, hint: Any) -> Codec | None:
         if hint in _SIMPLE:
@@ -456,3 +495,19 @@ def encode_untyped(value: Any) -> Any:
     if isinstance(value, dict):
         return {str(key): encode_untyped(each) for key, each in value.items()}
     return codec_of(value.__class__).encode(value)
+
+
+def upgrade_untyped(model: Any, encoded: Any) -> Any:
+    """Like `Record.upgrade`, for the result of `encode_untyped` on a value like `model`."""
+    if isinstance(model, (list, tuple)):
+        return [upgrade_untyped(*pair) for pair in zip(model, encoded, strict=True)]
+    if isinstance(model, (set, frozenset)):
+        return sorted((upgrade_untyped(*pair) for pair in zip(model, encoded, strict=True)),
+                      key=repr)
+    if isinstance(model, dict):
+        models = {str(key): each for key, each in model.items()}
+        return {key: upgrade_untyped(models[key], each) for key, each in encoded.items()}
+    if is_struct(model.__class__):
+        codec = codec_of(model.__class__)
+        return codec.encode(codec.decode(encoded))
+    return encoded

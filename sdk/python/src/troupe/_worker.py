@@ -8,7 +8,6 @@ Other threads only append to `_ended`; all other state belongs to the exchanges'
 import asyncio
 import concurrent.futures
 import contextlib
-import math
 import os
 import pathlib
 import random
@@ -70,6 +69,7 @@ class Worker:
         self._path = f"/workers/v1/{quote(app.name, safe='')}"
         self._name = f"{socket.gethostname()[:64]}.{os.getpid()}.{secrets.token_hex(4)}"
         self._registration = ""
+        self._is_removed = False
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
         self._handler_loop = asyncio.get_running_loop()
         self._handler_thread = threading.get_ident()
@@ -157,7 +157,7 @@ class Worker:
 
     def _send_what_is_due(self) -> None:
         now = time.monotonic()
-        if now < self._pause_until or len(self._requests) >= _REQUESTS_MAX:
+        if self._is_removed or now < self._pause_until or len(self._requests) >= _REQUESTS_MAX:
             return
         if not self._registration and self._requests:
             return
@@ -280,18 +280,19 @@ class Worker:
         return await post()
 
     def _on_error(self, endpoint: str, error: Error) -> None:
+        if self._is_removed:
+            return
         if error.code == "superseded" and self._registration:
             self._on_superseded(error.message)
             return
         if error.code == "unknown_group" and self._registration:
             # If it exited, a supervisor would restart it, which would create the app again.
             log.error("the app was removed, and this worker stays idle: %s", error.message)
-            self._pause_until = math.inf
-            self._registration = ""
+            self._is_removed = True
             return
         if not is_transient(error) and error.code not in ("not_registered", "internal"):
             raise error
-        if endpoint != self._connection.endpoint or self._pause_until == math.inf:
+        if endpoint != self._connection.endpoint:
             return
         self._connection.avoid(endpoint)
         for poll in self._polls - {asyncio.current_task()}:
@@ -315,7 +316,9 @@ class Worker:
         for turn in list(self._running.values()):
             self._finished.append(to_json({"id": turn.id, "results": []}))
             self._cancel(turn.id)
-        attempts = len(self._connection.endpoints) if self._registration else 0
+        if self._is_removed or not self._registration:
+            return
+        attempts = len(self._connection.endpoints)
         while attempts and self._fatal is None:
             finished, endpoint = self._take_finished(), self._connection.endpoint
             is_last = not self._finished

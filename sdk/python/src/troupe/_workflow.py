@@ -13,7 +13,7 @@ from ._context import Context, checked_key, target_of
 from ._errors import DefinitionError, misdeclared
 from ._journal import Entry
 from ._replay import Effect, Outcome, Pass, S, Step
-from ._values import Codec, codec_of, encode_untyped, from_time_ms, hints_of, text
+from ._values import Codec, codec_of, encode_untyped, from_time_ms, hints_of, text, upgrade_untyped
 
 if TYPE_CHECKING:
     from ._runs import WorkflowType
@@ -95,7 +95,8 @@ class Workflow:
         entry: Entry = {"kind": "effect", "name": text(name)}
         if args:
             entry["args"] = encode_untyped(args)
-        return self._pass.start(entry, effect.result, effect)
+        return self._pass.start(entry, effect.result, functools.partial(upgrade_untyped, args),
+                                effect)
 
     @overload
     def call(self, actor: type[A], key: str,
@@ -132,7 +133,8 @@ class Workflow:
             raise TypeError(f"{workflow.name} is a workflow of another app")
         return self._pass.start({"kind": "child", "name": workflow.name,
                                  "to": f"{workflow.name}/{checked_key(key)}",
-                                 "args": workflow._input(args, kwargs)}, workflow._result)
+                                 "args": workflow._input(args, kwargs)},
+                                workflow._result, workflow._start.params.upgrade)
 
     async def race(self, first: S, *others: S) -> S:
         """Returns the step that finishes first, even if it failed. The others continue."""
@@ -150,4 +152,5 @@ class Workflow:
         command = target.command(handler)
         return self._pass.start({"kind": kind, "name": command.name,
                                  "to": f"{target.name}/{checked_key(key)}",
-                                 "args": command.message(args, kwargs)}, command.result)
+                                 "args": command.message(args, kwargs)},
+                                command.result, command.params.upgrade)
