@@ -24,10 +24,10 @@ endif()
 add_executable(troupectl troupectl.cpp)
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
-# troupectl gains nothing from more optimization. No part of the server goes below -O1: the linker
+# troupectl gains nothing from optimization. No part of the server goes below -O1: the linker
 # might choose its slow copy of a template for the whole program.
 foreach(target troupectl_commands troupectl)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
 endforeach()
 
 add_executable(trouped trouped_main.cpp)
