@@ -176,7 +176,10 @@ std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) co
   // A replica that is catching up may have an older one.
   if (stored && (!known || stored->version >= known->version)) return stored;
   // A restore or a rescue may have lowered a worker app's version since it was fetched.
-  if (stored && app_->has_workers && read_local_time().monotonic_ms >= refetch_ms_) return stored;
+  if (stored && app_->has_workers && read_local_time().monotonic_ms >= refetch_ms_ &&
+      serving(shard, groups::group_entry::service::local_reads)) {
+    return stored;
+  }
   return known ? known : std::shared_ptr<const schema>(app_, &app_->schema);
 }
 

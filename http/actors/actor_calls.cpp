@@ -6,6 +6,7 @@
 #include "durable/encoding/json.hpp"
 #include "durable/trace_link.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "http/access/guard.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/request_trace.hpp"
 
@@ -78,10 +79,15 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
 completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app,
                                     const actor_path& path, const called_handler& called,
                                     durable::int64_form wide) {
-  return [call, app, actor = path.actor, name = path.name, called, wide](result r) {
+  auto respond = [call, app, actor = path.actor, name = path.name, called, wide](result r) {
     const auto active = app->active_schema(app->shard_of(actor));
     const auto newest = durable::find_public_handler(*active, actor.type, name);
-    respond_to_call(call, newest ? called_handler{active, *newest} : called, wide)(std::move(r));
+    const bool is_newer = newest && active->version > called.active->version;
+    respond_to_call(call, is_newer ? called_handler{active, *newest} : called, wide)(std::move(r));
+  };
+  return [app, shard = app->shard_of(path.actor), respond = std::move(respond)](result r) {
+    if (!r || app->knows_schema(shard)) return respond(std::move(r));
+    app->fetch_schema(shard, [respond, r](const error& /*failure*/) { respond(r); });
   };
 }
 
@@ -138,49 +144,58 @@ durable::encoded_outcome message_in(const request& r, const called_handler& call
   return durable::value_from_json(*called.active, called.described->message, r.body);
 }
 
-/// `may_be_behind`: the shard may have a newer schema, which accepts what this node's rejects.
+/// Only for a worker app, whose schema can change at any time.
+struct late_checks {
+  const guard* door = nullptr;
+  bool may_be_behind = false;  ///< a newer schema may accept what this node's rejects
+};
+
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                    bool may_be_behind);
+                    late_checks late);
 
 void reject_call(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                 bool may_be_behind, const error& why) {
-  if (!may_be_behind) return call->respond(answer_of(why));
-  app->fetch_schema(app->shard_of(path.actor), [call, app, path](const error& /*failure*/) {
-    call->post([call, app, path] { call_by_schema(call, app, path, false); });
+                 late_checks late, const error& why) {
+  if (!late.may_be_behind) return call->respond(answer_of(why));
+  app->fetch_schema(app->shard_of(path.actor), [call, app, path, late](const error& /*failure*/) {
+    call->post([call, app, path, late] { call_by_schema(call, app, path, {late.door}); });
   });
 }
 
 /// On the connection's strand.
 void send_actor_call(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                     const called_handler& called, bool may_be_behind,
+                     const called_handler& called, late_checks late,
                      durable::encoded_outcome message) {
-  if (!message) return reject_call(call, app, path, may_be_behind, message.error());
+  if (!message) return reject_call(call, app, path, late, message.error());
   const auto send = called.described->is_query ? send_actor_query : send_actor_command;
   send(call, app, path, called, *std::move(message));
 }
 
 void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
-                    bool may_be_behind) {
+                    late_checks late) {
   auto active = app->active_schema(app->shard_of(path.actor));
   const auto described = durable::find_public_handler(*active, path.actor.type, path.name);
-  if (!described) return reject_call(call, app, path, may_be_behind, described.error());
+  if (!described) return reject_call(call, app, path, late, described.error());
+  if (late.door != nullptr && !late.door->confirm(call, need_of_call((*described)->is_query))) {
+    return;
+  }
   const called_handler called{std::move(active), *described};
   if (call->request().body.size() <= inline_json_bytes_max) {
-    return send_actor_call(call, app, path, called, may_be_behind,
-                           message_in(call->request(), called));
+    return send_actor_call(call, app, path, called, late, message_in(call->request(), called));
   }
-  post_aside(call, [call, app, path, called, may_be_behind] {
-    call->post([call, app, path, called, may_be_behind,
-                message = message_in(call->request(), called)]() mutable {
-      send_actor_call(call, app, path, called, may_be_behind, std::move(message));
-    });
+  post_aside(call, [call, app, path, called, late] {
+    call->post(
+        [call, app, path, called, late, message = message_in(call->request(), called)]() mutable {
+          send_actor_call(call, app, path, called, late, std::move(message));
+        });
   });
 }
 
 }  // namespace
 
-void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
-  call_by_schema(call, app, path, app->definition().has_workers);
+void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                const guard& door) {
+  const bool has_workers = app->definition().has_workers;
+  call_by_schema(call, app, path, has_workers ? late_checks{&door, true} : late_checks{});
 }
 
 }  // namespace troupe::http

@@ -1,4 +1,4 @@
-// actor_calls: runs an actor's command or query with JSON in and out. Independent of permissions.
+// actor_calls: runs an actor's command or query with JSON in and out.
 #pragma once
 
 #include "http/actors/actor_path.hpp"
@@ -6,7 +6,11 @@
 
 namespace troupe::http {
 
-/// POST /actors/v1/{app}/{type}/{key}/{name}. Makes one attempt: the client retries.
-void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path);
+class guard;
+
+/// POST /actors/v1/{app}/{type}/{key}/{name}. Makes one attempt: the client retries. For a worker
+/// app it confirms the permission, by the schema with which it sends the call.
+void call_actor(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                const guard& door);
 
 }  // namespace troupe::http

@@ -49,6 +49,13 @@ std::optional<actor_path> split_actor_path(std::string_view path) {
   return std::nullopt;
 }
 
+/// For a worker app, see call_actor().
+bool names_query(const durable::app_definition& app, const actor_path& path) {
+  const auto* const type = app.find_actor(path.actor.type);
+  const auto* const called = type == nullptr ? nullptr : type->find_handler(path.name);
+  return called != nullptr && called->is_query;
+}
+
 bool has_indexes(const durable::hosted_app& app, const actor_path& path) {
   const auto stored = app.definition().has_workers ? app.active_schema(0) : nullptr;
   const auto& types = (stored ? *stored : app.definition().schema).actors;
@@ -72,20 +79,14 @@ std::optional<actor_path> parse_actor_path(const request& r) {
   return path;
 }
 
-bool names_query(const durable::hosted_app& app, const actor_path& path) {
-  if (app.definition().has_workers) {
-    const auto active = app.active_schema(app.shard_of(path.actor));
-    const auto called = durable::find_public_handler(*active, path.actor.type, path.name);
-    return called && (*called)->is_query;
-  }
-  const auto* const type = app.definition().find_actor(path.actor.type);
-  const auto* const called = type == nullptr ? nullptr : type->find_handler(path.name);
-  return called != nullptr && called->is_query;
+access_need need_of_call(bool is_query) {
+  return {access_class::permitted, is_query ? access_mode::read : access_mode::write,
+          addressed_actor};
 }
 
 access_need actor_need_of(const request& r, const actor_path& path,
                           const durable::hosted_app* app) {
-  auto how = mode_of(r.method);
+  const auto how = mode_of(r.method);
   if (path.is_openapi()) return {access_class::signed_in, how};
   // A state may have fields that its queries withhold, so a type opts in by declaring an index.
   if (path.segments == 2 && (!asks_for_states(r) || (app != nullptr && has_indexes(*app, path)))) {
@@ -93,8 +94,8 @@ access_need actor_need_of(const request& r, const actor_path& path,
   }
   // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};
-  if (app != nullptr && names_query(*app, path)) how = access_mode::read;
-  return {access_class::permitted, how, addressed_actor};
+  return need_of_call(how == access_mode::read ||
+                      (app != nullptr && names_query(app->definition(), path)));
 }
 
 }  // namespace troupe::http

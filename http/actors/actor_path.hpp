@@ -31,8 +31,7 @@ struct actor_path {
 /// parameter `key` replaces the key segment `-`, because URL parsers remove the keys `.` and `..`.
 std::optional<actor_path> parse_actor_path(const request& r);
 
-/// Decides both the permission and how the call is sent, so the two cannot disagree.
-bool names_query(const durable::hosted_app& app, const actor_path& path);
+access_need need_of_call(bool is_query);
 
 /// `app` is null if the node has no app of that name.
 access_need actor_need_of(const request& r, const actor_path& path, const durable::hosted_app* app);

@@ -31,29 +31,14 @@ std::uint32_t shard_for(const durable::hosted_app& app, const actor_path& path) 
   return path.segments > 2 ? app.shard_of(path.actor) : 0;
 }
 
-/// Which permission a request needs depends on the schema, and a node may have to fetch that of a
-/// worker app. So it first admits any user, and then checks the permission.
-bool checks_permission_late(const guard& door, const durable::hosted_app& app) {
-  return door.is_enabled() && app.definition().has_workers;
-}
-
-/// A newer version may have added the handler.
-bool names_unknown_handler(const durable::hosted_app& app, const actor_path& path) {
-  const auto active = app.active_schema(shard_for(app, path));
-  return path.segments == 4 && !durable::find_public_handler(*active, path.actor.type, path.name);
-}
-
 void serve_actor_request(const guard& door, const exchange_ptr& call, const app_ptr& app,
                          const actor_path& path) {
   const auto& r = call->request();
-  if (checks_permission_late(door, *app) &&
-      !door.confirm(call, actor_need_of(r, path, app.get()))) {
+  if (r.method == "POST" && path.segments == 4) return call_actor(call, app, path, door);
+  if (app->definition().has_workers && !door.confirm(call, actor_need_of(r, path, app.get()))) {
     return;
   }
-  if (r.method == "POST") {
-    if (path.segments < 4) return call->respond(wrong_actor_method(r, "GET, HEAD"));
-    return call_actor(call, app, path);
-  }
+  if (r.method == "POST") return call->respond(wrong_actor_method(r, "GET, HEAD"));
   if (path.is_openapi()) return serve_openapi_document(call, app);
   if (path.segments == 2) return list_actors(call, app, path);
   if (path.segments == 3) return inspect_actor(call, app, path);
@@ -71,11 +56,7 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   const auto app = apps.find(path->app);
   if (!app) return call->respond(unknown_app(path->app));
   const auto shard = shard_for(*app, *path);
-  const bool may_be_behind = checks_permission_late(door, *app) && r.method == "POST" &&
-                             names_unknown_handler(*app, *path);
-  if (app->knows_schema(shard) && !may_be_behind) {
-    return serve_actor_request(door, call, app, *path);
-  }
+  if (app->knows_schema(shard)) return serve_actor_request(door, call, app, *path);
   app->fetch_schema(shard, [&door, call, app, path = *path](const error& why) {
     if (why.code != error_code::ok) return call->respond(answer_of(why));
     call->post([&door, call, app, path] { serve_actor_request(door, call, app, path); });
@@ -106,7 +87,9 @@ extension actors_extension(const app_source& apps) {
     const auto path = parse_actor_path(r);
     if (!path) return std::nullopt;
     const auto app = apps.find(path->app);
-    if (app && app->definition().has_workers) {  // see checks_permission_late()
+    // Which permission a request needs depends on the schema, and a node may have to fetch that of
+    // a worker app. So it first admits any user, and confirms the permission later.
+    if (app && app->definition().has_workers) {
       return access_need{access_class::signed_in, mode_of(r.method)};
     }
     return actor_need_of(r, *path, app.get());

@@ -13,11 +13,14 @@ namespace {
 
 /// What precedes /actors in the client's URL: a prefix that a proxy removed, then the context path.
 or_refusal<std::string> base_path_of(const request& r) {
-  const auto removed = r.header("X-Forwarded-Prefix").value_or("");
+  // A chain of proxies sends a list.
+  std::string removed(r.header("X-Forwarded-Prefix").value_or(""));
+  std::erase(removed, ' ');
+  std::ranges::replace(removed, ',', '/');
   const bool is_path = std::ranges::all_of(removed, [](unsigned char c) {
     return std::isalnum(c) != 0 || std::string_view("/-._~%").find(c) != std::string_view::npos;
   });
-  if (!is_path) return malformed_part("X-Forwarded-Prefix: is not one path, such as /api");
+  if (!is_path) return malformed_part("X-Forwarded-Prefix: is not a path, such as /api");
   auto path = std::string("/").append(removed).append("/").append(r.base).append("/");
   // Two slashes at the start would name a host.
   const auto repeats = [](char a, char b) { return a == '/' && b == '/'; };

@@ -56,9 +56,10 @@ class ActorJsonTest(unittest.TestCase):
             return self.client.request("GET", SAMPLE + "/openapi.json", None,
                                        {"X-Forwarded-Prefix": prefix} if prefix else {})
 
-        for prefix, url in (("", None), ("/", None), ("/a/b/", "/a/b"), ("//a", "/a")):
+        for prefix, url in (("", None), ("/", None), ("/a/b/", "/a/b"), ("//a", "/a"),
+                            ("/a, /b", "/a/b")):
             self.assertEqual(get(prefix).json().get("servers"), url and [{"url": url}])
-        for prefix in ("https://a", "/a, /b", "/\\a", "/{a}"):
+        for prefix in ("https://a", "/\\a", "/{a}"):
             self.assertIn(b"X-Forwarded-Prefix: ", get(prefix).body)
 
 
