@@ -19,6 +19,7 @@ struct turn_id {
   std::uint64_t lease = 0;
   bool is_query = false;
   turn_basis basis{};
+  std::uint32_t state_bytes = 0;
   /// For each item, the handler whose value is needed; empty if none is.
   std::vector<std::string> handlers{};
 };
@@ -28,6 +29,7 @@ void fields(auto& f, codec::is<turn_id> auto& m) {
   f("lease", m.lease);
   f("is_query", m.is_query);
   f("basis", m.basis);
+  f("state_bytes", m.state_bytes);
   f("handlers", m.handlers, codec::as::list{worker_items_max, "handler"});
 }
 
@@ -203,7 +205,7 @@ void read_finished(const json_object& in, parsed_exchange& out) {
                          std::to_string(results.size()) + ": " + results.back().failure.message);
   }
   out.request.finished.push_back(
-      {id.node, id.is_query, {std::move(id.basis), id.lease, std::move(results)}});
+      {id.node, id.is_query, {std::move(id.basis), id.lease, std::move(results)}, id.state_bytes});
 }
 
 named_turn named_in(const nlohmann::json& text, const char* where) {
@@ -302,7 +304,8 @@ void append_turn(std::string& out, const registration& app, const turn& read) {
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   if (read.is_alone) add.json("alone", "true");
   add.json("items", "[");
-  turn_id id{read.node, read.lease, read.is_query(), read.basis};
+  turn_id id{read.node, read.lease, read.is_query(), read.basis,
+             static_cast<std::uint32_t>(read.state.size())};
   for (const auto& item : read.items) {
     const auto before = out.size();
     if (!id.handlers.empty() && before - start > json_output_bytes_max / 2) break;

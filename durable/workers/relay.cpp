@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "durable/shard/limits.hpp"
+
 namespace troupe::durable {
 namespace {
 
@@ -13,6 +15,8 @@ constexpr std::uint64_t leaving_ms = 5'000;
 constexpr std::uint64_t session_ms = 15'000;
 /// An entry or a take ends with the results that exceed this.
 constexpr std::size_t results_bytes_max = std::size_t{1} << 20U;
+/// The shard counts the state for every result, and ignores the results beyond its own limit.
+constexpr std::size_t entry_state_bytes_max = shard_limits{}.entry_written_bytes_max / 2;
 constexpr std::size_t exchange_bytes_max = std::size_t{4} << 20U;
 
 }  // namespace
@@ -103,6 +107,7 @@ void relay::accept_results(const std::string& worker, session& own,
     finished_turns done;
     proposal sent;
     std::size_t results = 0;
+    std::size_t state_bytes = 0;
   };
   const auto propose = [&](std::uint32_t shard, entry full) {
     out_.proposals.push_back({++requests_, shard, false, encode(command_of(full.done))});
@@ -113,7 +118,7 @@ void relay::accept_results(const std::string& worker, session& own,
     proposals_.emplace(requests_, std::move(full.sent));
   };
   std::map<std::uint32_t, entry> entries;
-  for (auto& [node, is_query, done] : finished) {
+  for (auto& [node, is_query, done, state_bytes] : finished) {
     if (done.results.empty()) {
       news_for(own, node).returned.push_back(done.lease);
     } else if (is_query) {
@@ -122,11 +127,15 @@ void relay::accept_results(const std::string& worker, session& own,
       const auto shard = shard_of(done.basis.actor.type, done.basis.actor.key, shard_count_);
       auto& next = entries[shard];
       if (next.results + done.results.size() > entry_results_max ||
-          next.sent.bytes > results_bytes_max) {
+          next.sent.bytes > results_bytes_max || next.state_bytes > entry_state_bytes_max) {
         propose(shard, std::exchange(next, {}));
       }
       next.results += done.results.size();
-      for (const auto& one : done.results) next.sent.bytes += one.bytes();
+      for (const auto& one : done.results) {
+        if (!one.state.empty()) state_bytes = one.state.size();
+        next.state_bytes += state_bytes;
+        next.sent.bytes += one.bytes();
+      }
       next.sent.turns.push_back({node, done.lease});
       next.done.turns.push_back(std::move(done));
     }

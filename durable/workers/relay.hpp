@@ -31,6 +31,7 @@ struct worker_results {
   std::uint64_t node = 0;
   bool is_query = false;
   finished_turn turn{};
+  std::size_t state_bytes = 0;  ///< when the turn began
 };
 
 struct worker_exchange {

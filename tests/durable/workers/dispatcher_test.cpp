@@ -282,4 +282,21 @@ TEST_CASE("shards share the capacity of a take, and a slow one holds up no other
   CHECK(reads_at(100) == counts{{2, 10}, {3, 5}});
 }
 
+TEST_CASE("a relay splits results so that no entry exceeds its budget with large states") {
+  worker_shard s;
+  auto finished = json::array();
+  for (int i = 0; i < 24; ++i) {
+    const auto key = std::to_string(i);
+    s.call(s.call_of(key, "x"));
+    s.finish(s.turn_of(key),
+             R"([{"value":"","state":{"lines":[")" + std::string(900'000, 'x') + R"("]}}])");
+    s.call(s.call_of(key, "y"));
+    finished.push_back({{"id", s.turn_of(key)["id"]}, {"results", {{{"value", ""}}}}});
+  }
+  relay workers{1};
+  workers.exchange(1, parse_as(s.app, {{"finished", finished}}).request, 0);
+  for (const auto& sent : workers.take_output({1}, 0).proposals) s.apply_bytes(sent.bytes);
+  CHECK(s.status().backlogs.inboxes.count == 0);
+}
+
 }  // namespace troupe::durable::worker_test
