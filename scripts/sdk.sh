@@ -28,6 +28,7 @@ test_sdk_python() {
   sdk_check "python: examples" examples/python "$SDK_BIN/pytest" -q -p no:cacheprovider
   sdk_check "python: conformance" . \
     python3 tests/sdk/conformance.py -- "$SDK_BIN/python" sdk/python/tests/conformance_app.py
+  sdk_check "python: bank" . "$SDK_BIN/python" tests/sdk/bank_test.py
 }
 
 # Its tests with a cluster and a browser are among the process tests.
