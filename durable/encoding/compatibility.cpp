@@ -75,6 +75,11 @@ class schema_comparison {
            }
            if (a.is_retired && !b.is_retired) differs(prefix + name, "retired", "in use");
          });
+    // Stored values, such as the message of a timer, would get a zero that nobody has chosen.
+    for (const auto& [name, field] : extended) {
+      if (!field.is_required || base.contains(name)) continue;
+      differs(prefix + name, "missing", "required, without a default,");
+    }
   }
 
   void compare_type(const std::string& what, const schema_type& base, const schema_type& extended) {

@@ -337,6 +337,17 @@ TEST_CASE("a shard rejects a schema that differs under one version or removes so
   CHECK(s.status().schema_version == 2);
 }
 
+TEST_CASE("a new version may add a parameter only with a default") {
+  worker_shard s;
+  auto next = described_app(2);
+  auto& params = next["actors"]["Log"]["handlers"]["copy"]["params"];
+  params["level"] = {{"type", "int64"}, {"required", true}};
+  const auto rejected = s.apply(declare_command{registered(next)->encoded_schema});
+  CHECK_THAT(rejected.error, Catch::Contains("Log.copy.level") && Catch::Contains("required"));
+  params["level"].erase("required");
+  CHECK(s.apply(declare_command{registered(next)->encoded_schema}).success);
+}
+
 TEST_CASE("a start message reaches a worker, without a sender") {
   auto described = described_app(2);
   described["actors"]["Log"]["indexes"] = {"note"};
