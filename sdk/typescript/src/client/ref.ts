@@ -57,6 +57,9 @@ export class ActorRef<D extends ActorDeclaration> {
     if (typeof key !== "string" || key === "") {
       throw new TypeError(`the key of a ${type.name} must be a string that is not empty`);
     }
+    if (/\p{Surrogate}/u.test(key)) {
+      throw new TypeError(`the key of a ${type.name} has an unpaired surrogate`);
+    }
     // URL parsers remove these from a path.
     const isDots = key === "." || key === "..";
     this.#transport = transport;

@@ -3,9 +3,22 @@
 import * as z from "zod";
 import { InvalidValue, messageOf } from "../errors.js";
 import { FormatBuilder, type WireFields } from "./formats.js";
-import { inside, parseJson } from "./json.js";
+import { inside, isPlainObject, parseJson } from "./json.js";
 import { hasProtoKey, keepingProtoKey } from "./proto-key.js";
 import type { Format, WireType } from "./scalars.js";
+
+/** The path to a field of `given` that Zod has silently left out of `parsed`. */
+function droppedField(given: unknown, parsed: unknown): string[] | undefined {
+  const hasFields = Array.isArray(parsed) || isPlainObject(parsed);
+  if (!given || given === parsed || !hasFields) return undefined;
+  const kept = parsed as Record<string, unknown>;
+  for (const [key, member] of Object.entries(given as Record<string, unknown>)) {
+    if (member !== undefined && !Object.hasOwn(kept, key)) return [key];
+    const below = droppedField(member, kept[key]);
+    if (below) return [key, ...below];
+  }
+  return undefined;
+}
 
 /** Its methods throw InvalidValue, with a path that starts at `path`. */
 export class Codec {
@@ -14,6 +27,7 @@ export class Codec {
   readonly structs: readonly [name: string, fields: WireFields][];
   readonly #schema: z.ZodType;
   readonly #format: Format;
+  readonly #overwrites: boolean;
 
   constructor(schema: z.ZodType, readonly path: string) {
     if (!(schema instanceof z.core.$ZodType)) {
@@ -28,8 +42,8 @@ export class Codec {
     }
     this.type = this.#format.type;
     this.structs = builder.structs;
-    // Zod would drop a misspelled field silently.
-    this.#schema = schema instanceof z.ZodObject && this.isStruct ? schema.strict() : schema;
+    this.#overwrites = builder.overwrites;
+    this.#schema = schema;
   }
 
   get isStruct(): boolean {
@@ -43,7 +57,17 @@ export class Codec {
 
   /** Validates a value, and returns its JSON text. */
   encode(value: unknown): string {
-    return this.type === "void" ? "null" : this.write(this.#validate(value));
+    if (this.type === "void") return "null";
+    const valid = this.#validate(value);
+    const dropped = this.structs.length > 0 && droppedField(value, valid);
+    if (dropped) throw new InvalidValue("is not declared", [this.path, ...dropped]);
+    const text = this.write(valid);
+    // A state is validated after every handler, and a message by its sender and its receiver.
+    if (this.#overwrites && this.write(this.#validate(valid)) !== text) {
+      throw new InvalidValue("an .overwrite() would change it again each time; transform the " +
+        "value in the handler instead", [this.path]);
+    }
+    return text;
   }
 
   /** Converts and validates parsed JSON. */

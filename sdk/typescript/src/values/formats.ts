@@ -165,12 +165,15 @@ function structOf(name: string, members: readonly Member[]): Format {
 /** Converts one schema, and collects the structs in it. */
 export class FormatBuilder {
   readonly structs: [name: string, fields: WireFields][] = [];
+  /** A rule in the schema, such as `.trim()`, may change a value. */
+  overwrites = false;
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
 
   /** `path` says where the schema is, such as "Seat.hold.guest". */
   build(schema: Schema, path: string): Format {
     const def = definitionOf(schema);
+    this.overwrites ||= def.checks?.some((one) => one._zod.def.check === "overwrite") ?? false;
     switch (def.type) {
       case "void":
         return scalars.NOTHING;

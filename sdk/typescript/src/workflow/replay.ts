@@ -222,7 +222,8 @@ export class Replay {
 
   sleep(ms: number, name = ""): ReplayedStep {
     // A time that has already passed is a natural result of subtracting w.now.
-    const delayMs = milliseconds(Math.min(Math.max(ms, 0), DUE_MS_MAX), "a sleep");
+    const bounded = typeof ms === "number" ? Math.min(Math.max(ms, 0), DUE_MS_MAX) : ms;
+    const delayMs = milliseconds(bounded, "a sleep");
     const step = this.#start({ kind: "sleep", name, args: String(delayMs) }, () => null);
     step.record.dueMs = Math.min(step.record.startedMs + delayMs, DUE_MS_MAX);
     return step;

@@ -99,6 +99,7 @@ test("bad endpoints and arguments fail before any request", async (t) => {
   const client = new Client("a", { endpoints: (await FakeNode.start(t)).endpoint });
   assert.throws(() => new Client("a", { endpoint: "" } as object), /"endpoint" is unknown/);
   assert.throws(() => client.ref(Counter, ""), /key/);
+  assert.throws(() => client.ref(Counter, "\ud800"), /key of a Counter .* surrogate/);
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { key: "" } as object), /"key"/);
   await assert.rejects(client.ref(Counter, "a").call("add", { by: 1 as never }), /add\.by/);
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { idempotencyKey: "" }), /empty/);

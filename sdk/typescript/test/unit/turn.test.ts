@@ -92,3 +92,15 @@ test("a result beyond the limits of an exchange fails only its item", async () =
   assert.match(results[0]!.error!, /too large/);
   assert.equal(results[1]!.value, 1);
 });
+
+test("a migration can repair a state that breaks a new rule", async () => {
+  const Cart = actor("Cart", {
+    state: z.object({ lines: z.array(z.object({ count: z.int().min(1) })) }),
+    api: { touch: {} },
+  });
+  const app = new App("a", { version: 2 }).actor(Cart, { touch() {} },
+    { migrate: (c) => c.state.lines.forEach((line) => (line.count ||= 1)) });
+  const stored = { state: { lines: [{ count: 0 }] }, state_version: 1 };
+  assert.deepEqual(await new Turns(app).run("Cart", "a", [item("call", "touch")], stored),
+    [{ value: null, state: { lines: [{ count: 1 }] } }]);
+});

@@ -59,7 +59,7 @@ test("a value that JSON would alter is an error that names its field", () => {
   assert.throws(() => any.encode({ a: NaN }), /v\.a: NaN/);
   assert.throws(() => any.encode({ a: "\ud800" }), /v\.a: .*surrogate/);
   assert.throws(() => any.encode({ a: cycle }), /32 levels/);
-  assert.throws(() => any.encode({ a: 1, b: 1 }), /"b"/);
+  assert.throws(() => any.encode({ a: 1, b: 1 }), /v\.b: is not declared/);
   assert.equal(any.encode({ a: "\\ud800😀" }), '{"a":"\\\\ud800😀"}');
 });
 
@@ -73,6 +73,18 @@ test("a field that an older version did not store gets its own copy of the defau
   const input = codec(z.object({ a: z.object({ all: z.array(z.int()) }).default({ all: [] }) }));
   (input.decodeText("{}") as { a: { all: number[] } }).a.all.push(1);
   assert.deepEqual(input.decodeText("{}"), { a: { all: [] } });
+});
+
+test("a rule that would change a value each time it is stored is an error", () => {
+  const cents = codec(z.object({ a: z.array(z.int().overwrite((n) => n * 100)) }));
+  assert.throws(() => cents.encode({ a: [1] }), /overwrite.* in the handler/);
+  assert.equal(codec(z.string().trim().toLowerCase()).encode(" A "), '"a"');
+});
+
+test("an undeclared field is an error at any depth", () => {
+  const nested = codec(z.object({ all: z.array(z.object({ a: z.int() })) }));
+  assert.throws(() => nested.encode({ all: [{ a: 1, b: 2 }] }), /v\.all\.0\.b: is not declared/);
+  assert.equal(nested.encode({ all: [{ a: 1, b: undefined }] }), '{"all":[{"a":1}]}');
 });
 
 test("a message is cut at a whole character", () => {

@@ -318,6 +318,7 @@ test("a mistake or a limit makes the run stuck, with its cause", async () => {
     [async (w) => Promise.all(Array.from({ length: 1001 }, () => w.sleep(1))), /1000 steps/],
     [async (w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
     [async (w) => w.sleep(NaN), /milliseconds/],
+    [async (w) => w.sleep(new Date() as never), /milliseconds/],
     [async (w) => w.run("a", () => 1, { retry: 1 } as object), /"retry" is unknown/],
     [async (w) => w.run("a", async () => w.sleep(1), once), /cannot start or await steps/],
     [async (w) => w.run("a", async () => (await sleep(1), w.sleep(1)), once), /cannot start/],
